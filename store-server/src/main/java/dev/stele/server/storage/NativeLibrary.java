@@ -39,6 +39,10 @@ public final class NativeLibrary {
    * RocksDB loads the library in its own way. Does nothing if this process has already loaded it.
    */
   public static synchronized void load(Path directory) {
+    // Only the library knows its version.
+    if (RocksDB.rocksdbVersion() != null) {
+      return;
+    }
     try {
       if (unpack(directory)) {
         RocksDB.loadLibrary(List.of(directory.toAbsolutePath().toString()));

@@ -4,6 +4,7 @@ package dev.stele.server.storage;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.common.ChildJvm;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -11,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -37,30 +39,36 @@ final class NativeLibraryTest {
     assertThat(Files.getLastModifiedTime(onlyFile())).isEqualTo(LONG_AGO);
   }
 
-  /** Runs in another process, because this one has already loaded the library. */
   @Test
   void aProcessRunsWithTheOneThatWasUnpackedAndLeavesNoOther() throws Exception {
-    Path temporary = Files.createDirectory(parent.resolve("tmp"));
-    Process process =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Djava.io.tmpdir=" + temporary,
-                "-cp",
-                System.getProperty("java.class.path"),
-                NativeLibraryTest.class.getName(),
-                directory.toString())
-            .redirectErrorStream(true)
-            .start();
-    String output = new String(process.getInputStream().readAllBytes(), UTF_8);
-    assertThat(process.waitFor()).as(output).isZero();
-    assertThat(output).contains("RocksDB 1");
+    Path temporary = loadInAnotherProcess(directory);
     assertThat(onlyFile()).isRegularFile();
     try (Stream<Path> left = Files.list(temporary)) {
       assertThat(left.filter(file -> file.toString().contains("rocksdb"))).isEmpty();
     }
   }
 
-  /** The process that the test above starts. */
+  @Test
+  void aProcessThatHasTheLibraryUnpacksNoOther() {
+    RocksDB.loadLibrary();
+    NativeLibrary.load(directory);
+    assertThat(directory).doesNotExist();
+  }
+
+  /** This process may have the library already. Returns the other one's temporary folder. */
+  private Path loadInAnotherProcess(Path from) throws Exception {
+    Path temporary = Files.createDirectory(parent.resolve("tmp"));
+    Process process =
+        ChildJvm.of(
+                List.of("-Djava.io.tmpdir=" + temporary), NativeLibraryTest.class, from.toString())
+            .start();
+    String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+    assertThat(process.waitFor()).as(output).isZero();
+    assertThat(output).contains("RocksDB 1");
+    return temporary;
+  }
+
+  /** That other process. */
   public static void main(String[] arguments) {
     NativeLibrary.load(Path.of(arguments[0]));
     System.out.println("RocksDB " + RocksDB.rocksdbVersion());
@@ -85,9 +93,9 @@ final class NativeLibraryTest {
   }
 
   @Test
-  void whereNothingCanBeWrittenRocksDbLoadsItsOwnWay() throws IOException {
+  void whereNothingCanBeWrittenRocksDbLoadsItsOwnWay() throws Exception {
     Path notAFolder = write("file", new byte[1]);
-    NativeLibrary.load(notAFolder.resolve("native"));
+    loadInAnotherProcess(notAFolder.resolve("native"));
     assertThat(notAFolder).isRegularFile();
   }
 

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.common;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** JVMs that tests start. */
+public final class ChildJvm {
+  /** None lives long enough to gain from the second compiler, or from a collector with threads. */
+  private static final List<String> QUICK =
+      List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData");
+
+  private ChildJvm() {}
+
+  /** One that runs {@code main} on this JVM's class path. Its errors are part of its output. */
+  public static ProcessBuilder of(List<String> flags, Class<?> main, String... arguments) {
+    return of(flags, System.getProperty("java.class.path"), main, arguments);
+  }
+
+  /** The same on another class path. */
+  public static ProcessBuilder of(
+      List<String> flags, String classPath, Class<?> main, String... arguments) {
+    List<String> command = new ArrayList<>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(QUICK);
+    command.addAll(flags);
+    command.addAll(List.of("-cp", classPath, main.getName()));
+    command.addAll(List.of(arguments));
+    return new ProcessBuilder(command).redirectErrorStream(true);
+  }
+}
