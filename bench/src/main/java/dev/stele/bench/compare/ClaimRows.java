@@ -7,6 +7,7 @@ import dev.stele.bench.compare.Runner.Bench.Session;
 import dev.stele.bench.load.ClosedLoop;
 import dev.stele.bench.load.ClosedLoop.LoopClient.Operation;
 import dev.stele.bench.load.Driver;
+import dev.stele.bench.load.LoadClock;
 import dev.stele.bench.load.Meter;
 import dev.stele.bench.load.WatchRun.WatchReport.Spread;
 import java.io.IOException;
@@ -23,7 +24,6 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.LongSupplier;
 import org.HdrHistogram.Histogram;
 
 /**
@@ -43,12 +43,12 @@ final class ClaimRows {
   private static final long REST_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
   private final ScheduledExecutorService timer;
-  private final LongSupplier nanoTime;
+  private final LoadClock clock;
   private final AtomicLong leases = new AtomicLong();
 
-  ClaimRows(ScheduledExecutorService timer, LongSupplier nanoTime) {
+  ClaimRows(ScheduledExecutorService timer, LoadClock clock) {
     this.timer = timer;
-    this.nanoTime = nanoTime;
+    this.clock = clock;
   }
 
   Measured measure(Session session, Row row, Duration measured)
@@ -104,7 +104,7 @@ final class ClaimRows {
       for (String owner : owners) {
         claimers.add(() -> session.driver().claim(POOL, owner, among).thenAccept(this::took));
       }
-      loop = new ClosedLoop(claimers, timer, nanoTime, () -> usedUp.getCount() == 0);
+      loop = new ClosedLoop(claimers, timer, clock, () -> usedUp.getCount() == 0);
     }
 
     private void took(Optional<String> item) {
@@ -118,12 +118,12 @@ final class ClaimRows {
     void run(long mostNanos, Sum sum) throws IOException, InterruptedException {
       try {
         CpuWindow cpu = new CpuWindow(session.cluster());
-        long from = nanoTime.getAsLong();
+        long from = clock.getAsLong();
         loop.meter().start(from);
         loop.start();
-        boolean before = !usedUp.await(mostNanos, TimeUnit.NANOSECONDS);
+        boolean before = !clock.await(usedUp, mostNanos);
         int claims = taken.size();
-        long to = nanoTime.getAsLong();
+        long to = clock.getAsLong();
         loop.meter().stop(to);
         cpu.end();
         loop.end();

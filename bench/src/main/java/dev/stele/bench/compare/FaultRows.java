@@ -10,6 +10,7 @@ import dev.stele.bench.compare.Runner.Bench.Session;
 import dev.stele.bench.load.ClosedLoop;
 import dev.stele.bench.load.ClosedLoop.LoopClient.Operation;
 import dev.stele.bench.load.Driver;
+import dev.stele.bench.load.LoadClock;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +19,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.LongSupplier;
 
 /** Measures failover and restart, by killing nodes. */
 final class FaultRows {
@@ -29,12 +29,12 @@ final class FaultRows {
 
   private final Times times;
   private final ScheduledExecutorService timer;
-  private final LongSupplier nanoTime;
+  private final LoadClock clock;
 
-  FaultRows(Times times, ScheduledExecutorService timer, LongSupplier nanoTime) {
+  FaultRows(Times times, ScheduledExecutorService timer, LoadClock clock) {
     this.times = times;
     this.timer = timer;
-    this.nanoTime = nanoTime;
+    this.clock = clock;
   }
 
   /** The median of several kills, each followed by a restart of the node. */
@@ -70,7 +70,7 @@ final class FaultRows {
       this.session = session;
       List<Operation> clients =
           Operations.of(row, session.driver()).stream().map(this::noticing).toList();
-      this.loop = new ClosedLoop(clients, timer, nanoTime, () -> false);
+      this.loop = new ClosedLoop(clients, timer, clock, () -> false);
     }
 
     /** A write that began after the old leader's end proves that there is a new one. */
@@ -82,7 +82,7 @@ final class FaultRows {
             .whenComplete(
                 (done, failure) -> {
                   if (after && failure == null) {
-                    firstNanos.accumulateAndGet(nanoTime.getAsLong(), Math::min);
+                    firstNanos.accumulateAndGet(clock.getAsLong(), Math::min);
                     acknowledged.countDown();
                   }
                 });
@@ -96,17 +96,17 @@ final class FaultRows {
       long killNanos;
       try {
         loop.start();
-        TimeUnit.SECONDS.sleep(1);
-        loop.meter().start(nanoTime.getAsLong());
-        killNanos = nanoTime.getAsLong();
+        clock.sleep(TimeUnit.SECONDS.toNanos(1));
+        loop.meter().start(clock.getAsLong());
+        killNanos = clock.getAsLong();
         cluster.kill(leader);
-        goneNanos.set(nanoTime.getAsLong());
+        goneNanos.set(clock.getAsLong());
         if (!acknowledged.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
           throw new IOException(
               "no write was acknowledged " + TIMEOUT_SECONDS + " s after the leader was killed");
         }
-        TimeUnit.SECONDS.sleep(1);
-        loop.meter().stop(nanoTime.getAsLong());
+        clock.sleep(TimeUnit.SECONDS.toNanos(1));
+        loop.meter().stop(clock.getAsLong());
         loop.end();
       } finally {
         loop.abandon();
@@ -119,13 +119,13 @@ final class FaultRows {
   /** Measures the restart of a killed follower that has many keys. */
   Measured restart(Session session) throws IOException, InterruptedException {
     Driver driver = session.driver();
-    Operations.fill(driver, RESTART_PREFIX, 0, times.restartKeys(), timer, nanoTime);
+    Operations.fill(driver, RESTART_PREFIX, 0, times.restartKeys(), timer, clock);
     Cluster cluster = session.cluster();
     int follower = (cluster.leader() + 1) % cluster.pids().size();
     cluster.kill(follower);
-    long from = nanoTime.getAsLong();
+    long from = clock.getAsLong();
     cluster.startAgain(follower);
-    double millis = (nanoTime.getAsLong() - from) / 1e6;
+    double millis = (clock.getAsLong() - from) / 1e6;
     return Measured.of(
         millis,
         String.format(

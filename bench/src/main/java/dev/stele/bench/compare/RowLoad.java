@@ -13,6 +13,7 @@ import dev.stele.bench.load.ClosedLoop;
 import dev.stele.bench.load.ClosedLoop.LoopClient.Operation;
 import dev.stele.bench.load.ClosedLoop.NothingYetException;
 import dev.stele.bench.load.Driver;
+import dev.stele.bench.load.LoadClock;
 import dev.stele.bench.load.WatchRun.WatchReport.Spread;
 import java.io.IOException;
 import java.time.Duration;
@@ -24,7 +25,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.LongSupplier;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
@@ -40,7 +40,7 @@ public final class RowLoad implements Bench {
 
   private final Times times;
   private final ScheduledExecutorService timer;
-  private final LongSupplier nanoTime;
+  private final LoadClock clock;
   private final WatchRows watches;
   private final ClaimRows claims;
   private final FaultRows faults;
@@ -51,28 +51,27 @@ public final class RowLoad implements Bench {
    * A load.
    *
    * @param timer for the loads; the caller closes it
-   * @param nanoTime a monotonic clock
+   * @param clock what times and waits go by
    */
-  public RowLoad(Times times, ScheduledExecutorService timer, LongSupplier nanoTime) {
+  public RowLoad(Times times, ScheduledExecutorService timer, LoadClock clock) {
     this.times = times;
     this.timer = timer;
-    this.nanoTime = nanoTime;
-    this.watches = new WatchRows(timer, nanoTime);
-    this.claims = new ClaimRows(timer, nanoTime);
-    this.faults = new FaultRows(times, timer, nanoTime);
+    this.clock = clock;
+    this.watches = new WatchRows(timer, clock);
+    this.claims = new ClaimRows(timer, clock);
+    this.faults = new FaultRows(times, timer, clock);
     this.first = new FirstSeconds(times.first());
   }
 
   @Override
   public void warmUp(List<Load> loads, Duration duration) throws IOException, InterruptedException {
     Driver first = loads.get(0).session().driver();
-    Operations.fill(first, Operations.PREFIX, 0, Operations.KEYS, timer, nanoTime);
+    Operations.fill(first, Operations.PREFIX, 0, Operations.KEYS, timer, clock);
     List<WarmUp.Step> steps = WarmUp.steps(loads, duration);
-    long lastStartNanos =
-        nanoTime.getAsLong() + duration.multipliedBy(WARM_UP_STRETCH_MAX).toNanos();
+    long lastStartNanos = clock.getAsLong() + duration.multipliedBy(WARM_UP_STRETCH_MAX).toNanos();
     @Nullable IOException failure = null;
     for (WarmUp.Step step : steps) {
-      if (nanoTime.getAsLong() - lastStartNanos > 0) {
+      if (clock.getAsLong() - lastStartNanos > 0) {
         throw new IOException("it took too long, and was not done to its end", failure);
       }
       IOException now = warm(step);
@@ -132,15 +131,15 @@ public final class RowLoad implements Bench {
       Duration settle,
       Duration measured)
       throws IOException, InterruptedException {
-    ClosedLoop loop = new ClosedLoop(clients, timer, nanoTime, () -> false);
+    ClosedLoop loop = new ClosedLoop(clients, timer, clock, () -> false);
     try {
       loop.start();
-      TimeUnit.NANOSECONDS.sleep(settle.toNanos());
+      clock.sleep(settle.toNanos());
       CpuWindow cpu = new CpuWindow(session.cluster());
-      long from = nanoTime.getAsLong();
+      long from = clock.getAsLong();
       loop.meter().start(from);
-      TimeUnit.NANOSECONDS.sleep(measured.toNanos());
-      long to = nanoTime.getAsLong();
+      clock.sleep(measured.toNanos());
+      long to = clock.getAsLong();
       loop.meter().stop(to);
       cpu.end();
       loop.end();

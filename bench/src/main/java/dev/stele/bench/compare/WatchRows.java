@@ -7,6 +7,7 @@ import dev.stele.bench.compare.Runner.Bench.Session;
 import dev.stele.bench.load.ClosedLoop;
 import dev.stele.bench.load.ClosedLoop.NothingYetException;
 import dev.stele.bench.load.Driver;
+import dev.stele.bench.load.LoadClock;
 import dev.stele.bench.load.OpenLoop;
 import dev.stele.bench.load.WatchRun.WatchReport.Spread;
 import java.io.IOException;
@@ -19,7 +20,6 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.function.LongSupplier;
 import org.HdrHistogram.ConcurrentHistogram;
 import org.HdrHistogram.Histogram;
 
@@ -30,24 +30,24 @@ final class WatchRows {
   private static final long DRAIN_MILLIS = 5_000;
 
   private final ScheduledExecutorService timer;
-  private final LongSupplier nanoTime;
+  private final LoadClock clock;
 
-  WatchRows(ScheduledExecutorService timer, LongSupplier nanoTime) {
+  WatchRows(ScheduledExecutorService timer, LoadClock clock) {
     this.timer = timer;
-    this.nanoTime = nanoTime;
+    this.clock = clock;
   }
 
   /** Measures the delay at a steady rate of writes. */
   Measured delay(Session session, Row row, Duration settle, Duration measured)
       throws IOException, InterruptedException {
-    try (Watchers watchers = new Watchers(nanoTime)) {
+    try (Watchers watchers = new Watchers(clock)) {
       watchers.open(session.driver(), Operations.WATCHED, row.clients());
       LongAdder acknowledged = new LongAdder();
       LongAdder failed = new LongAdder();
       OpenLoop writes =
           new OpenLoop(
               PUTS_PER_SECOND,
-              nanoTime,
+              clock,
               (number, dueNanos) -> {
                 byte[] value = Operations.stamped(Operations.value((int) number), dueNanos);
                 var unused =
@@ -62,11 +62,11 @@ final class WatchRows {
       CpuWindow cpu;
       long before;
       try {
-        TimeUnit.NANOSECONDS.sleep(settle.toNanos());
+        clock.sleep(settle.toNanos());
         cpu = new CpuWindow(session.cluster());
         before = watchers.delivered();
         watchers.measure(measured.toNanos());
-        TimeUnit.NANOSECONDS.sleep(measured.toNanos());
+        clock.sleep(measured.toNanos());
       } finally {
         writing.cancel(false);
       }
@@ -87,25 +87,22 @@ final class WatchRows {
   /** Measures the events a second while clients write as fast as possible. */
   Measured saturated(Session session, Row row, Duration settle, Duration measured)
       throws IOException, InterruptedException {
-    try (Watchers watchers = new Watchers(nanoTime)) {
+    try (Watchers watchers = new Watchers(clock)) {
       watchers.open(session.driver(), Operations.WATCHED, row.clients());
       ClosedLoop loop =
           new ClosedLoop(
-              Operations.watched(session.driver(), WRITERS, nanoTime),
-              timer,
-              nanoTime,
-              () -> false);
+              Operations.watched(session.driver(), WRITERS, clock), timer, clock, () -> false);
       try {
         loop.start();
-        TimeUnit.NANOSECONDS.sleep(settle.toNanos());
+        clock.sleep(settle.toNanos());
         CpuWindow cpu = new CpuWindow(session.cluster());
-        long from = nanoTime.getAsLong();
+        long from = clock.getAsLong();
         loop.meter().start(from);
         long before = watchers.delivered();
         watchers.measure(measured.toNanos());
-        TimeUnit.NANOSECONDS.sleep(measured.toNanos());
+        clock.sleep(measured.toNanos());
         long events = watchers.delivered() - before;
-        long to = nanoTime.getAsLong();
+        long to = clock.getAsLong();
         loop.meter().stop(to);
         cpu.end();
         loop.end();
@@ -169,13 +166,13 @@ final class WatchRows {
     private final List<AutoCloseable> watches = new ArrayList<>();
     private final Histogram delayMicros = new ConcurrentHistogram(1, DELAY_MAX_MICROS, 3);
     private final LongAdder delivered = new LongAdder();
-    private final LongSupplier nanoTime;
+    private final LoadClock clock;
     private volatile long fromNanos;
     private volatile long toNanos;
 
-    Watchers(LongSupplier nanoTime) {
-      this.nanoTime = nanoTime;
-      this.fromNanos = nanoTime.getAsLong();
+    Watchers(LoadClock clock) {
+      this.clock = clock;
+      this.fromNanos = clock.getAsLong();
       this.toNanos = fromNanos;
     }
 
@@ -187,13 +184,13 @@ final class WatchRows {
 
     /** Begins the measured time: writes count that are due in it. */
     void measure(long nanos) {
-      long from = nanoTime.getAsLong();
+      long from = clock.getAsLong();
       toNanos = from + nanos;
       fromNanos = from;
     }
 
     private void changed(byte[] value) {
-      long now = nanoTime.getAsLong();
+      long now = clock.getAsLong();
       delivered.increment();
       long due = ByteBuffer.wrap(value).getLong();
       if (due - fromNanos >= 0 && toNanos - due > 0) {
@@ -211,9 +208,9 @@ final class WatchRows {
      * Waits until there were this many events; returns how many are missing after the time limit.
      */
     long awaitDelivered(long events, long boundMillis) throws InterruptedException {
-      long end = nanoTime.getAsLong() + TimeUnit.MILLISECONDS.toNanos(boundMillis);
-      while (delivered() < events && end - nanoTime.getAsLong() > 0) {
-        TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
+      long end = clock.getAsLong() + TimeUnit.MILLISECONDS.toNanos(boundMillis);
+      while (delivered() < events && end - clock.getAsLong() > 0) {
+        clock.sleep(TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS));
       }
       return Math.max(0, events - delivered());
     }

@@ -17,7 +17,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +37,7 @@ public final class LoadRun {
   private final LoadOptions options;
   private final List<Driver> connections;
   private final ScheduledExecutorService timer;
-  private final LongSupplier nanoTime;
+  private final LoadClock clock;
   private final long run;
   private final Meter meter;
   private final List<KeyWrites> writes;
@@ -48,19 +47,19 @@ public final class LoadRun {
    *
    * @param connections are shared by the clients; the caller closes them
    * @param timer waits, and nothing else; the caller closes it
-   * @param nanoTime a monotonic clock
+   * @param clock what times and waits go by
    * @param run identifies the run in its values, to distinguish them from those of earlier runs
    */
   public LoadRun(
       LoadOptions options,
       List<Driver> connections,
       ScheduledExecutorService timer,
-      LongSupplier nanoTime,
+      LoadClock clock,
       long run) {
     this.options = options;
     this.connections = List.copyOf(connections);
     this.timer = timer;
-    this.nanoTime = nanoTime;
+    this.clock = clock;
     this.run = run;
     this.meter = new Meter(options.rate() > 0);
     this.writes = Stream.generate(KeyWrites::new).limit(options.keys()).toList();
@@ -81,10 +80,10 @@ public final class LoadRun {
     ClosedLoop loop = loop();
     loop.start();
     wait(options.warmup(), progress, true);
-    long from = nanoTime.getAsLong();
+    long from = clock.getAsLong();
     meter.start(from);
     wait(options.duration(), progress, false);
-    long to = nanoTime.getAsLong();
+    long to = clock.getAsLong();
     meter.stop(to);
     loop.end(to, DRAIN);
     LoadReport.Verification verification = options.verify() ? verifier.verify(run, writes) : null;
@@ -100,12 +99,10 @@ public final class LoadRun {
     return new ClosedLoop(
         clients,
         connections.get(0)::classify,
-        options.rate() > 0
-            ? new Pacer.Steady(options.rate(), nanoTime)
-            : Pacer.closedLoop(nanoTime),
+        options.rate() > 0 ? new Pacer.Steady(options.rate(), clock) : Pacer.closedLoop(clock),
         meter,
         timer,
-        nanoTime,
+        clock,
         () -> false);
   }
 
@@ -119,18 +116,18 @@ public final class LoadRun {
   }
 
   private WriteVerifier verifier() {
-    return new WriteVerifier(options, connections, timer, nanoTime);
+    return new WriteVerifier(options, connections, timer, clock);
   }
 
   private void wait(Duration duration, Consumer<Progress> progress, boolean warmup)
       throws InterruptedException {
-    long end = nanoTime.getAsLong() + duration.toNanos();
+    long end = clock.getAsLong() + duration.toNanos();
     long before = meter.operations();
     long left;
-    while ((left = end - nanoTime.getAsLong()) > 0) {
-      TimeUnit.NANOSECONDS.sleep(Math.min(left, TICK.toNanos()));
+    while ((left = end - clock.getAsLong()) > 0) {
+      clock.sleep(Math.min(left, TICK.toNanos()));
       long now = meter.operations();
-      Duration remaining = Duration.ofNanos(Math.max(0, end - nanoTime.getAsLong()));
+      Duration remaining = Duration.ofNanos(Math.max(0, end - clock.getAsLong()));
       progress.accept(new Progress(warmup, remaining, now - before, meter.failures()));
       before = now;
     }

@@ -42,7 +42,7 @@ public final class WatchRun {
   private final WatchOptions options;
   private final WatchFeed feed;
   private final ScheduledExecutorService timer;
-  private final LongSupplier nanoTime;
+  private final LoadClock clock;
   private final Duration drain;
   private final SteadyWriter writer;
   private final WatchGroup live;
@@ -54,15 +54,15 @@ public final class WatchRun {
    *
    * @param driver writes; the caller closes it, and {@code feed}
    * @param timer times the writes, and nothing else
-   * @param nanoTime a monotonic clock
+   * @param clock what times and waits go by
    */
   public WatchRun(
       WatchOptions options,
       WatchFeed feed,
       Driver driver,
       ScheduledExecutorService timer,
-      LongSupplier nanoTime) {
-    this(options, feed, driver, timer, nanoTime, DRAIN);
+      LoadClock clock) {
+    this(options, feed, driver, timer, clock, DRAIN);
   }
 
   /**
@@ -75,17 +75,17 @@ public final class WatchRun {
       WatchFeed feed,
       Driver driver,
       ScheduledExecutorService timer,
-      LongSupplier nanoTime,
+      LoadClock clock,
       Duration drain) {
     this.options = options;
     this.drain = drain;
     this.feed = feed;
     this.timer = timer;
-    this.nanoTime = nanoTime;
-    this.writer = new SteadyWriter(options, driver, nanoTime);
-    this.live = new WatchGroup(options.watchers(), nanoTime);
-    this.stalled = new WatchGroup(options.stalled(), nanoTime);
-    this.past = new CatchUpWatch(nanoTime);
+    this.clock = clock;
+    this.writer = new SteadyWriter(options, driver, clock);
+    this.live = new WatchGroup(options.watchers(), clock);
+    this.stalled = new WatchGroup(options.stalled(), clock);
+    this.past = new CatchUpWatch(clock);
   }
 
   /**
@@ -112,7 +112,7 @@ public final class WatchRun {
   private WatchReport measure(Consumer<String> progress) throws InterruptedException {
     ScheduledFuture<?> writing = writer.start(timer);
     pass(options.warmup(), progress, "warming up");
-    long beganNanos = nanoTime.getAsLong();
+    long beganNanos = clock.getAsLong();
     live.measure(true);
     writer.measure(true);
     if (options.fromRevision() > 0) {
@@ -122,7 +122,7 @@ public final class WatchRun {
     pass(options.duration(), progress, "measuring");
     live.measure(false);
     writer.measure(false);
-    double seconds = (nanoTime.getAsLong() - beganNanos) / 1e9;
+    double seconds = (clock.getAsLong() - beganNanos) / 1e9;
     writing.cancel(false);
     settle(() -> writer.underWay() == 0);
     Optional<Long> catchUp =
@@ -133,10 +133,10 @@ public final class WatchRun {
 
   /** Resumes the stalled watches, and measures how long they take to catch up. */
   private long catchUpMillis() throws InterruptedException {
-    long beganNanos = nanoTime.getAsLong();
+    long beganNanos = clock.getAsLong();
     stalled.goOn();
     settle(() -> behind(stalled) == 0);
-    return TimeUnit.NANOSECONDS.toMillis(nanoTime.getAsLong() - beganNanos);
+    return TimeUnit.NANOSECONDS.toMillis(clock.getAsLong() - beganNanos);
   }
 
   private int behind(WatchGroup watches) {
@@ -179,8 +179,8 @@ public final class WatchRun {
 
   private void pass(Duration time, Consumer<String> progress, String what)
       throws InterruptedException {
-    long endNanos = nanoTime.getAsLong() + time.toNanos();
-    for (long left = time.toNanos(); left > 0; left = endNanos - nanoTime.getAsLong()) {
+    long endNanos = clock.getAsLong() + time.toNanos();
+    for (long left = time.toNanos(); left > 0; left = endNanos - clock.getAsLong()) {
       progress.accept(
           String.format(
               Locale.ROOT,
@@ -188,7 +188,7 @@ public final class WatchRun {
               what,
               live.measured(),
               TimeUnit.NANOSECONDS.toSeconds(left)));
-      Thread.sleep(Math.min(TICK_MILLIS, 1 + TimeUnit.NANOSECONDS.toMillis(left)));
+      clock.sleep(Math.min(TimeUnit.MILLISECONDS.toNanos(TICK_MILLIS), left));
     }
   }
 
@@ -197,9 +197,9 @@ public final class WatchRun {
    * missing.
    */
   private void settle(Settled settled) throws InterruptedException {
-    long endNanos = nanoTime.getAsLong() + drain.toNanos();
-    while (!settled.now() && nanoTime.getAsLong() - endNanos < 0) {
-      Thread.sleep(LOOK_MILLIS);
+    long endNanos = clock.getAsLong() + drain.toNanos();
+    while (!settled.now() && clock.getAsLong() - endNanos < 0) {
+      clock.sleep(TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS));
     }
   }
 

@@ -115,7 +115,9 @@ public final class FakeContender implements Contender {
 
   /** Three nodes that are none. */
   public static final class FakeCluster implements Cluster, Driver {
-    private final ExecutorService answers = Executors.newSingleThreadExecutor();
+    /** The thread that answers. */
+    final ExecutorService answers = Executors.newSingleThreadExecutor();
+
     private final Map<String, byte[]> values = new ConcurrentHashMap<>();
     private final Queue<String> idle = new ConcurrentLinkedQueue<>();
     private final List<Consumer<byte[]>> watchers = new CopyOnWriteArrayList<>();
@@ -141,8 +143,8 @@ public final class FakeContender implements Contender {
     /** The most items of a pool. */
     public volatile int poolItems = Integer.MAX_VALUE;
 
-    /** Longer than any row of these tests. */
-    private static final long SLOW_MILLIS = 300;
+    /** The answer to all slow claims, which the test gives. */
+    final CompletableFuture<Optional<String>> slowClaim = new CompletableFuture<>();
 
     /** Pools that are filled before claims are slow. */
     public volatile int quickFills = Integer.MAX_VALUE;
@@ -234,7 +236,9 @@ public final class FakeContender implements Contender {
               Optional.ofNullable(values.get(key))
                   .map(value -> new Found(0, ByteBuffer.wrap(value)))
                   .orElseThrow(NoSuchElementException::new),
-          CompletableFuture.delayedExecutor(readMillis, TimeUnit.MILLISECONDS, answers));
+          readMillis == 0
+              ? answers
+              : CompletableFuture.delayedExecutor(readMillis, TimeUnit.MILLISECONDS, answers));
     }
 
     @Override
@@ -287,9 +291,7 @@ public final class FakeContender implements Contender {
     public CompletableFuture<Optional<String>> claim(String pool, String lease, int among) {
       this.among.add(among);
       if (fills.get() > quickFills) {
-        return CompletableFuture.supplyAsync(
-            Optional::empty,
-            CompletableFuture.delayedExecutor(SLOW_MILLIS, TimeUnit.MILLISECONDS, answers));
+        return slowClaim;
       }
       return later(() -> Optional.ofNullable(twice ? idle.peek() : idle.poll()));
     }

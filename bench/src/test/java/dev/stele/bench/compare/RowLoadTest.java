@@ -11,10 +11,14 @@ import dev.stele.bench.compare.Results.Measured;
 import dev.stele.bench.compare.Runner.Bench.Load;
 import dev.stele.bench.compare.Runner.Bench.Session;
 import dev.stele.bench.load.ClosedLoop.NothingYetException;
+import dev.stele.bench.load.LoadClock;
+import dev.stele.bench.load.SteppedClock;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -38,18 +42,17 @@ final class RowLoadTest {
           2,
           500);
 
-  private static final int MOST_TRIES = 50;
-
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
-  private final RowLoad bench = new RowLoad(SHORT, timer, System::nanoTime);
   private final FakeContender contender = new FakeContender("fake");
   private FakeCluster cluster;
   private Session session;
+  private RowLoad bench;
 
   @BeforeEach
   void start() throws IOException {
     cluster = (FakeCluster) contender.start(Path.of("unused"), 24_000);
     session = new Session(cluster, cluster);
+    bench = new RowLoad(SHORT, timer, new SteppedClock(timer, cluster.answers));
   }
 
   @AfterEach
@@ -58,19 +61,8 @@ final class RowLoadTest {
     timer.shutdownNow();
   }
 
-  /** On a busy machine, nothing may happen in so short a time. Then it is measured again. */
   private Measured measure(Row row) throws IOException, InterruptedException {
-    for (int tries = 1; ; tries++) {
-      cluster.fills.set(0);
-      cluster.released.clear();
-      try {
-        return bench.measure(session, row);
-      } catch (NothingYetException busy) {
-        if (tries == MOST_TRIES) {
-          throw busy;
-        }
-      }
-    }
+    return bench.measure(session, row);
   }
 
   @ParameterizedTest
@@ -105,6 +97,18 @@ final class RowLoadTest {
   void aRestOfTheTimeInWhichNothingIsClaimedIsTimeThatCounts() throws Exception {
     cluster.poolItems = 40;
     cluster.quickFills = 1;
+    LoadClock clock =
+        new SteppedClock(timer, cluster.answers) {
+          @Override
+          public boolean await(CountDownLatch sooner, long nanos) throws InterruptedException {
+            boolean open = super.await(sooner, nanos);
+            if (!open) {
+              cluster.slowClaim.complete(Optional.empty());
+            }
+            return open;
+          }
+        };
+    bench = new RowLoad(SHORT, timer, clock);
     Measured measured = measure(Row.CLAIMS);
     assertThat(measured.operations()).isEqualTo(40);
     assertThat(measured.seconds()).isGreaterThanOrEqualTo(0.099);
@@ -168,6 +172,7 @@ final class RowLoadTest {
   void eachLoadIsWarmedUpAlsoWhenAnotherOneDoesNothing() throws Exception {
     FakeCluster refusing = (FakeCluster) contender.start(Path.of("unused"), 24_000);
     refusing.refusing = true;
+    bench = new RowLoad(SHORT, timer, new SteppedClock(timer, cluster.answers, refusing.answers));
     Load failing = new Load(new Session(cluster, refusing), List.of(Row.PUT_64));
     Load working = new Load(session, List.of(Row.PUT_1));
     try {
@@ -185,7 +190,13 @@ final class RowLoadTest {
   void whatIsTooSlowForItsShareOfTheWarmUpIsNoFailure() throws Exception {
     Load load = new Load(session, List.of(Row.GET_64));
     bench.warmUp(List.of(load), Duration.ofMillis(50));
-    cluster.readMillis = 2 * SHORT.measured(Row.GET_64).toMillis();
+    cluster.readMillis = 1_000;
+    LoadClock hasty =
+        new SteppedClock() {
+          @Override
+          public void sleep(long nanos) {}
+        };
+    bench = new RowLoad(SHORT, timer, hasty);
     assertThatThrownBy(() -> bench.measure(session, Row.GET_64))
         .isInstanceOf(NothingYetException.class);
     assertThatCode(() -> bench.warmUp(List.of(load), Duration.ofMillis(50)))

@@ -31,6 +31,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -42,6 +43,7 @@ final class LeaseRunTest {
   private static final Duration SHORT = Duration.ofSeconds(1);
 
   private final AtomicInteger released = new AtomicInteger();
+  private final Queue<Runnable> renewals = new ConcurrentLinkedQueue<>();
 
   private static <T> T pretend(Class<T> type, InvocationHandler handler) {
     return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
@@ -66,14 +68,16 @@ final class LeaseRunTest {
             });
   }
 
-  /** Renewals that come a moment later, in the measured time. */
-  private static Object listen(LeaseHandle lease, LeaseListener listener) {
-    CompletableFuture<Void> unused =
-        CompletableFuture.runAsync(
-            () -> listener.onRenewed(lease, Duration.ofMillis(3)),
-            CompletableFuture.delayedExecutor(
-                SHORT.toMillis() / 2, java.util.concurrent.TimeUnit.MILLISECONDS));
+  private Object listen(LeaseHandle lease, LeaseListener listener) {
+    renewals.add(() -> listener.onRenewed(lease, Duration.ofMillis(3)));
     return null;
+  }
+
+  /** Renews each lease once, when the run tells that it measures. */
+  private void renewAt(String progress) {
+    while (progress.contains("renewals") && !renewals.isEmpty()) {
+      renewals.remove().run();
+    }
   }
 
   private CompletableFuture<LeaseChange> release(int number) {
@@ -127,7 +131,7 @@ final class LeaseRunTest {
               return CompletableFuture.completedFuture(handle(each, state));
             });
     HoldReport report =
-        new HoldRun(options(5), List.of(store(leases)), System::nanoTime).run(text -> {});
+        new HoldRun(options(5), List.of(store(leases)), System::nanoTime).run(this::renewAt);
     assertThat(report.renewals()).isEqualTo(5);
     assertThat(report.roundTrip().p50Micros()).isBetween(2_990L, 3_010L);
     assertThat(report.lost()).isEqualTo(1);

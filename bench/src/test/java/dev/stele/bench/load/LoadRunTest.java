@@ -31,6 +31,7 @@ final class LoadRunTest {
       Executors.newSingleThreadScheduledExecutor(
           task -> new Thread(null, task, "timer", SMALL_STACK_BYTES));
   private final ExecutorService pool = Executors.newFixedThreadPool(2);
+  private LoadClock clock = new SteppedClock(timer, pool);
 
   @AfterEach
   void stop() {
@@ -113,7 +114,7 @@ final class LoadRunTest {
         .isTrue();
     LoadOptions options = options(Operation.PUT, 4, 8, true);
     LoadReport report =
-        new LoadRun(options, List.of(driver), timer, System::nanoTime, RUN + 1)
+        new LoadRun(options, List.of(driver), timer, clock, RUN + 1)
             .run(progress -> driver.put("config/bench/000000", new byte[64]).join());
     assertThat(report.verification().foreign()).isEqualTo(1);
   }
@@ -140,8 +141,7 @@ final class LoadRunTest {
     driver.put("config/bench/letter", new byte[64]).join();
     for (Operation operation : Operation.values()) {
       LoadRun run =
-          new LoadRun(
-              options(operation, 4, 300, false), List.of(driver), timer, System::nanoTime, RUN);
+          new LoadRun(options(operation, 4, 300, false), List.of(driver), timer, clock, RUN);
       run.run(progress -> {});
       driver.put("config/bench/000007", new byte[64]).join();
       assertThat(run.cleanUp()).isZero();
@@ -179,6 +179,8 @@ final class LoadRunTest {
   /** One client of a driver that takes 10 ms each time, and is asked for five times as much. */
   @Test
   void aLoadByRateCountsAllThatWasDueHoweverLateItBegins() throws Exception {
+    // The driver goes by the real clock. A busy machine makes it slower still, which does no harm.
+    clock = System::nanoTime;
     Executor slow = CompletableFuture.delayedExecutor(10, TimeUnit.MILLISECONDS, pool);
     LoadReport report =
         run(new FakeDriver(slow, Fault.NONE), byRate(1, Duration.ofMillis(200), 500));
@@ -205,7 +207,7 @@ final class LoadRunTest {
             options(Operation.PUT, 1, 1, false),
             List.of(new FakeDriver(pool, Fault.NONE)),
             timer,
-            System::nanoTime,
+            clock,
             RUN)
         .run(told::add);
     assertThat(told).extracting(LoadRun.Progress::warmup).contains(true, false);
@@ -217,7 +219,7 @@ final class LoadRunTest {
   }
 
   private LoadReport run(FakeDriver driver, LoadOptions options) throws Exception {
-    return new LoadRun(options, List.of(driver), timer, System::nanoTime, RUN).run(progress -> {});
+    return new LoadRun(options, List.of(driver), timer, clock, RUN).run(progress -> {});
   }
 
   private static LoadOptions options(Operation operation, int clients, int keys, boolean verify) {

@@ -92,7 +92,7 @@ final class WatchRunTest {
   }
 
   private WatchRun watchRun(WatchOptions options, Duration drain) {
-    return new WatchRun(options, store, store, timer, System::nanoTime, drain);
+    return new WatchRun(options, store, store, timer, new SteppedClock(timer), drain);
   }
 
   private static WatchOptions options(int watchers, int stalled, boolean ownKeys, long from) {

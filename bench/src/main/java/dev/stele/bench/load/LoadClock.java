@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.bench.load;
+
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/** A monotonic clock in nanoseconds, by which a load also waits while it is measured. */
+@FunctionalInterface
+public interface LoadClock extends LongSupplier {
+  /** Waits until {@code sooner} is open or the time is over; tells whether it is open. */
+  default boolean await(CountDownLatch sooner, long nanos) throws InterruptedException {
+    return sooner.await(nanos, TimeUnit.NANOSECONDS);
+  }
+
+  /** Waits until the time is over. */
+  default void sleep(long nanos) throws InterruptedException {
+    boolean unusedOpen = await(new CountDownLatch(1), nanos);
+  }
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.bench.load;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * A clock that goes on only while somebody waits by it, and only after the threads of the load have
+ * had a turn. So a short measured time has work in it however busy the machine is.
+ */
+public class SteppedClock implements LoadClock {
+  private static final long LEAST_STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+  private static final int MOST_STEPS = 100;
+
+  private final List<Executor> workers;
+  private final AtomicLong now = new AtomicLong();
+
+  public SteppedClock(Executor... workers) {
+    this.workers = List.of(workers);
+  }
+
+  /** No two looks are at the same time. */
+  @Override
+  public long getAsLong() {
+    return now.incrementAndGet();
+  }
+
+  @Override
+  public boolean await(CountDownLatch sooner, long nanos) throws InterruptedException {
+    long step = Math.max(LEAST_STEP_NANOS, nanos / MOST_STEPS);
+    for (long left = nanos; left > 0; left -= step) {
+      // The load's timers go by the real clock.
+      boolean open = sooner.await(LEAST_STEP_NANOS, TimeUnit.NANOSECONDS);
+      workers.forEach(worker -> CompletableFuture.runAsync(() -> {}, worker).join());
+      now.addAndGet(Math.min(step, left));
+      if (open) {
+        return true;
+      }
+    }
+    return sooner.getCount() == 0;
+  }
+}
