@@ -6,7 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MonitorInfo;
 import java.lang.management.ThreadInfo;
+import java.util.Map;
 import java.util.Queue;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
@@ -17,10 +19,17 @@ final class Monitors {
   /** Has validators run one at a time, which is all that it is for: nothing else waits for it. */
   private static final String OF_VERDICTS = "dev.stele.client.internal.replica.ViewPublisher";
 
+  /** A look takes a millisecond, and tests of limits do one thing ten thousand times. */
+  private static final int MOST_LOOKS_AT_ONE_THING = 200;
+
   private final Queue<String> held = new ConcurrentLinkedQueue<>();
+  private final Map<String, Integer> looks = new ConcurrentHashMap<>();
 
   /** Something leaves the client on this thread. */
   void look(String what) {
+    if (looks.merge(what, 1, Integer::sum) > MOST_LOOKS_AT_ONE_THING) {
+      return;
+    }
     long[] self = {Thread.currentThread().getId()};
     ThreadInfo info = ManagementFactory.getThreadMXBean().getThreadInfo(self, true, false)[0];
     for (MonitorInfo monitor : info.getLockedMonitors()) {

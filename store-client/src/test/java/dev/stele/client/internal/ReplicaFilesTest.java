@@ -54,6 +54,12 @@ final class ReplicaFilesTest {
     return cluster.a.watches.last();
   }
 
+  /** If each lot were zero, the client would look for the store every millisecond. */
+  private void stopTheStore() throws InterruptedException {
+    cluster.stop("a:1");
+    cluster.time.random = 0.05;
+  }
+
   private ReplicaBuilder draft() {
     return cluster.client("a:1").replica(Selector.prefix("desired/"));
   }
@@ -182,7 +188,7 @@ final class ReplicaFilesTest {
   @Test
   void withTheStoreAwayItAnswersFromItsCopyAndConvergesLater() throws Exception {
     leaveCopy();
-    cluster.stop("a:1");
+    stopTheStore();
     cluster.time.wallClockGoesOn(Duration.ofMinutes(3));
     try (Replica replica = withCopy().start()) {
       replica.awaitReady(Duration.ZERO);
@@ -339,7 +345,7 @@ final class ReplicaFilesTest {
 
   @Test
   void aPlaceThatIsBackBeforeTheStoreIsLookedAtAgain() throws Exception {
-    cluster.stop("a:1");
+    stopTheStore();
     try (Replica replica = withPlace().start()) {
       assertThatThrownBy(replica::view).isInstanceOf(UnavailableException.class);
       published.publish(20, "desired/a");
