@@ -64,6 +64,8 @@
     <tests.left-out>long</tests.left-out>
     <tests.simulations>1</tests.simulations>
     <tests.tries>1000</tests.tries>
+    <!-- No test runs the same code long enough to gain from the second compiler, or from a collector with threads. -->
+    <tests.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</tests.jvm>
     <!-- Each module names its own. -->
     <automatic.module.name>dev.stele.parent</automatic.module.name>
 
@@ -520,8 +522,7 @@
             <runOrder>alphabetical</runOrder>
             <!-- Most of them wait for others most of the time. Those that load real processes (*IT) run alone. -->
             <forkCount>5</forkCount>
-            <!-- None runs the same code long enough to gain from the second compiler, or from a collector with threads. -->
-            <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+            <argLine>${tests.jvm}</argLine>
             <trimStackTrace>true</trimStackTrace>
             <excludedGroups>${tests.left-out}</excludedGroups>
             <properties>
@@ -547,8 +548,12 @@
             <runOrder>alphabetical</runOrder>
             <!-- They start processes and wait for them. -->
             <forkCount>2</forkCount>
+            <argLine>${tests.jvm}</argLine>
             <trimStackTrace>true</trimStackTrace>
             <excludedGroups>${tests.left-out}</excludedGroups>
+            <systemPropertyVariables>
+              <simulations>${tests.simulations}</simulations>
+            </systemPropertyVariables>
           </configuration>
         </plugin>
         <plugin>

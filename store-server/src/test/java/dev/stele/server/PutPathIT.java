@@ -13,6 +13,7 @@ import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.PutRequest;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.ChildJvm;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.testing.FreePorts;
 import io.grpc.ManagedChannel;
@@ -76,17 +77,11 @@ final class PutPathIT {
     Files.deleteIfExists(report);
     Path output = directory.resolve("output");
     Process nodes =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xmx512m",
-                "-XX:TieredStopAtLevel=1",
-                "-javaagent:" + agent(directory),
-                "-cp",
-                System.getProperty("java.class.path"),
-                Nodes.class.getName(),
+        ChildJvm.of(
+                List.of("-Xmx512m", "-javaagent:" + agent(directory)),
+                Nodes.class,
                 directory.toString(),
                 report.toString())
-            .redirectErrorStream(true)
             .redirectOutput(output.toFile())
             .start();
     try {

@@ -3,6 +3,7 @@ package dev.stele.server.consensus;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.stele.server.common.ChildJvm;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.consensus.CheckpointDownloader.CopyTarget;
 import dev.stele.server.consensus.ratis.ConsensusSettings;
@@ -32,13 +33,13 @@ final class VoterProcess implements AutoCloseable {
    * @param syncs whether it makes its votes durable, as every node does
    */
   VoterProcess(Path directory, List<NodeAddress> nodes, boolean syncs) throws IOException {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(List.of("-Xmx128m", "-cp", System.getProperty("java.class.path")));
-    command.addAll(List.of(VoterProcess.class.getName(), directory.toString()));
-    command.add(syncs ? "syncing" : FORGETFUL);
-    nodes.forEach(node -> command.addAll(List.of(node.id(), node.api(), node.raft())));
-    process = new ProcessBuilder(command).redirectErrorStream(true).start();
+    List<String> arguments = new ArrayList<>();
+    arguments.add(directory.toString());
+    arguments.add(syncs ? "syncing" : FORGETFUL);
+    nodes.forEach(node -> arguments.addAll(List.of(node.id(), node.api(), node.raft())));
+    process =
+        ChildJvm.of(List.of("-Xmx128m"), VoterProcess.class, arguments.toArray(String[]::new))
+            .start();
     BufferedReader output = process.inputReader(UTF_8);
     List<String> lines = new ArrayList<>();
     for (String line = output.readLine(); ; line = output.readLine()) {

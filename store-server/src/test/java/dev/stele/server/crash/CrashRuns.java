@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.crash;
 
+import dev.stele.server.common.ChildJvm;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -19,15 +19,6 @@ import org.rocksdb.util.Environment;
 
 /** Starts {@link CrashProcess}es, with the rules of a crash and of a mutant. */
 final class CrashRuns {
-  /** To start quickly: it does not live long enough to become fast. */
-  private static final List<String> JVM =
-      List.of(
-          "-Xmx96m",
-          "-XX:+UseSerialGC",
-          "-XX:TieredStopAtLevel=1",
-          "-Xshare:auto",
-          "-Dslf4j.internal.verbosity=ERROR");
-
   private final Path directory;
   private final Optional<Mutant> mutant;
   private final String classPath;
@@ -82,16 +73,22 @@ final class CrashRuns {
             + Rules.SHORT_SLACK
             + crash.step().map(Step::rule).orElse("")
             + mutant.map(Mutant::rules).orElse(""));
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(JVM);
-    command.add("-Djava.library.path=" + directory);
-    command.add("-javaagent:" + byteman() + "=script:" + rules);
-    command.addAll(List.of("-cp", classPath, CrashProcess.class.getName()));
-    command.addAll(List.of(store.toString(), log.toString()));
-    command.addAll(List.of(Long.toString(logSeed), Long.toString(runSeed)));
-    command.add(crash.argument());
-    return new ProcessBuilder(command).redirectErrorStream(true).start();
+    List<String> flags =
+        List.of(
+            "-Xmx96m",
+            "-Dslf4j.internal.verbosity=ERROR",
+            "-Djava.library.path=" + directory,
+            "-javaagent:" + byteman() + "=script:" + rules);
+    return ChildJvm.of(
+            flags,
+            classPath,
+            CrashProcess.class,
+            store.toString(),
+            log.toString(),
+            Long.toString(logSeed),
+            Long.toString(runSeed),
+            crash.argument())
+        .start();
   }
 
   private static Path byteman() {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage;
 
+import dev.stele.server.common.ChildJvm;
 import dev.stele.server.port.Checkpoints.Checkpoint;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 
 /** A process that copies the state of one store to another again and again, until it is killed. */
 final class CopyProcess {
@@ -14,15 +16,7 @@ final class CopyProcess {
   private CopyProcess() {}
 
   static Process start(Path directory) throws IOException {
-    return new ProcessBuilder(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-Xmx128m",
-            "-cp",
-            System.getProperty("java.class.path"),
-            CopyProcess.class.getName(),
-            directory.toString())
-        .redirectErrorStream(true)
-        .start();
+    return ChildJvm.of(List.of("-Xmx128m"), CopyProcess.class, directory.toString()).start();
   }
 
   static Path source(Path directory) {

@@ -3,6 +3,7 @@ package dev.stele.server.storage;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.stele.server.common.ChildJvm;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.FactCommands.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
@@ -47,16 +48,7 @@ final class StoreProcess {
 
   /** Starts {@code duty} on {@code directory}. Errors appear in the output too. */
   static Process start(String heap, String duty, Path directory) throws IOException {
-    return new ProcessBuilder(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            heap,
-            "-cp",
-            System.getProperty("java.class.path"),
-            StoreProcess.class.getName(),
-            duty,
-            directory.toString())
-        .redirectErrorStream(true)
-        .start();
+    return ChildJvm.of(List.of(heap), StoreProcess.class, duty, directory.toString()).start();
   }
 
   static BufferedReader output(Process process) {
