@@ -12,6 +12,7 @@ import dev.stele.bench.growth.GrowthRun.Measure;
 import dev.stele.bench.load.ClosedLoop;
 import dev.stele.bench.load.ClosedLoop.LoopClient;
 import dev.stele.bench.load.Driver;
+import dev.stele.bench.load.LoadClock;
 import dev.stele.bench.load.LoadRun;
 import dev.stele.bench.load.LoadRun.LoadOptions;
 import dev.stele.bench.load.LoadRun.LoadOptions.Operation;
@@ -39,7 +40,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
 
@@ -250,26 +250,25 @@ public interface GrowthCluster extends AutoCloseable {
     private final List<StoreClient> clients;
     private final List<Driver> drivers;
     private final ScheduledExecutorService timer;
-    private final LongSupplier nanoTime;
+    private final LoadClock clock;
 
     /**
      * A load.
      *
      * @param clients share it; the caller closes them, and {@code timer}
-     * @param nanoTime a monotonic clock
+     * @param clock a monotonic clock
      */
-    public GrowthLoad(
-        List<StoreClient> clients, ScheduledExecutorService timer, LongSupplier nanoTime) {
+    public GrowthLoad(List<StoreClient> clients, ScheduledExecutorService timer, LoadClock clock) {
       this.clients = List.copyOf(clients);
       this.drivers =
           clients.stream().map(client -> (Driver) new SteleDriver(List.of(client), "")).toList();
       this.timer = timer;
-      this.nanoTime = nanoTime;
+      this.clock = clock;
     }
 
     /** Writes the facts with these numbers. */
     public void fill(int from, int to) throws IOException, InterruptedException {
-      Operations.fill(drivers.get(0), PREFIX, from, to, timer, nanoTime);
+      Operations.fill(drivers.get(0), PREFIX, from, to, timer, clock);
     }
 
     /** Measures puts, gets or lists of 64 clients. */
@@ -297,7 +296,7 @@ public interface GrowthCluster extends AutoCloseable {
               false,
               0);
       LoadReport report =
-          new LoadRun(options, drivers, timer, nanoTime, nanoTime.getAsLong()).run(p -> {});
+          new LoadRun(options, drivers, timer, clock, clock.getAsLong()).run(p -> {});
       if (report.operations() == 0) {
         throw new IOException("no operation succeeded " + report.errors());
       }
@@ -320,14 +319,14 @@ public interface GrowthCluster extends AutoCloseable {
               return list(client, PREFIX + String.format(Locale.ROOT, "%04d", group));
             });
       }
-      ClosedLoop loop = new ClosedLoop(operations, timer, nanoTime, () -> false);
+      ClosedLoop loop = new ClosedLoop(operations, timer, clock, () -> false);
       try {
         loop.start();
         TimeUnit.NANOSECONDS.sleep(SETTLE.toNanos());
-        long from = nanoTime.getAsLong();
+        long from = clock.getAsLong();
         loop.meter().start(from);
         TimeUnit.NANOSECONDS.sleep(duration.toNanos());
-        long to = nanoTime.getAsLong();
+        long to = clock.getAsLong();
         loop.meter().stop(to);
         loop.end();
         if (loop.meter().operations() == 0) {
@@ -369,7 +368,7 @@ public interface GrowthCluster extends AutoCloseable {
               0);
       WatchReport report;
       try {
-        report = new WatchRun(options, feed, drivers.get(0), timer, nanoTime).run(text -> {});
+        report = new WatchRun(options, feed, drivers.get(0), timer, clock).run(text -> {});
       } catch (TimeoutException late) {
         throw new IOException(late.getMessage(), late);
       }
