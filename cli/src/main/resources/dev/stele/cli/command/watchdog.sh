@@ -107,13 +107,36 @@ ask() {
   ((${#others[@]} == 0)) || ! can_kill_others || signal_others TERM "${others[@]}"
 }
 
-# Ends for good what is left of $whom: 'all' that came of the command, or its 'group'. Who is stopped starts nothing, and
-# stays the parent of its children, until all are found.
+# Stops $whom, and looks until all are found. Who is stopped starts nothing, and stays the parent of its children.
+freeze() {
+  local tries pid own others
+  local -A stopped=()
+  signal_group STOP
+  look
+  [[ $whom == all ]] || return
+  for ((tries = 0; tries < 20; tries++)); do
+    own=() others=()
+    for pid in "${!reach[@]}"; do
+      [[ -z ${stopped[$pid]:-} ]] || continue
+      stopped[$pid]=1
+      case ${reach[$pid]} in
+        own) own+=("$pid") ;;
+        sudo) ! can_kill_others || others+=("$pid") ;;
+      esac
+    done
+    ((${#own[@]} + ${#others[@]})) || return
+    ((${#own[@]} == 0)) || kill -s STOP "${own[@]}"
+    ((${#others[@]} == 0)) || signal_others STOP "${others[@]}"
+    look
+  done
+}
+
+# Ends for good what is left of $whom: 'all' that came of the command, or its 'group'.
 finish() {
   local tries pid others
-  signal_group STOP
+  freeze
   for ((tries = 0; tries < 20; tries++)); do
-    look
+    ((tries == 0)) || look
     others=()
     for pid in "${!reach[@]}"; do
       if [[ $whom != all && ${group[$pid]} != "$child" ]]; then

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -35,6 +36,33 @@ final class WatchdogTest {
       "trap '' TERM; sleep 600 & echo $$ $! >$PIDS.new; mv $PIDS.new $PIDS; wait; sleep 600";
 
   @TempDir private Path folder;
+
+  /** Finds what came of a command by a variable that it inherited, wherever it has gone. */
+  @AfterEach
+  void nothingIsLeft() {
+    try {
+      await()
+          .pollDelay(Duration.ZERO)
+          .atMost(LONG)
+          .untilAsserted(() -> assertThat(left()).isEmpty());
+    } finally {
+      // They have this process's output open, and the build would wait for them.
+      left().forEach(ProcessHandle::destroyForcibly);
+    }
+  }
+
+  private List<ProcessHandle> left() {
+    return ProcessHandle.allProcesses().filter(this::cameOfACommand).toList();
+  }
+
+  private boolean cameOfACommand(ProcessHandle process) {
+    Path variables = Path.of("/proc", String.valueOf(process.pid()), "environ");
+    try {
+      return Files.readString(variables, StandardCharsets.ISO_8859_1).contains("PIDS=" + pidFile());
+    } catch (IOException goneOrAnotherUsers) {
+      return false;
+    }
+  }
 
   private Watchdog start(String script) throws Exception {
     return Watchdog.start(
@@ -116,6 +144,20 @@ final class WatchdogTest {
       assertThat(watchdog.wasOverdue()).isTrue();
       assertAllEnd(pids);
     }
+  }
+
+  @Test
+  void whatHasLeftTheGroupStartsNothingWhileItIsKilled() throws Exception {
+    // Has another child every moment, in a session of its own.
+    String inner =
+        "while :; do setsid sleep 600 & kill -9 $old; wait ${old:-0}; old=$!; : >$PIDS; done";
+    try (Watchdog watchdog = start("setsid sh -c '" + inner + "' 2>/dev/null & wait")) {
+      watchdog.until(Watchdog.bootMillis() + 600_000);
+      await().atMost(LONG).until(() -> Files.exists(pidFile()));
+      watchdog.abandon();
+      assertThat(watchdog.awaitEnd(LONG)).isTrue();
+    }
+    nothingIsLeft();
   }
 
   @Test
