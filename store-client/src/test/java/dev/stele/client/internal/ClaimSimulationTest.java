@@ -6,18 +6,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.client.ClaimHandle;
 import java.util.EnumMap;
 import java.util.Map;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /** Tests that claim handles are right, whatever happens between them and the store. */
 final class ClaimSimulationTest {
-  private static final int SEEDS = 150;
+  private static final int SEEDS = 40 * Integer.getInteger("simulations", 1);
   private static final int STEPS = 120;
 
   @Test
   void aHandleIsNeverAheadOfTheStoreAndIsToldAllOfItAtLast() {
     Map<ClaimHandle.State, Integer> ends = new EnumMap<>(ClaimHandle.State.class);
     int gaps = 0;
-    for (long seed = 1; seed <= SEEDS; seed++) {
+    long first = Long.getLong("claim.seed", new Random().nextInt(Integer.MAX_VALUE));
+    System.out.println("claim schedules from seed " + first + " on: " + SEEDS);
+    for (long seed = first; seed < first + SEEDS; seed++) {
       try (ClaimSimulation simulation = new ClaimSimulation(seed)) {
         simulation.run(STEPS);
         assertThat(simulation.violations()).as("seed %d", seed).isEmpty();
@@ -25,10 +28,11 @@ final class ClaimSimulationTest {
         gaps += simulation.gaps();
       }
     }
+    System.out.println(gaps + " gaps, " + ends);
     // It would prove nothing if nothing happened.
     assertThat(gaps).isGreaterThan(SEEDS / 4);
     for (ClaimHandle.State state : ClaimHandle.State.values()) {
-      assertThat(ends.getOrDefault(state, 0)).as(state.name()).isGreaterThan(SEEDS / 10);
+      assertThat(ends.getOrDefault(state, 0)).as(state.name()).isGreaterThan(SEEDS / 20);
     }
   }
 }

@@ -55,6 +55,7 @@ final class ControllerSimulationTest {
     assertThat(terms).as("terms").isGreaterThan(2 * (last - first));
   }
 
+  @Tag("long")
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
   void aPlantedBugIsFound(PlantedBug bug) {

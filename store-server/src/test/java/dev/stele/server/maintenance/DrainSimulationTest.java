@@ -26,20 +26,24 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Random;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Drains begin, change, end and are refused in an order that a seed decides. Leaders change, and
  * changes are missed. No drain may be ended early, and each must be ended when it is due.
  */
 final class DrainSimulationTest {
+  private static final int SCHEDULES = 3 * Integer.getInteger("simulations", 1);
   private static final int ITEMS = 40;
   private static final int STEPS = 2_000;
+  private static final int LEAST_ENDED = 100;
 
   /** The time between two rounds. */
   private static final long TICK_MILLIS = 100;
@@ -67,15 +71,24 @@ final class DrainSimulationTest {
     claims.store.close();
   }
 
+  /** {@code -Ddrain.seed=N} begins with the seed that a test has printed. */
+  static LongStream seeds() {
+    long first = Long.getLong("drain.seed", new Random().nextInt(Integer.MAX_VALUE));
+    return LongStream.range(first, first + SCHEDULES);
+  }
+
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16})
+  @MethodSource("seeds")
   void noDrainEndsBeforeItsTimeAndEachEndsSoonAfter(long seed) {
+    System.out.println("drains of seed " + seed);
     SplittableRandom random = new SplittableRandom(seed);
     claims.listeners.add(feed);
     DrainTimeouts drains =
         new DrainTimeouts(
             feed, this::propose, claims.store, ticker, new SimpleMeterRegistry(), () -> {});
-    for (int step = 0; step < STEPS; step++) {
+    // Some seeds are without a leader for most of the time, and take longer.
+    for (int step = 0; step < STEPS || ended < LEAST_ENDED; step++) {
+      assertThat(step).as("steps until enough drains have ended").isLessThan(50 * STEPS);
       if (random.nextInt(200) == 0) {
         changeLeader(random);
       }
@@ -89,7 +102,6 @@ final class DrainSimulationTest {
       nowMillis += TICK_MILLIS;
       ticker.advanceMillis(TICK_MILLIS);
     }
-    assertThat(ended).isGreaterThan(100);
   }
 
   private void changeLeader(SplittableRandom random) {

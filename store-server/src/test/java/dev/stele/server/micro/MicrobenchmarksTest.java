@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.Collection;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openjdk.jmh.results.RunResult;
 import org.openjdk.jmh.runner.Runner;
@@ -16,6 +17,7 @@ import org.openjdk.jmh.runner.options.TimeValue;
 import org.openjdk.jmh.runner.options.VerboseMode;
 
 /** Microbenchmarks do what they say; how long it takes is not looked at. */
+@Tag("long")
 final class MicrobenchmarksTest {
   /** JMH lets one process measure at a time; nothing is measured here. */
   private static final String IGNORE_LOCK = "jmh.ignoreLock";
