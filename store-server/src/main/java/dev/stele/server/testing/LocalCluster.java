@@ -28,7 +28,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntFunction;
@@ -452,7 +454,13 @@ public final class LocalCluster implements AutoCloseable {
   public void close() {
     // Ratis takes long to close while another node is connected but does not answer.
     IntStream.range(0, size()).filter(this::isPaused).forEach(this::kill);
-    IntStream.range(0, size()).parallel().forEach(this::kill);
+    // And a second for each node in any case, so all close at the same time.
+    Executor ownThread = task -> new Thread(task, "stele-cluster-close").start();
+    CompletableFuture.allOf(
+            IntStream.range(0, size())
+                .mapToObj(node -> CompletableFuture.runAsync(() -> kill(node), ownThread))
+                .toArray(CompletableFuture[]::new))
+        .join();
     try (Stream<Path> files = Files.walk(directory)) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(file);

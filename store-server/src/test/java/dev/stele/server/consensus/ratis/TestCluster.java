@@ -22,6 +22,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
@@ -173,7 +175,12 @@ public final class TestCluster implements AutoCloseable {
   @Override
   public void close() {
     // Ratis needs a second for each.
-    up().parallelStream().forEach(TestNode::stopAtOnce);
+    Executor ownThread = task -> new Thread(task).start();
+    CompletableFuture.allOf(
+            up().stream()
+                .map(node -> CompletableFuture.runAsync(node::stopAtOnce, ownThread))
+                .toArray(CompletableFuture[]::new))
+        .join();
   }
 
   public static List<NodeAddress> addresses(int count) throws IOException {
