@@ -235,6 +235,7 @@ public final class RatisNode implements EntryLog {
       new RaftLogChecker(settings.selfId(), settings.raftDirectory(), group, store.durable()).run();
       server.start();
       CommitSignal.replaceAt(division);
+      TransportType.finishAppendsOnLoop(server);
       if (settings.place() != ConsensusSettings.Place.FOUNDER) {
         LearnerVotes.begin(division);
       }

@@ -104,6 +104,20 @@ final class VoteSync {
     }
   }
 
+  /** Whether {@link #beforeTelling(long)} would return at once. Does not wait for the disk. */
+  boolean isDurable(long term) {
+    Opened storage = opened;
+    RaftStorageMetadata synced = durable;
+    if (failed != null || storage == null || synced == null || synced.getTerm() < term) {
+      return false;
+    }
+    try {
+      return storage.written().last().equals(synced);
+    } catch (IOException toldByBeforeTelling) {
+      return false;
+    }
+  }
+
   /**
    * The same for the transport.
    *
@@ -114,6 +128,11 @@ final class VoteSync {
       @Override
       public void beforeTelling(long term) {
         VoteSync.this.beforeTelling(term);
+      }
+
+      @Override
+      public boolean isDurable(long term) {
+        return VoteSync.this.isDurable(term);
       }
 
       @Override

@@ -58,6 +58,21 @@ final class VoteSyncTest {
   }
 
   @Test
+  void onlyTheVoteThatWasSyncedIsDurable() {
+    VoteSync votes = opened();
+    assertThat(votes.isDurable(1)).isFalse();
+    votes.beforeTelling();
+    assertThat(votes.isDurable(1)).isTrue();
+    assertThat(votes.isDurable(2)).as("a term that was not written").isFalse();
+    written = vote(2, "");
+    assertThat(votes.isDurable(1)).isFalse();
+    votes.beforeTelling();
+    assertThat(votes.isDurable(2)).isTrue();
+    written = vote(2, "n3");
+    assertThat(votes.isDurable(2)).isFalse();
+  }
+
+  @Test
   void aVoteWrittenDuringASyncIsSyncedByItself() {
     VoteSync votes =
         new VoteSync(

@@ -9,21 +9,26 @@ import dev.stele.server.port.Network;
 import dev.stele.server.port.Network.Delivery;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.reflect.Field;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.AbstractExecutorService;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -46,6 +51,7 @@ import org.apache.ratis.thirdparty.io.netty.channel.ChannelInboundHandler;
 import org.apache.ratis.thirdparty.io.netty.channel.ChannelInboundHandlerAdapter;
 import org.apache.ratis.thirdparty.io.netty.channel.EventLoop;
 import org.apache.ratis.thirdparty.io.netty.util.ReferenceCountUtil;
+import org.apache.ratis.thirdparty.io.netty.util.concurrent.EventExecutor;
 import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -262,6 +268,11 @@ final class InboundConnections {
       MessageLite run() throws IOException;
     }
 
+    /** Has Ratis, which has started, finish appends on this loop. */
+    void finishAppendsOnLoop() throws IOException {
+      AppendCompletions.moveTo(loop, division());
+    }
+
     /** Takes the frames of {@code caller}, which has proved who it is. */
     ChannelInboundHandler of(InboundConnection caller) {
       return new ChannelInboundHandlerAdapter() {
@@ -461,14 +472,13 @@ final class InboundConnections {
         return;
       }
       long term = taken ? leaderTerm : 0;
-      if (loop.inEventLoop()) {
-        // A vote may have to be synced before the answer is sent.
+      if (settings.votes().isDurable(term)) {
+        append.caller().answer(append.call(), reply);
+      } else {
         block(
             append.caller(),
             append.call(),
             () -> tell(append.caller(), append.call(), reply, term));
-      } else {
-        tell(append.caller(), append.call(), reply, term);
       }
     }
 
@@ -547,6 +557,81 @@ final class InboundConnections {
        * @param atNanos when the message arrived
        */
       void heard(long term, long index, long atNanos);
+    }
+  }
+
+  /**
+   * Has a follower make its answers to appends on the loop that sends them.
+   *
+   * <p>Ratis makes each of them in a pool, which costs an append one hand-over between threads and
+   * a heartbeat two. The same pool also runs what may block, such as handing leadership over. That
+   * stays there. Ratis offers no way to set the pool, so this takes its place in a private field.
+   */
+  static final class AppendCompletions extends AbstractExecutorService {
+    /** Ratis finishes appends with {@code whenCompleteAsync}, and nothing else in this pool. */
+    private static final Class<?> COMPLETION = taskOfWhenCompleteAsync();
+
+    private final ExecutorService pool;
+    private final EventExecutor loop;
+
+    AppendCompletions(ExecutorService pool, EventExecutor loop) {
+      this.pool = pool;
+      this.loop = loop;
+    }
+
+    /** From now on {@code division} finishes its appends on {@code loop}. */
+    static void moveTo(EventExecutor loop, RaftServer.Division division) throws IOException {
+      try {
+        Field pool = division.getClass().getDeclaredField("serverExecutor");
+        pool.setAccessible(true);
+        pool.set(division, new AppendCompletions((ExecutorService) pool.get(division), loop));
+      } catch (ReflectiveOperationException e) {
+        throw new IOException("this Ratis finishes appends in another way", e);
+      }
+    }
+
+    private static Class<?> taskOfWhenCompleteAsync() {
+      AtomicReference<Class<?>> type = new AtomicReference<>();
+      CompletableFuture<Boolean> unused =
+          CompletableFuture.completedFuture(true)
+              .whenCompleteAsync((done, failure) -> {}, task -> type.set(task.getClass()));
+      return type.get();
+    }
+
+    @Override
+    public void execute(Runnable task) {
+      if (!COMPLETION.isInstance(task)) {
+        pool.execute(task);
+      } else if (loop.inEventLoop()) {
+        task.run();
+      } else {
+        loop.execute(task);
+      }
+    }
+
+    @Override
+    public void shutdown() {
+      pool.shutdown();
+    }
+
+    @Override
+    public List<Runnable> shutdownNow() {
+      return pool.shutdownNow();
+    }
+
+    @Override
+    public boolean isShutdown() {
+      return pool.isShutdown();
+    }
+
+    @Override
+    public boolean isTerminated() {
+      return pool.isTerminated();
+    }
+
+    @Override
+    public boolean awaitTermination(long timeout, TimeUnit unit) throws InterruptedException {
+      return pool.awaitTermination(timeout, unit);
     }
   }
 }

@@ -14,6 +14,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -109,6 +110,11 @@ final class RaftTransport implements RaftServerRpc {
       throw new UncheckedIOException(
           new IOException("can't listen at " + settings.listen(), bound.cause()));
     }
+  }
+
+  /** Call this when Ratis has started. */
+  synchronized void finishAppendsOnLoop() throws IOException {
+    Objects.requireNonNull(requests).finishAppendsOnLoop();
   }
 
   /** Takes no more appends. Call this before Ratis closes. */

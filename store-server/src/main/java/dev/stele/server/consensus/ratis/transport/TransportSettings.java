@@ -109,6 +109,11 @@ public record TransportSettings(
      */
     void beforeTelling(long term);
 
+    /** Whether {@link #beforeTelling} has nothing to do. Does not wait for the disk. */
+    default boolean isDurable(long term) {
+      return false;
+    }
+
     /** Whether this node may stand for election. */
     default boolean mayStand() {
       return true;

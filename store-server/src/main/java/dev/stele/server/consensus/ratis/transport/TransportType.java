@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.rpc.RpcFactory;
@@ -22,6 +23,11 @@ public final class TransportType implements RpcType {
   /** Hands {@code settings} through Ratis to the transport. */
   public static void set(Parameters parameters, TransportSettings settings) {
     parameters.put(SETTINGS, settings, TransportSettings.class);
+  }
+
+  /** Has {@code server}, which has started, answer appends without a thread in between. */
+  public static void finishAppendsOnLoop(RaftServer server) throws IOException {
+    ((RaftTransport) server.getServerRpc()).finishAppendsOnLoop();
   }
 
   /** Hands no more appends to {@code server}, which is about to close. */

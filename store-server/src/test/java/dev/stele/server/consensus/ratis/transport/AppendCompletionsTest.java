@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus.ratis.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.server.consensus.ratis.TestCluster;
+import dev.stele.server.consensus.ratis.transport.InboundConnections.AppendCompletions;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import org.apache.ratis.thirdparty.io.netty.util.concurrent.DefaultEventExecutor;
+import org.apache.ratis.thirdparty.io.netty.util.concurrent.EventExecutor;
+import org.apache.ratis.thirdparty.io.netty.util.concurrent.Future;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class AppendCompletionsTest {
+  private final ExecutorService pool = Executors.newSingleThreadExecutor();
+  private final EventExecutor loop = new DefaultEventExecutor();
+  private final AppendCompletions executor = new AppendCompletions(pool, loop);
+
+  @AfterEach
+  void stop() throws InterruptedException {
+    Future<?> unused = loop.shutdownGracefully(0, 0, TimeUnit.SECONDS);
+    executor.shutdown();
+    assertThat(executor.awaitTermination(30, TimeUnit.SECONDS)).isTrue();
+    assertThat(pool.isTerminated()).isTrue();
+  }
+
+  @Test
+  void whatFollowsAWriteRunsOnTheLoop() {
+    CompletableFuture<Boolean> written = new CompletableFuture<>();
+    AtomicReference<Thread> ran = new AtomicReference<>();
+    CompletableFuture<Boolean> answer =
+        written.whenCompleteAsync((done, failure) -> ran.set(Thread.currentThread()), executor);
+
+    written.complete(true);
+
+    assertThat(answer.join()).isTrue();
+    assertThat(loop.inEventLoop(ran.get())).isTrue();
+  }
+
+  @Test
+  void aHeartbeatIsFinishedBeforeTheLoopGoesOn() throws Exception {
+    Future<Boolean> finished =
+        loop.submit(
+            () ->
+                CompletableFuture.completedFuture(true)
+                    .whenCompleteAsync((done, failure) -> {}, executor)
+                    .isDone());
+    assertThat(finished.get()).isTrue();
+  }
+
+  @Test
+  void whatMayBlockStaysInThePool() throws Exception {
+    CompletableFuture<Boolean> onLoop =
+        CompletableFuture.completedFuture(true)
+            .thenComposeAsync(
+                any -> CompletableFuture.supplyAsync(loop::inEventLoop, executor), loop);
+    assertThat(onLoop.get()).isFalse();
+  }
+
+  /** Fails when a new Ratis finishes appends in another way. */
+  @Test
+  void followersNeedNoThreadOfThePool(@TempDir Path directory) throws Exception {
+    try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
+      cluster.write("config/a", "x");
+      cluster.awaitEqualStates();
+      assertThat(Thread.getAllStackTraces().keySet())
+          .extracting(Thread::getName)
+          .noneMatch(name -> name.matches("n\\d-server-thread\\d+"));
+    }
+  }
+}
