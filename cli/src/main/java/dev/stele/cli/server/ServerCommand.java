@@ -10,9 +10,17 @@ import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Table;
+import dev.stele.client.Compare;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseListener;
+import dev.stele.client.LeaseOptions;
+import dev.stele.client.LeaseStatus;
+import dev.stele.client.Operation;
+import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
+import dev.stele.client.Watch;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.server.boot.ServerProcess;
 import dev.stele.server.boot.config.ConfigLoader;
@@ -23,9 +31,11 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -104,6 +114,7 @@ public final class ServerCommand implements Callable<Integer> {
   public static final class RehearseCommand implements Callable<Integer> {
     private static final int NODES = 3;
     private static final long COMMAND_SECONDS = 60;
+    private static final Duration LEASE_TTL = Duration.ofSeconds(3);
 
     private final Terminal terminal;
 
@@ -126,15 +137,45 @@ public final class ServerCommand implements Callable<Integer> {
       ServerLog.open(loaded.config().log(), "rehearsal");
       try (LocalCluster cluster = LocalCluster.start(NODES);
           StoreClient store = StoreClient.connect(String.join(",", cluster.endpoints()))) {
-        FactKey<DesiredState> key = Keys.desired("rehearsal");
-        store.facts().put(key, DesiredState.replicas(1)).join();
-        store.facts().get(key).join();
-        store.facts().delete(key).join();
+        actAsAController(store);
         if (!command.isEmpty()) {
           runCommand(String.join(",", cluster.endpoints()));
         }
       }
       return ExitCode.OK;
+    }
+
+    /** A class that is not in the archive takes a node ten times as long, while a caller waits. */
+    private static void actAsAController(StoreClient store) throws InterruptedException {
+      FactKey<DesiredState> key = Keys.desired("rehearsal");
+      CountDownLatch seen = new CountDownLatch(1);
+      CountDownLatch renewed = new CountDownLatch(1);
+      long first = store.facts().put(key, DesiredState.replicas(1)).join().modRevision();
+      try (Watch watch =
+              store
+                  .watch(Selector.prefix("desired/"))
+                  .from(first + 1)
+                  .start(batch -> seen.countDown());
+          LeaseHandle lease =
+              store.leases().acquire("rehearsal", LeaseOptions.ttl(LEASE_TTL)).join()) {
+        lease.addListener(
+            new LeaseListener() {
+              @Override
+              public void onStatus(LeaseHandle held, LeaseStatus status) {}
+
+              @Override
+              public void onRenewed(LeaseHandle held, Duration roundTrip) {
+                renewed.countDown();
+              }
+            });
+        store.facts().put(key, DesiredState.replicas(2)).join();
+        store.facts().get(key).join();
+        store.facts().txn().when(Compare.exists(key)).then(Operation.delete(key)).commit().join();
+        // Where these take longer, the archive has fewer classes.
+        boolean unusedSeen = seen.await(LEASE_TTL.toMillis(), TimeUnit.MILLISECONDS);
+        boolean unusedRenewed = renewed.await(LEASE_TTL.toMillis(), TimeUnit.MILLISECONDS);
+      }
+      store.facts().delete(key).join();
     }
 
     private void runCommand(String endpoints) throws IOException, InterruptedException {
