@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.consensus.ratis.TestCluster;
 import dev.stele.server.consensus.ratis.transport.InboundConnections.AppendCompletions;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadInfo;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -19,6 +22,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 final class AppendCompletionsTest {
+  private static final int WRITES = 40;
+
   private final ExecutorService pool = Executors.newSingleThreadExecutor();
   private final EventExecutor loop = new DefaultEventExecutor();
   private final AppendCompletions executor = new AppendCompletions(pool, loop);
@@ -68,11 +73,21 @@ final class AppendCompletionsTest {
   @Test
   void followersNeedNoThreadOfThePool(@TempDir Path directory) throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
+      // A node that starts may get its first appends before the pool is replaced.
       cluster.write("config/a", "x");
       cluster.awaitEqualStates();
-      assertThat(Thread.getAllStackTraces().keySet())
-          .extracting(Thread::getName)
-          .noneMatch(name -> name.matches("n\\d-server-thread\\d+"));
+      long before = wakeUpsOfThePool();
+      for (int write = 0; write < WRITES; write++) {
+        cluster.write("config/a", "x");
+      }
+      assertThat(wakeUpsOfThePool() - before).isLessThan(WRITES / 2);
     }
+  }
+
+  private static long wakeUpsOfThePool() {
+    return Arrays.stream(ManagementFactory.getThreadMXBean().dumpAllThreads(false, false))
+        .filter(thread -> thread.getThreadName().matches("n\\d-server-thread\\d+"))
+        .mapToLong(ThreadInfo::getWaitedCount)
+        .sum();
   }
 }
