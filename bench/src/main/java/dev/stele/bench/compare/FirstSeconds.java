@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Measures the first seconds of a cluster, as a client sees them that has just been started too:
- * neither is warmed up. One run of {@link NewClient} has the figures of all such rows. Used by one
- * thread.
+ * neither is warmed up. One run of {@link NewClient} has the figures of all rows of new nodes. Used
+ * by one thread.
  */
 final class FirstSeconds {
   /** Figures are told for each of these parts, too. */
@@ -37,12 +37,25 @@ final class FirstSeconds {
   Measured measure(Cluster cluster, Row row) throws IOException, InterruptedException {
     if (cluster != measured) {
       measured = cluster;
-      observed = observe(cluster);
+      observed = observe(cluster, duration);
     }
     return observed.of(row, duration);
   }
 
-  private Observed observe(Cluster cluster) throws IOException, InterruptedException {
+  /** Kills the leader, and has a new client begin as soon as another node leads. */
+  static Measured atNewLeader(Cluster cluster, Duration duration)
+      throws IOException, InterruptedException {
+    int former = cluster.leader();
+    cluster.kill(former);
+    try {
+      return observe(cluster, duration).of(Row.FIRST_TERM, duration);
+    } finally {
+      cluster.startAgain(former);
+    }
+  }
+
+  private static Observed observe(Cluster cluster, Duration duration)
+      throws IOException, InterruptedException {
     List<String> command =
         new ArrayList<>(
             List.of(
@@ -88,7 +101,7 @@ final class FirstSeconds {
       String what =
           switch (row) {
             case FIRST_CALL -> "call";
-            case FIRST_PUTS -> "put";
+            case FIRST_PUTS, FIRST_TERM -> "put";
             case FIRST_EVENTS -> "watch";
             case FIRST_RENEWALS -> "renewal";
             default -> throw new IllegalArgumentException(row + " begins later");

@@ -176,6 +176,9 @@ public record Plan(Plan.Times times, int rounds, List<Row> rows, Path directory)
 
     /** The measured time of {@code row}. */
     Duration measured(Row row) {
+      if (row == Row.FIRST_TERM) {
+        return first.dividedBy(3);
+      }
       return row.clients() == 1 ? single : this.row;
     }
 
@@ -185,6 +188,7 @@ public record Plan(Plan.Times times, int rounds, List<Row> rows, Path directory)
         // One run has the figures of all these rows.
         case FIRST_SECONDS -> row == Row.FIRST_CALL ? first : Duration.ZERO;
         case FIRST_RENEWALS, MEMORY -> Duration.ZERO;
+        case FIRST_TERM -> KILL.plus(measured(row));
         case FAILOVER -> KILL.multipliedBy(kills);
         case RESTART -> START.plus(seconds(restartKeys / KEYS_PER_SECOND));
         default -> measured(row).plus(settle);

@@ -14,6 +14,8 @@ public enum Row {
   FIRST_PUTS("put, 20 a second on new nodes", Kind.FIRST_SECONDS, 1, Figure.P50_MILLIS),
   FIRST_EVENTS("watch meanwhile, delay", Kind.FIRST_SECONDS, 1, Figure.P50_MILLIS),
   FIRST_RENEWALS("renewal of a lease meanwhile", Kind.FIRST_RENEWALS, 1, Figure.P50_MILLIS),
+  /** The leader is killed. A follower has never run the code that only leaders need. */
+  FIRST_TERM("put, 20 a second at a new leader", Kind.FIRST_TERM, 1, Figure.P50_MILLIS),
   PUT_1("put, 1 client", Kind.PUT, 1, Figure.P50_MILLIS),
   PUT_64("put, 64 clients", Kind.PUT, 64, Figure.PER_SECOND),
   PUT_512("put, 512 clients", Kind.PUT, 512, Figure.PER_SECOND),
@@ -40,6 +42,7 @@ public enum Row {
   public enum Kind {
     FIRST_SECONDS(Ability.WATCH),
     FIRST_RENEWALS(Ability.LEASE),
+    FIRST_TERM(Ability.WATCH),
     PUT(Ability.PUT),
     MEMORY(Ability.PUT),
     GET(Ability.LINEARIZABLE_GET),
@@ -111,10 +114,10 @@ public enum Row {
 
   /** Whether it is measured before the warm-up. */
   public boolean isFirst() {
-    return kind == Kind.FIRST_SECONDS || kind == Kind.FIRST_RENEWALS;
+    return kind == Kind.FIRST_SECONDS || kind == Kind.FIRST_RENEWALS || kind == Kind.FIRST_TERM;
   }
 
-  /** Whether nodes are killed. */
+  /** Whether it tells how long a killed node is missed. */
   public boolean isFault() {
     return needed() == Ability.FAULTS;
   }

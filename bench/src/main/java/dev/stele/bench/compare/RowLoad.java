@@ -108,6 +108,7 @@ public final class RowLoad implements Bench {
       case PUT, GET, LOCAL_GET, MIX, TRANSACTION ->
           closed(session, row, Operations.of(row, session.driver()), 1, settle, measured);
       case FIRST_SECONDS, FIRST_RENEWALS -> first.measure(session.cluster(), row);
+      case FIRST_TERM -> FirstSeconds.atNewLeader(session.cluster(), measured);
       case MEMORY -> memory(session.cluster());
       case WATCH_DELAY -> watches.delay(session, row, settle, measured);
       case WATCH_RATE -> watches.saturated(session, row, settle, measured);

@@ -211,6 +211,14 @@ public final class Runner {
           if (died(step, clients.cluster)) {
             return false;
           }
+          if (step.row() == Row.FIRST_TERM) {
+            // They would go on through the former leader, which takes longer.
+            clients.close();
+            well &= connect(clients);
+            if (clients.sessions.isEmpty()) {
+              return false;
+            }
+          }
         }
       }
       return well;
@@ -346,6 +354,7 @@ public final class Runner {
             trouble = failure;
           }
         }
+        sessions.clear();
         if (trouble != null) {
           throw trouble;
         }

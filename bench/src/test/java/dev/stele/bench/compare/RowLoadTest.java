@@ -146,6 +146,12 @@ final class RowLoadTest {
   }
 
   @Test
+  void theFormerLeaderIsStartedAgainAlsoWhenNoNewClientCanRun() {
+    assertThatThrownBy(() -> measure(Row.FIRST_TERM)).hasMessage("no other process can use it");
+    assertThat(cluster.faults).containsExactly("kill 1", "start 1");
+  }
+
+  @Test
   void aFollowerIsRestartedOnAllItsKeys() throws Exception {
     Measured measured = measure(Row.RESTART);
     assertThat(cluster.faults).containsExactly("kill 2", "start 2");

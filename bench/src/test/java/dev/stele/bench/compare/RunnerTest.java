@@ -146,6 +146,16 @@ final class RunnerTest {
   }
 
   @Test
+  void clientsConnectAgainWhenAnotherNodeLeads() {
+    List<Integer> closed = new ArrayList<>();
+    bench.fault = (cluster, row) -> closed.add(cluster.closed.get());
+    Results results = run(1, List.of(Row.FIRST_PUTS, Row.FIRST_TERM, Row.PUT_1), stele);
+    assertThat(bench.steps).containsExactly("first-puts", "first-term", "warm 24", "put-1");
+    assertThat(closed).containsExactly(0, 0, 1);
+    assertThat(results.samples()).allMatch(sample -> sample.problem().isEmpty());
+  }
+
+  @Test
   void withTlsTheFirstSecondsAreLeftOut() {
     Results results =
         run(1, List.of(Row.FIRST_CALL, Row.PUT_1), new FakeContender(Names.STELE_TLS));
@@ -305,7 +315,7 @@ final class RunnerTest {
   }
 
   @Test
-  void theWholeStaysBelow43MinutesAndAQuickLookBelowSix() {
+  void theWholeStaysBelow45MinutesAndAQuickLookBelowSeven() {
     FakeContender zookeeper = new FakeContender(Names.ZOOKEEPER);
     zookeeper.onJvm = true;
     List<Contender> all = List.of(stele, raw, etcd, zookeeper);
@@ -315,9 +325,9 @@ final class RunnerTest {
     Plan full = new Plan(Times.FULL, 3, List.of(Row.values()), folder);
     Plan quick = new Plan(Times.QUICK, 1, List.of(Row.values()), folder);
     assertThat(full.estimate(full.turns(withLimits)))
-        .isBetween(Duration.ofMinutes(30), Duration.ofMinutes(43));
+        .isBetween(Duration.ofMinutes(30), Duration.ofMinutes(45));
     assertThat(quick.estimate(quick.turns(all)))
-        .isBetween(Duration.ofMinutes(4), Duration.ofMinutes(6));
+        .isBetween(Duration.ofMinutes(4), Duration.ofMinutes(7));
   }
 
   private static FakeContender limited(String name) {

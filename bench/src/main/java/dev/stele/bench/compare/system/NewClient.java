@@ -94,7 +94,9 @@ public final class NewClient {
       throws InterruptedException, TimeoutException {
     String lease;
     try {
-      lease = driver.grant(PREFIX + "lease", LEASE_MILLIS).get(LEASE_MILLIS, TimeUnit.MILLISECONDS);
+      // An earlier client may still have its own.
+      String name = PREFIX + "lease-" + ProcessHandle.current().pid();
+      lease = driver.grant(name, LEASE_MILLIS).get(LEASE_MILLIS, TimeUnit.MILLISECONDS);
     } catch (ExecutionException unsupported) {
       return;
     }
