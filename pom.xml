@@ -64,8 +64,11 @@
     <tests.left-out>long</tests.left-out>
     <tests.simulations>1</tests.simulations>
     <tests.tries>1000</tests.tries>
-    <!-- No test runs the same code long enough to gain from the second compiler, or from a collector with threads. -->
-    <tests.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</tests.jvm>
+    <!--
+      No test runs the same code long enough to gain from the second compiler, or from a collector with threads. That
+      collector leaves no garbage behind here, since tests of leaks measure the heap.
+    -->
+    <tests.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MarkSweepDeadRatio=0</tests.jvm>
     <!-- Each module names its own. -->
     <automatic.module.name>dev.stele.parent</automatic.module.name>
 
