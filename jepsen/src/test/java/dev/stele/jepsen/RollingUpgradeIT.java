@@ -126,6 +126,7 @@ final class RollingUpgradeIT {
     }
     awaitReady();
     Running old = startLoad(released, 0, 2, LOAD);
+    awaitWrites(0);
     makeCertificates();
     tls = "allow";
     replaceAll(launcher);
@@ -260,6 +261,9 @@ final class RollingUpgradeIT {
     awaitReady();
     List<Running> loads = new ArrayList<>();
     clients.forEach(client -> loads.add(startLoad(client, loads.size(), clients.size(), LOAD)));
+    for (int which = 0; which < loads.size(); which++) {
+      awaitWrites(which);
+    }
     replaceAll(next);
     assertThat(loads).as("the load outlasts the restarts").allMatch(it -> it.process().isAlive());
     if (operator("cluster", "level").json().get("canBeRaised").asBoolean()) {
@@ -268,6 +272,15 @@ final class RollingUpgradeIT {
     }
     loads.forEach(load -> assertNothingLost(load.await(LOAD.plus(PATIENCE))));
     assertThat(operator("hash").json().get("equal").asBoolean()).isTrue();
+  }
+
+  /** A load that is still starting gives up when its first request meets a node that stops. */
+  private void awaitWrites(int which) {
+    String prefix = "config/upgrade-" + which + "/";
+    await()
+        .atMost(PATIENCE)
+        .pollInterval(Duration.ofSeconds(1))
+        .until(() -> operator("list", prefix, "--limit", "1").output().contains(prefix));
   }
 
   private void replaceAll(Launcher next) {
