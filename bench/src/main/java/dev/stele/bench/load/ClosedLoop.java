@@ -40,7 +40,7 @@ public final class ClosedLoop {
   static final Duration BACKLOG = Duration.ofSeconds(10);
 
   private static final Failure NOT_BEGUN = new Failure("NOT_BEGUN", false);
-  private static final int SWEEP_CLIENTS = 256;
+  static final int SWEEP_CLIENTS = 256;
   private static final long PAUSE_MILLIS = 20;
   private static final int REASON_MAX = 80;
 
@@ -122,6 +122,19 @@ public final class ClosedLoop {
       ScheduledExecutorService timer,
       LongSupplier nanoTime)
       throws IOException, InterruptedException {
+    return forEach(from, to, SWEEP_CLIENTS, call, bound, timer, nanoTime);
+  }
+
+  /** The same with at most {@code atOnce} calls under way. */
+  static int forEach(
+      int from,
+      int to,
+      int atOnce,
+      IntFunction<? extends CompletableFuture<?>> call,
+      Duration bound,
+      ScheduledExecutorService timer,
+      LongSupplier nanoTime)
+      throws IOException, InterruptedException {
     AtomicInteger next = new AtomicInteger(from);
     AtomicInteger succeeded = new AtomicInteger();
     Queue<Integer> failed = new ConcurrentLinkedQueue<>();
@@ -145,7 +158,7 @@ public final class ClosedLoop {
     AtomicBoolean isOver = new AtomicBoolean();
     ClosedLoop loop =
         new ClosedLoop(
-            Collections.nCopies(Math.min(SWEEP_CLIENTS, to - from), one),
+            Collections.nCopies(Math.min(atOnce, to - from), one),
             timer,
             nanoTime,
             () -> isOver.get() || (next.get() >= to && failed.isEmpty()));

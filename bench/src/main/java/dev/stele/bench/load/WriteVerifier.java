@@ -15,9 +15,11 @@ import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,8 +27,11 @@ import org.jspecify.annotations.Nullable;
  * and compares that with what the clients were told. A call that fails is made again for a while.
  */
 final class WriteVerifier {
-  /** How long calls that fail are made again, all together. */
+  /** How long calls that fail are made again while none succeeds. */
   static final Duration RETRY = Duration.ofSeconds(60);
+
+  /** A busy node may read only ten pages a second: more would wait beyond their deadlines. */
+  static final int HISTORIES_AT_ONCE = 16;
 
   /** Keys named in a report. */
   static final int EXAMPLES_MAX = 10;
@@ -55,7 +60,7 @@ final class WriteVerifier {
   void writeAll(long run) throws InterruptedException, IOException {
     byte[] value = ValueHeader.value(run, 0, options.valueBytes());
     List<@Nullable Long> revisions =
-        each(index -> connection(index).put(options.key(index), value));
+        each(ClosedLoop.SWEEP_CLIENTS, index -> connection(index).put(options.key(index), value));
     long missing = revisions.stream().filter(revision -> revision == null).count();
     if (missing > 0) {
       throw new IOException(missing + " keys could not be written in " + RETRY.toSeconds() + " s");
@@ -64,7 +69,18 @@ final class WriteVerifier {
 
   /** Compares the history of every key with what its client was told. */
   Verification verify(long run, List<KeyWrites> writes) throws InterruptedException, IOException {
-    List<KeyWrites.@Nullable Look> looks = each(index -> look(index, run, writes.get(index)));
+    Map<Integer, String> lastFailures = new ConcurrentHashMap<>();
+    List<KeyWrites.@Nullable Look> looks =
+        each(
+            HISTORIES_AT_ONCE,
+            index ->
+                look(index, run, writes.get(index))
+                    .whenComplete(
+                        (look, failure) ->
+                            lastFailures.compute(
+                                index,
+                                (key, before) ->
+                                    failure == null ? null : ClosedLoop.reason(failure))));
     Map<KeyWrites.Verdict, Integer> counts = new EnumMap<>(KeyWrites.Verdict.class);
     List<String> examples = new ArrayList<>();
     int unread = 0;
@@ -75,7 +91,7 @@ final class WriteVerifier {
       String trouble = null;
       if (look == null) {
         unread++;
-        trouble = "UNREAD";
+        trouble = "UNREAD (" + lastFailures.getOrDefault(index, "no time was left") + ")";
       } else {
         KeyWrites.Verdict verdict = look.verdict();
         counts.merge(verdict, 1, Integer::sum);
@@ -107,7 +123,8 @@ final class WriteVerifier {
    * @return how many keys are left unchecked, because the store did not answer
    */
   long deleteWritten(long run) throws InterruptedException, IOException {
-    List<@Nullable Boolean> looked = each(index -> deleteWritten(index, run));
+    List<@Nullable Boolean> looked =
+        each(ClosedLoop.SWEEP_CLIENTS, index -> deleteWritten(index, run));
     return looked.stream().filter(done -> done == null).count();
   }
 
@@ -147,22 +164,24 @@ final class WriteVerifier {
   }
 
   /** The result for each key; null where all tries failed. */
-  private <T> List<@Nullable T> each(IntFunction<CompletableFuture<T>> call)
+  private <T> List<@Nullable T> each(int atOnce, IntFunction<CompletableFuture<T>> call)
       throws InterruptedException, IOException {
     List<@Nullable T> results = new ArrayList<>();
     for (int index = 0; index < options.keys(); index++) {
       results.add(null);
     }
     // No two calls of one key are under way together, and all have ended before anyone reads.
-    int unused =
-        ClosedLoop.forEach(
-            0,
-            options.keys(),
-            index -> call.apply(index).thenAccept(result -> results.set(index, result)),
-            RETRY,
-            timer,
-            nanoTime);
-    return results;
+    while (true) {
+      int[] open =
+          IntStream.range(0, options.keys()).filter(key -> results.get(key) == null).toArray();
+      IntFunction<CompletableFuture<?>> one =
+          number ->
+              call.apply(open[number]).thenAccept(result -> results.set(open[number], result));
+      int done = ClosedLoop.forEach(0, open.length, atOnce, one, RETRY, timer, nanoTime);
+      if (done == 0 || done == open.length) {
+        return results;
+      }
+    }
   }
 
   /**

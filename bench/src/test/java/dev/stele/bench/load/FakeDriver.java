@@ -25,6 +25,8 @@ final class FakeDriver implements Driver {
   final AtomicLong revision = new AtomicLong();
   final AtomicInteger underWay = new AtomicInteger();
   final AtomicInteger mostUnderWay = new AtomicInteger();
+  final AtomicInteger mostHistories = new AtomicInteger();
+  private final AtomicInteger histories = new AtomicInteger();
   private final Executor executor;
   private final Fault fault;
 
@@ -101,8 +103,10 @@ final class FakeDriver implements Driver {
 
   @Override
   public CompletableFuture<Void> history(String key, Consumer<Found> visitor) {
+    mostHistories.accumulateAndGet(histories.incrementAndGet(), Math::max);
     return CompletableFuture.runAsync(
         () -> {
+          histories.decrementAndGet();
           List<Found> newestFirst = new ArrayList<>(changes.getOrDefault(key, List.of()));
           Collections.reverse(newestFirst);
           newestFirst.forEach(visitor);

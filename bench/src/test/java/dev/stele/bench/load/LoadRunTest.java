@@ -75,6 +75,15 @@ final class LoadRunTest {
   }
 
   @Test
+  void fewHistoriesAreAskedForAtOnce() throws Exception {
+    Executor slow = CompletableFuture.delayedExecutor(10, TimeUnit.MILLISECONDS, pool);
+    FakeDriver driver = new FakeDriver(slow, Fault.NONE);
+    Verification found = run(driver, options(Operation.PUT, 4, 200, true)).verification();
+    assertThat(found.holds()).isTrue();
+    assertThat(driver.mostHistories.get()).isBetween(1, WriteVerifier.HISTORIES_AT_ONCE);
+  }
+
+  @Test
   void unknownOutcomesAndRefusalsAreNotLosses() throws Exception {
     Kind[] mix = {
       Kind.OK, Kind.DONE_UNKNOWN, Kind.REFUSED, Kind.NOT_DONE_UNKNOWN, Kind.OK, Kind.OK
