@@ -10,11 +10,9 @@ import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
 import dev.stele.client.StoreClient;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -178,11 +176,6 @@ public abstract class StoreCommand implements Callable<Integer> {
     /** How long a request may take. */
     Duration timeout() {
       return timeout;
-    }
-
-    /** Opens several clients with the same settings. */
-    public List<StoreClient> open(Terminal terminal, int count) {
-      return IntStream.range(0, count).mapToObj(i -> open(terminal)).toList();
     }
 
     /** The cluster that commands with these options talk to. */

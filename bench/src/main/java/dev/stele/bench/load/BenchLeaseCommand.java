@@ -84,7 +84,7 @@ public final class BenchLeaseCommand implements Callable<Integer> {
   public Integer call() throws Exception {
     HoldOptions options = options();
     int connections = shared.connections(1, LoadCommandOptions.CONNECTIONS_MAX);
-    List<StoreClient> clients = store.open(terminal, connections);
+    List<StoreClient> clients = LoadClients.open(connections, () -> store.open(terminal));
     LoadProgress progress = new LoadProgress(terminal);
     try {
       return waiters == null

@@ -55,12 +55,10 @@ public final class BenchLoadCommands {
     @Override
     public final Integer call() throws Exception {
       LoadOptions options = options(load);
-      List<StoreClient> clients = store.open(terminal, load.connections());
+      List<StoreClient> clients = LoadClients.open(load.connections(), () -> store.open(terminal));
       ScheduledExecutorService timer =
           Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "bench-timer"));
       try {
-        // Reports at once, and not after the run, that there is no cluster.
-        var unused = clients.get(0).cluster().status().get();
         List<Driver> drivers =
             clients.stream().map(client -> (Driver) new SteleDriver(List.of(client), "")).toList();
         long name = new SecureRandom().nextLong();

@@ -73,7 +73,7 @@ public final class BenchMemberCommand implements Callable<Integer> {
   public Integer call() throws Exception {
     MemberOptions options = options();
     int connections = shared.connections(1, LoadCommandOptions.CONNECTIONS_MAX);
-    List<StoreClient> clients = store.open(terminal, connections);
+    List<StoreClient> clients = LoadClients.open(connections, () -> store.open(terminal));
     LoadProgress progress = new LoadProgress(terminal);
     try {
       return report(

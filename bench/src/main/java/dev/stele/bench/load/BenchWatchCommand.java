@@ -106,7 +106,7 @@ public final class BenchWatchCommand implements Callable<Integer> {
     WatchOptions options = options();
     ScheduledExecutorService timer =
         Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "bench-timer"));
-    try (StoreClient client = store.open(terminal);
+    try (StoreClient client = LoadClients.open(1, () -> store.open(terminal)).get(0);
         GrpcFeed feed = new GrpcFeed(node(client))) {
       Driver driver = new SteleDriver(List.of(client), "");
       LoadProgress progress = new LoadProgress(terminal);
