@@ -68,7 +68,9 @@
       No test runs the same code long enough to gain from the second compiler, or from a collector with threads. That
       collector leaves no garbage behind here, since tests of leaks measure the heap.
     -->
-    <tests.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MarkSweepDeadRatio=0</tests.jvm>
+    <tests.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MarkSweepDeadRatio=0 ${jvm.pages}</tests.jvm>
+    <!-- For tests and compilers. .ci/run asks for large pages where the kernel has them; elsewhere the JVM would complain. -->
+    <jvm.pages>-XX:-UseLargePages</jvm.pages>
     <!-- Each module names its own. -->
     <automatic.module.name>dev.stele.parent</automatic.module.name>
 
@@ -788,6 +790,8 @@
                   <!-- Half of the processor time, and no longer. -->
                   <arg>-J-XX:+UseSerialGC</arg>
                   <arg>-J-XX:TieredStopAtLevel=1</arg>
+                  <arg>-J-Xms512m</arg>
+                  <arg>-J${jvm.pages}</arg>
                   <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
                   <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
                   <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
