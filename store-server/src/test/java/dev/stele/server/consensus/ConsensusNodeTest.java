@@ -5,6 +5,7 @@ import static dev.stele.server.consensus.TestNode.now;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.server.consensus.ratis.LateStepDown;
 import dev.stele.server.consensus.ratis.TestCluster;
 import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
 import dev.stele.server.core.command.FactCommands.Put.Written;
@@ -291,6 +292,20 @@ final class ConsensusNodeTest {
     TestCluster cluster = new TestCluster.Plan(directory).nodes(1).start();
     cluster.write(KEY, "blue");
     TestNode node = cluster.leader();
+
+    node.stop();
+
+    await()
+        .atMost(TestNode.PATIENCE)
+        .untilAsserted(() -> assertThat(threadsOf(node.id, before)).isEmpty());
+  }
+
+  @Test
+  void aLeaderThatStepsDownWhileItIsClosedLeavesNoThreads() throws Exception {
+    Set<Thread> before = Thread.getAllStackTraces().keySet();
+    TestNode node = new TestCluster.Plan(directory).nodes(1).start().leader();
+    LateStepDown.at(node.consensus.raft());
+    assertThat(threadsOf(node.id, before).keySet()).anyMatch(name -> name.contains("Follower"));
 
     node.stop();
 

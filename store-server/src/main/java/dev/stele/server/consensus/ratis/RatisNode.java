@@ -424,6 +424,7 @@ public final class RatisNode implements EntryLog {
         new FutureTask<>(
             () -> {
               server.close();
+              endLateFollower();
               return null;
             });
     // Ratis waits here for its own threads, and one of them may be stuck in a failing disk.
@@ -439,6 +440,21 @@ public final class RatisNode implements EntryLog {
           .addKeyValue("node", server.getId())
           .setCause(e)
           .log("Ratis did not close in an orderly way");
+    }
+  }
+
+  /**
+   * Ratis 3.3.0 closes without its lock, and ends the follower's thread first. A node that becomes
+   * a follower just then starts another one, which would run for ever and keep the node in memory.
+   */
+  private void endLateFollower() throws ReflectiveOperationException {
+    synchronized (division) {
+      Method getRole = division.getClass().getDeclaredMethod("getRole");
+      getRole.setAccessible(true);
+      Object role = getRole.invoke(division);
+      Method end = role.getClass().getDeclaredMethod("shutdownFollowerState");
+      end.setAccessible(true);
+      end.invoke(role);
     }
   }
 
