@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Here and not beside what it looks at, since its servers are this module's. */
+/** A real cluster of {@code bench growth} is filled, measured, restarted and taken away. */
 @Tag("long")
 @Timeout(180)
 final class SteleClustersIT {

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Here and not beside the contender, since its servers are this module's. */
+/** Stele in a comparison does one operation of each sort, survives its leader and ends. */
 @Tag("long")
 @Timeout(180)
 final class SteleContenderIT {
