@@ -33,9 +33,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * The rolling upgrade of the documentation, with real processes under load, each stopped as a
  * supervisor does it. No acknowledged write is lost or done twice, no client gets an error, and
- * writes never pause for longer than an election. In the short run nodes limited to feature level 1
- * stand for the earlier release; the long run builds real earlier releases from the repository's
- * history.
+ * writes never pause for longer than an election. Nodes limited to feature level 1 stand for an
+ * earlier release, and real earlier releases are built from the repository's history.
  */
 @Tag("long")
 final class RollingUpgradeIT {

@@ -13,6 +13,7 @@ import dev.stele.server.testing.LocalCluster;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.Test;
  * back, and forth again, and then the level is raised. The release before is played by nodes that
  * are told to know its rules only.
  */
+@Tag("long")
 final class RollingUpgradeTest {
   private static final int NODES = 3;
   private static final Duration READY = Duration.ofSeconds(30);

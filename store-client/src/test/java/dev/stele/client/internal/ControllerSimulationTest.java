@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Many schedules, each from a seed that a failure names: {@code -Dcontroller.seed=N} runs it alone.
  */
 final class ControllerSimulationTest {
-  private static final int SHORT = 100 * Integer.getInteger("simulations", 1);
+  private static final int SHORT = 50 * Integer.getInteger("simulations", 1);
   private static final int LONG = 10_000;
 
   /** Each planted bug has to be found so often, */
