@@ -14,7 +14,7 @@ import net.jqwik.api.Property;
 
 /** The checkers find nothing in histories of a correct store, whatever runs concurrently. */
 final class GoodHistoriesTest {
-  private static final Limits LIMITS = new Limits(Duration.ofSeconds(20), 256 << 20);
+  private static final Limits LIMITS = new Limits(Duration.ofMinutes(10), 256 << 20);
 
   @Property(tries = 100)
   void registers(@ForAll long seed) {

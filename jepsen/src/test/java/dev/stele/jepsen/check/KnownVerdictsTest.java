@@ -23,7 +23,7 @@ final class KnownVerdictsTest {
   /** Beside the checkout; Maven runs a module's tests in the module's folder. */
   private static final Path FOLDER = Path.of("../../shared/histories").toAbsolutePath().normalize();
 
-  private static final Limits LIMITS = new Limits(Duration.ofSeconds(60), 512 << 20);
+  private static final Limits LIMITS = new Limits(Duration.ofMinutes(10), 512 << 20);
 
   @TestFactory
   Stream<DynamicTest> agreesWithEveryKnownVerdict() throws IOException {

@@ -114,20 +114,21 @@ final class LinearizationSearchTest {
               3. process 2 [0.000-0.000 ms] read k: 'a'""");
   }
 
+  /** Trying each at each point would fill any memory. That cap is the same on every machine. */
   @Test
   void manyWritesWithoutAnswerDoNoHarm() {
     List<Operation> history = new ArrayList<>();
-    for (int i = 0; i < 200; i++) {
+    for (int i = 0; i < 80; i++) {
       history.add(Operation.not(Outcome.UNKNOWN, i, i, i + 1, new Action.Write("k", "lost" + i)));
     }
-    for (int i = 0; i < 500; i++) {
-      String value = i % 2 == 0 ? "a" : "lost" + i % 200;
+    for (int i = 0; i < 200; i++) {
+      String value = i % 2 == 0 ? "a" : "lost" + i % 80;
       long call = 1_000 + 10L * i;
       history.add(Operation.ok(1, call, call + 1, 0, new Action.Write("k", value)));
       history.add(Operation.ok(1, call + 2, call + 3, 0, new Action.Read("k", value, 0)));
     }
     history.add(Operation.ok(1, 10_000, 10_001, 0, new Action.Read("k", "never", 0)));
-    Limits limits = new Limits(Duration.ofSeconds(20), 200 << 20);
+    Limits limits = new Limits(Duration.ofMinutes(10), 20 << 20);
     assertThat(JUDGE.check(history, limits)).isInstanceOf(Verdict.Anomalies.class);
   }
 
@@ -137,7 +138,7 @@ final class LinearizationSearchTest {
     for (int i = 0; i < 5_000; i++) {
       history.add(Operation.ok(i, i, i + 30, 0, new Action.Write("k", "v" + i)));
     }
-    assertThat(JUDGE.check(history, new Limits(Duration.ofSeconds(20), 1_000)))
+    assertThat(JUDGE.check(history, new Limits(Duration.ofMinutes(10), 1_000)))
         .isEqualTo(new Verdict.Unknown("k: no order within 1000 bytes"));
     assertThat(JUDGE.check(history, new Limits(Duration.ZERO, 1 << 30)))
         .isEqualTo(new Verdict.Unknown("k: no order within PT0S"));

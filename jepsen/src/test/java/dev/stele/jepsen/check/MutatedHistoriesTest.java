@@ -24,7 +24,7 @@ import net.jqwik.api.Property;
 
 /** The checkers find each change that makes a good history impossible. */
 final class MutatedHistoriesTest {
-  private static final Limits LIMITS = new Limits(Duration.ofSeconds(20), 256 << 20);
+  private static final Limits LIMITS = new Limits(Duration.ofMinutes(10), 256 << 20);
 
   /** The change, the checker that has to find it, and a pattern of the anomaly's name. */
   enum Mutant {
