@@ -63,7 +63,7 @@
     <!-- What takes long and proves a promise once more is left to -Plong, with nine in ten simulated schedules. -->
     <tests.left-out>long</tests.left-out>
     <tests.simulations>1</tests.simulations>
-    <tests.tries>1000</tests.tries>
+    <tests.tries>300</tests.tries>
     <!--
       No test runs the same code long enough to gain from the second compiler, or from a collector with threads. That
       collector leaves no garbage behind here, since tests of leaks measure the heap.

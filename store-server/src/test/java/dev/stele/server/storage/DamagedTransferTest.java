@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
 import dev.stele.server.common.DurableFiles;
+import dev.stele.server.common.MoreInTheLongRun;
 import dev.stele.server.crash.StateDigest;
 import dev.stele.server.port.Checkpoints.Checkpoint;
 import dev.stele.server.port.Checkpoints.Manifest;
@@ -24,6 +25,7 @@ import net.jqwik.api.Combinators;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.lifecycle.AddLifecycleHook;
 import net.jqwik.api.lifecycle.AfterContainer;
 import net.jqwik.api.lifecycle.BeforeContainer;
 
@@ -62,7 +64,8 @@ final class DamagedTransferTest {
     DurableFiles.REAL.delete(directory);
   }
 
-  @Property(tries = 25)
+  @Property(tries = 10)
+  @AddLifecycleHook(MoreInTheLongRun.class)
   void aTransferEndsInTheStateOfItsSourceOrInNone(@ForAll("events") List<Event> events)
       throws IOException {
     Path target = directory.resolve("target");

@@ -3,6 +3,7 @@ package dev.stele.server.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.common.MoreInTheLongRun;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.EntryApplier;
@@ -47,6 +48,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 import net.jqwik.api.Tuple;
+import net.jqwik.api.lifecycle.AddLifecycleHook;
 
 /**
  * Clients write under sessions, retry and acknowledge, with restarts in between. Every reply must
@@ -60,7 +62,8 @@ final class KeptRepliesTest {
 
   private static final Key HOT = Key.of("config/hot");
 
-  @Property(tries = 60)
+  @Property(tries = 15)
+  @AddLifecycleHook(MoreInTheLongRun.class)
   void answersStayWhatTheyWereAndSoDoesTheHash(@ForAll("steps") List<Step> steps)
       throws IOException {
     Path directory = Files.createTempDirectory("kept-replies");

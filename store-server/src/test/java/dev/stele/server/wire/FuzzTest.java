@@ -12,6 +12,7 @@ import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.proto.v1.MaintenanceGrpc;
 import dev.stele.proto.v1.MembersGrpc;
 import dev.stele.proto.v1.WatchGrpc;
+import dev.stele.server.common.MoreInTheLongRun;
 import io.grpc.CallOptions;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -27,6 +28,7 @@ import java.util.stream.Stream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.Size;
+import net.jqwik.api.lifecycle.AddLifecycleHook;
 import net.jqwik.api.lifecycle.AfterContainer;
 import net.jqwik.api.lifecycle.BeforeContainer;
 
@@ -91,12 +93,14 @@ final class FuzzTest {
     node.close();
   }
 
-  @Property(tries = 150)
+  @Property(tries = 50)
+  @AddLifecycleHook(MoreInTheLongRun.class)
   void randomBytesGetATypedAnswer(@ForAll @Size(max = 200) byte[] bytes) {
     METHODS.forEach(method -> send(method, bytes));
   }
 
-  @Property(tries = 150)
+  @Property(tries = 50)
+  @AddLifecycleHook(MoreInTheLongRun.class)
   void randomMessagesGetATypedAnswer(@ForAll long seed) {
     Random random = new Random(seed);
     for (MethodDescriptor<?, ?> method : METHODS) {
@@ -105,7 +109,8 @@ final class FuzzTest {
     }
   }
 
-  @Property(tries = 150)
+  @Property(tries = 50)
+  @AddLifecycleHook(MoreInTheLongRun.class)
   void damagedMessagesGetATypedAnswer(@ForAll long seed) {
     Random random = new Random(seed);
     for (MethodDescriptor<?, ?> method : METHODS) {
