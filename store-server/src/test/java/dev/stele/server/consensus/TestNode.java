@@ -34,7 +34,7 @@ import org.apache.ratis.conf.RaftProperties;
 
 /** One node of a {@link TestCluster}: it can be stopped, killed and started again. */
 public final class TestNode {
-  static final Duration PATIENCE = Duration.ofSeconds(10);
+  static final Duration PATIENCE = Duration.ofSeconds(30);
 
   public final String id;
   final List<String> faults = new CopyOnWriteArrayList<>();

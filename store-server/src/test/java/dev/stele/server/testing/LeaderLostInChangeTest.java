@@ -166,7 +166,7 @@ final class LeaderLostInChangeTest {
             () -> {
               int leader = cluster.awaitLeader(Duration.ofSeconds(1));
               try (RawClient client = new RawClient(cluster.endpoints().get(leader))) {
-                client.put(key, "x");
+                client.put(key, "x", Duration.ofSeconds(5));
               }
               return true;
             });

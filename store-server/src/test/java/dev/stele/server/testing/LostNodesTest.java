@@ -184,10 +184,10 @@ final class LostNodesTest {
     await()
         .atMost(SOON)
         .ignoreExceptions()
-        .untilAsserted(
+        .until(
             () ->
-                assertThat(clients[old].get("config/a").getFact().getModRevision())
-                    .isEqualTo(replaced));
+                clients[old].get("config/a", ReadMode.getDefaultInstance(), Duration.ofSeconds(5)),
+            got -> got.getFact().getModRevision() == replaced);
   }
 
   /** Reads over a new connection. An old one may still be waiting before it reconnects. */

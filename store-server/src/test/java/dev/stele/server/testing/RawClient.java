@@ -37,6 +37,9 @@ final class RawClient implements AutoCloseable {
   private static final Metadata.Key<String> REASON =
       Metadata.Key.of("stele-reason", Metadata.ASCII_STRING_MARSHALLER);
 
+  /** For calls that are to be answered: the first one of a node takes seconds on a busy machine. */
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
+
   private final ManagedChannel channel;
 
   RawClient(String endpoint) {
@@ -45,7 +48,7 @@ final class RawClient implements AutoCloseable {
   }
 
   PutResponse put(String key, String text) {
-    return put(key, text, Duration.ofSeconds(5));
+    return put(key, text, PATIENCE);
   }
 
   PutResponse put(String key, String text, Duration deadline) {
@@ -57,17 +60,16 @@ final class RawClient implements AutoCloseable {
   }
 
   PutResponse putBytes(String key, ByteString body) {
-    return facts(Duration.ofSeconds(5))
-        .put(PutRequest.newBuilder().setKey(utf8(key)).setBody(body).build());
+    return facts(PATIENCE).put(PutRequest.newBuilder().setKey(utf8(key)).setBody(body).build());
   }
 
   GetResponse get(String key) {
-    return get(key, ReadMode.getDefaultInstance(), Duration.ofSeconds(5));
+    return get(key, ReadMode.getDefaultInstance(), PATIENCE);
   }
 
   GetResponse getLocal(String key) {
     ReadMode local = ReadMode.newBuilder().setLocal(ReadMode.Local.getDefaultInstance()).build();
-    return get(key, local, Duration.ofSeconds(5));
+    return get(key, local, PATIENCE);
   }
 
   GetResponse get(String key, ReadMode mode, Duration deadline) {
@@ -75,38 +77,36 @@ final class RawClient implements AutoCloseable {
   }
 
   ListResponse list(ListRequest request) {
-    return facts(Duration.ofSeconds(5)).list(request);
+    return facts(PATIENCE).list(request);
   }
 
   HistoryResponse history(String key) {
-    return facts(Duration.ofSeconds(5))
-        .history(HistoryRequest.newBuilder().setKey(utf8(key)).build());
+    return facts(PATIENCE).history(HistoryRequest.newBuilder().setKey(utf8(key)).build());
   }
 
   TxnResponse txn(TxnRequest request) {
-    return facts(Duration.ofSeconds(5)).txn(request);
+    return facts(PATIENCE).txn(request);
   }
 
   DeleteResponse delete(String key) {
-    return facts(Duration.ofSeconds(5))
-        .delete(DeleteRequest.newBuilder().setKey(utf8(key)).build());
+    return facts(PATIENCE).delete(DeleteRequest.newBuilder().setKey(utf8(key)).build());
   }
 
   CompactResponse compact(long revision) {
     return MaintenanceGrpc.newBlockingStub(channel)
-        .withDeadlineAfter(5, TimeUnit.SECONDS)
+        .withDeadlineAfter(PATIENCE.toSeconds(), TimeUnit.SECONDS)
         .compact(CompactRequest.newBuilder().setRevision(revision).build());
   }
 
   HashResponse hash() {
     return ClusterGrpc.newBlockingStub(channel)
-        .withDeadlineAfter(5, TimeUnit.SECONDS)
+        .withDeadlineAfter(PATIENCE.toSeconds(), TimeUnit.SECONDS)
         .hash(HashRequest.getDefaultInstance());
   }
 
   StatusResponse status() {
     return ClusterGrpc.newBlockingStub(channel)
-        .withDeadlineAfter(5, TimeUnit.SECONDS)
+        .withDeadlineAfter(PATIENCE.toSeconds(), TimeUnit.SECONDS)
         .status(StatusRequest.getDefaultInstance());
   }
 
