@@ -4,6 +4,7 @@ package dev.stele.server.wire;
 import static dev.stele.server.wire.Requests.put;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import com.google.protobuf.ByteString;
 import com.google.rpc.RetryInfo;
@@ -27,6 +28,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -74,10 +77,6 @@ final class IntakeTest {
               CallOptions.DEFAULT);
       call.start(this, new Metadata());
       call.request(1);
-    }
-
-    boolean isDone() {
-      return end.isDone();
     }
 
     @Override
@@ -228,20 +227,38 @@ final class IntakeTest {
             .toByteArray());
   }
 
+  /** The node's ticker stands still, so each refusal beyond the first 300 costs a second. */
   @Test
   void whoIsRefusedAllTheTimeIsReadMoreSlowlyAndOthersAreNot() {
-    int calls = 2_000;
     ManagedChannel nonsense = connection();
-    List<Open> refused = new ArrayList<>();
-    for (int i = 0; i < calls; i++) {
-      Open open = new Open(nonsense);
-      open.call.halfClose();
-      refused.add(open);
+    beRefused(nonsense, 400);
+
+    long began = System.nanoTime();
+    for (int i = 0; i < 3; i++) {
+      beRefused(nonsense, 1);
     }
-    node.facts().put(put("desired/a").build());
-    assertThat(refused.stream().allMatch(Open::isDone)).isFalse();
-    await().atMost(Duration.ofSeconds(30)).until(() -> refused.stream().allMatch(Open::isDone));
-    assertThat(refused).allSatisfy(open -> assertThat(open.end.join().reason()).isNotEmpty());
+    // A slow machine only adds to this.
+    assertThat(Duration.ofNanos(System.nanoTime() - began)).isGreaterThan(Duration.ofMillis(500));
+
+    // With the same pauses these would take minutes.
+    ManagedChannel other = connection();
+    assertTimeoutPreemptively(
+        Duration.ofMinutes(1),
+        () -> {
+          for (int i = 0; i < 150; i++) {
+            beRefused(other, 1);
+          }
+        });
+    assertThat(node.facts().put(put("desired/a").build()).getRevision()).isPositive();
+  }
+
+  /** Makes that many calls without a request at once, and waits until all are refused. */
+  private static void beRefused(ManagedChannel channel, int calls) {
+    List<Open> refused = Stream.generate(() -> new Open(channel)).limit(calls).toList();
+    refused.forEach(open -> open.call.halfClose());
+    for (Open open : refused) {
+      assertThat(open.end.orTimeout(1, TimeUnit.MINUTES).join().reason()).isNotEmpty();
+    }
   }
 
   @Test
