@@ -64,6 +64,8 @@
     <tests.left-out>long</tests.left-out>
     <tests.simulations>1</tests.simulations>
     <tests.tries>300</tests.tries>
+    <!-- Error Prone takes a tenth of the short run to read the tests, so only -Plong has it do that. -->
+    <errorprone.left-out>target/generated-|src/test/</errorprone.left-out>
     <!--
       No test runs the same code long enough to gain from the second compiler, or from a collector with threads. That
       collector leaves no garbage behind here, since tests of leaks measure the heap.
@@ -719,6 +721,7 @@
         <tests.left-out>none</tests.left-out>
         <tests.simulations>10</tests.simulations>
         <tests.tries>10000</tests.tries>
+        <errorprone.left-out>target/generated-</errorprone.left-out>
       </properties>
     </profile>
     <!-- What Maven Central wants beside each jar. -->
@@ -786,7 +789,7 @@
                     Javadoc may begin with its subject: MissingSummary would force boilerplate. DefaultLocale is off by
                     default: numbers would be written in the digits of the machine's language.
                   -->
-                  <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/target/generated-.* -Xep:MissingSummary:OFF -Xep:DefaultLocale:WARN</arg>
+                  <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/(${errorprone.left-out}).* -Xep:MissingSummary:OFF -Xep:DefaultLocale:WARN</arg>
                   <!-- Half of the processor time, and no longer. -->
                   <arg>-J-XX:+UseSerialGC</arg>
                   <arg>-J-XX:TieredStopAtLevel=1</arg>
