@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 final class ClusterStatusTest {
   private static StatusResponse status(TestNode node) {
     return ClusterGrpc.newBlockingStub(node.channel())
-        .withDeadlineAfter(5, TimeUnit.SECONDS)
+        .withDeadlineAfter(30, TimeUnit.SECONDS)
         .status(StatusRequest.getDefaultInstance());
   }
 

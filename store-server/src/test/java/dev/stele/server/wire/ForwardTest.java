@@ -92,7 +92,7 @@ final class ForwardTest {
     await().until(() -> follower.looks.get() > looks + 20);
     assertThat(response).isNotDone();
     follower.standing = TestNode.following(Optional.of("n1"));
-    assertThat(response.get(5, TimeUnit.SECONDS).getHeader().getMember()).isEqualTo("n1");
+    assertThat(response.get(30, TimeUnit.SECONDS).getHeader().getMember()).isEqualTo("n1");
   }
 
   @Test

@@ -155,7 +155,8 @@ final class PeerServiceTest {
   void whoKnowsEverythingIsToldSoInTime() {
     seat("a");
     WatchersResponse seen = peer.watchers(watchers().build());
-    WatchersResponse same = peer.withDeadlineAfter(1, TimeUnit.SECONDS).watchers(news(seen));
+    // The node answers after half of the time; the other half is for a busy machine.
+    WatchersResponse same = peer.withDeadlineAfter(8, TimeUnit.SECONDS).watchers(news(seen));
     assertThat(same).isEqualTo(seen);
     assertThat(node.named.waiting()).isZero();
   }

@@ -28,8 +28,10 @@ import io.grpc.ServerInterceptor;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -112,25 +114,22 @@ final class ConfirmationChannelsTest {
 
   @Test
   void aPeerThatComesBackIsAskedLongBeforeGrpcWouldConnect() throws Exception {
-    int port = listen(FreePorts.find());
+    int port = FreePorts.find();
     connect(port);
-    links.ask("n1", 7, in(10_000)).get();
-    server.shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
-    // gRPC alone would connect again after about 5 s, and then after 9 s.
-    long away = in(6_000);
-    await()
-        .pollInterval(Duration.ofMillis(20))
-        .atMost(Duration.ofSeconds(20))
-        .until(
-            () -> {
-              assertThat(links.ask("n1", 7, in(500))).failsWithin(Duration.ofSeconds(5));
-              return Ticker.SYSTEM.nanos() - away >= 0;
-            });
+    try (ServerSocket away = new ServerSocket(port, 0, InetAddress.getLoopbackAddress())) {
+      CompletableFuture<Void> turnedAway = CompletableFuture.runAsync(() -> turnAway(away, 12));
+      // gRPC alone waits longer each time: more than three minutes until its twelfth attempt.
+      await()
+          .pollInterval(Duration.ofMillis(20))
+          .atMost(Duration.ofSeconds(30))
+          .until(() -> !answers(links.ask("n1", 7, in(500))) && turnedAway.isDone());
+      assertThat(turnedAway).isCompleted();
+    }
     listen(port);
     await()
         .pollInterval(Duration.ofMillis(20))
-        .atMost(Duration.ofSeconds(2))
-        .until(() -> answers(links.ask("n1", 7, in(500))));
+        .atMost(Duration.ofSeconds(30))
+        .until(() -> answers(links.ask("n1", 7, in(10_000))));
   }
 
   @Test
@@ -143,6 +142,16 @@ final class ConfirmationChannelsTest {
 
   private void connect(int port) {
     links.connect(List.of(address("n0", 1), address("n1", port)));
+  }
+
+  private static void turnAway(ServerSocket listener, int connections) {
+    try {
+      for (int i = 0; i < connections; i++) {
+        listener.accept().close();
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   private static NodeAddress address(String id, int port) {

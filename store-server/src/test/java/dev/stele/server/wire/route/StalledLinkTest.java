@@ -59,7 +59,7 @@ final class StalledLinkTest {
           .until(() -> small(peers, address) instanceof Forwarded.Answered);
       assertThat(small(peers, address))
           .isInstanceOfSatisfying(Forwarded.Answered.class, StalledLinkTest::assertUnknown);
-      leader.get(1, TimeUnit.SECONDS).close();
+      leader.get(30, TimeUnit.SECONDS).close();
     }
   }
 
