@@ -37,6 +37,9 @@ final class LeaderLostInChangeTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final String APPENDS = "RaftServerImpl.appendEntries";
 
+  /** Nothing is flushed and no log is purged, so a joining node needs only the log. */
+  private static final Map<String, String> NO_FLUSH = Map.of("storage.flush-interval", "1h");
+
   private static LocalCluster cluster;
   private static int facts;
 
@@ -51,8 +54,7 @@ final class LeaderLostInChangeTest {
 
   @BeforeAll
   static void start() throws InterruptedException {
-    // Nothing is flushed and no log is purged, so a joining node needs only the log.
-    cluster = LocalCluster.start(3, Map.of("storage.flush-interval", "1h"));
+    cluster = LocalCluster.start(3, NO_FLUSH);
   }
 
   @AfterAll
@@ -70,6 +72,7 @@ final class LeaderLostInChangeTest {
   void againAndAgain() throws InterruptedException {
     beforeAnybodyElseHasTheFirstEntry();
     whenAllHaveTheFirstEntryAndNobodyElseTheSecond();
+    whenAllButTheLearnerHaveTheFirstEntry();
     whenOneOtherHasTheSecondEntry();
   }
 
@@ -83,6 +86,28 @@ final class LeaderLostInChangeTest {
     loseLeader((node, entry) -> entry != Entry.NEW, 3);
   }
 
+  /** The learner can't stand for election, so the next leader is one that knows it in two roles. */
+  @Test
+  void whenAllButTheLearnerHaveTheFirstEntry() throws InterruptedException {
+    int learner = cluster.size();
+    loseLeader(
+        (node, entry) -> entry == Entry.OTHER || (entry == Entry.BOTH && node != learner), 3);
+  }
+
+  @Test
+  void theOnlyVoterLeadsAgainWhenItAloneHasTheFirstEntry() throws InterruptedException {
+    try (LocalCluster small = LocalCluster.start(1, NO_FLUSH)) {
+      int learner = small.startNewcomer();
+      change(small, new Add(small.address(learner), true));
+      killWhilePromoting(small, learner, (node, entry) -> entry == Entry.OTHER, 1);
+
+      small.restart(0);
+
+      change(small, new Add(small.address(learner), false));
+      assertThat(small.node(0).membership().members().voters()).hasSize(2);
+    }
+  }
+
   @Test
   void whenOneOtherHasTheSecondEntry() throws InterruptedException {
     AtomicInteger first = new AtomicInteger(-1);
@@ -91,16 +116,33 @@ final class LeaderLostInChangeTest {
         2);
   }
 
-  /**
-   * @param passes whether a node may receive an entry of the change
-   * @param without how many nodes must have missed it before the leader is lost
-   */
   private void loseLeader(BiPredicate<Integer, Entry> passes, int without)
       throws InterruptedException {
     int learner = cluster.startNewcomer();
-    change(new Add(cluster.address(learner), true));
+    change(cluster, new Add(cluster.address(learner), true));
     String before = write();
-    int leader = cluster.awaitLeader(PATIENCE);
+    int leader = killWhilePromoting(cluster, learner, passes, without);
+
+    // Three of four nodes are left and continue.
+    String after = write();
+    assertThat(leadersOfOneTerm()).isOne();
+    cluster.restart(leader);
+    change(cluster, new Add(cluster.address(learner), false));
+    assertHas(before, after);
+    cluster.remove(learner, PATIENCE);
+    assertHas(before, after);
+  }
+
+  /**
+   * @param passes whether a node may receive an entry of the change
+   * @param without how many nodes must have missed it before the leader is lost
+   * @return the leader that was killed
+   */
+  private int killWhilePromoting(
+      LocalCluster nodes, int learner, BiPredicate<Integer, Entry> passes, int without)
+      throws InterruptedException {
+    int leader = nodes.awaitLeader(PATIENCE);
+    refused.clear();
     CodeInjectionForTesting.put(
         APPENDS,
         (local, remote, args) -> {
@@ -109,19 +151,11 @@ final class LeaderLostInChangeTest {
         });
     long deadline = Ticker.SYSTEM.nanos() + PATIENCE.toNanos();
     var unused =
-        cluster.node(leader).membership().change(new Membership.Promote("n" + learner), deadline);
+        nodes.node(leader).membership().change(new Membership.Promote("n" + learner), deadline);
     await().atMost(PATIENCE).until(() -> refused.size() >= without);
-    cluster.kill(leader);
+    nodes.kill(leader);
     CodeInjectionForTesting.remove(APPENDS);
-
-    // Three of four nodes are left and continue.
-    String after = write();
-    assertThat(leadersOfOneTerm()).isOne();
-    cluster.restart(leader);
-    change(new Add(cluster.address(learner), false));
-    assertHas(before, after);
-    cluster.remove(learner, PATIENCE);
-    assertHas(before, after);
+    return leader;
   }
 
   private void look(int node, Object[] args, BiPredicate<Integer, Entry> passes) {
@@ -145,14 +179,15 @@ final class LeaderLostInChangeTest {
     return configuration.getOldPeersCount() > 0 ? Entry.BOTH : Entry.NEW;
   }
 
-  private static void change(Membership.Change change) throws InterruptedException {
+  private static void change(LocalCluster nodes, Membership.Change change)
+      throws InterruptedException {
     await()
         .atMost(PATIENCE)
         .until(
             () -> {
-              int leader = cluster.awaitLeader(PATIENCE);
+              int leader = nodes.awaitLeader(PATIENCE);
               long deadline = Ticker.SYSTEM.nanos() + TimeUnit.SECONDS.toNanos(5);
-              return cluster.node(leader).membership().change(change, deadline).join()
+              return nodes.node(leader).membership().change(change, deadline).join()
                   instanceof Membership.Done;
             });
   }

@@ -4,6 +4,8 @@ package dev.stele.server.consensus.ratis.transport;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -13,12 +15,15 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.ServerImplUtils;
 import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets a learner vote when a candidate takes it for a voter, and lets a node begin as a learner.
+ * Keeps elections working while a learner is promoted, and lets a node begin as a learner.
  *
  * <p>Ratis 3.3.0 makes a learner a voter only when the last entry of the change that promotes it
  * has arrived. A leader that is lost before that leaves, of four nodes, three that must all agree,
@@ -56,6 +61,46 @@ public final class LearnerVotes {
         throw new IOException("this Ratis has no learners", e);
       }
     }
+  }
+
+  /**
+   * Lets {@code division}, a candidate, lead if it wins. In the middle of a promotion its old
+   * configuration has the node as a learner and its new one as a voter. Ratis would make two
+   * senders for that node and fail without a word, at each winner in turn; and the node itself
+   * would send to itself and step down. So the candidate forgets the learner. Its log and who votes
+   * stay as they are.
+   */
+  static void beforeStanding(RaftServer.Division division) throws IOException {
+    try {
+      Object state = call(division, "getState");
+      Field field = state.getClass().getDeclaredField("configurationManager");
+      field.setAccessible(true);
+      Object manager = field.get(state);
+      // Ratis changes configurations under this lock.
+      synchronized (manager) {
+        RaftConfiguration now = division.getRaftConf();
+        List<RaftPeer> oldLearners = new ArrayList<>(now.getPreviousPeers(RaftPeerRole.LISTENER));
+        if (oldLearners.removeAll(now.getCurrentPeers())) {
+          Method replace =
+              manager
+                  .getClass()
+                  .getDeclaredMethod("addRaftConfigurationImpl", long.class, now.getClass());
+          replace.setAccessible(true);
+          replace.invoke(manager, now.getLogEntryIndex(), withOldLearners(now, oldLearners));
+        }
+      }
+    } catch (ReflectiveOperationException e) {
+      throw new IOException("this Ratis has no configuration that can be replaced", e);
+    }
+  }
+
+  private static RaftConfiguration withOldLearners(RaftConfiguration now, List<RaftPeer> learners) {
+    return ServerImplUtils.newRaftConfiguration(
+        List.copyOf(now.getCurrentPeers()),
+        List.copyOf(now.getCurrentPeers(RaftPeerRole.LISTENER)),
+        now.getLogEntryIndex(),
+        List.copyOf(now.getPreviousPeers()),
+        learners);
   }
 
   /** Has {@code division} vote. */
@@ -124,7 +169,7 @@ public final class LearnerVotes {
   private static void become(RaftServer.Division division, RaftPeerRole newRole)
       throws IOException {
     try {
-      Object role = role(division);
+      Object role = call(division, "getRole");
       Method transition = role.getClass().getDeclaredMethod("transitionRole", RaftPeerRole.class);
       transition.setAccessible(true);
       transition.invoke(role, newRole);
@@ -135,11 +180,8 @@ public final class LearnerVotes {
 
   private static AtomicInteger operations(RaftServer.Division division) throws IOException {
     try {
-      Object role = role(division);
-      Method state = role.getClass().getDeclaredMethod("getFollowerState");
-      state.setAccessible(true);
       Object follower =
-          ((Optional<?>) state.invoke(role))
+          ((Optional<?>) call(call(division, "getRole"), "getFollowerState"))
               .orElseThrow(() -> new IOException("this learner is starting or stopping"));
       Field operations = follower.getClass().getDeclaredField("outstandingOp");
       operations.setAccessible(true);
@@ -149,9 +191,9 @@ public final class LearnerVotes {
     }
   }
 
-  private static Object role(RaftServer.Division division) throws ReflectiveOperationException {
-    Method role = division.getClass().getDeclaredMethod("getRole");
-    role.setAccessible(true);
-    return role.invoke(division);
+  private static Object call(Object target, String name) throws ReflectiveOperationException {
+    Method method = target.getClass().getDeclaredMethod(name);
+    method.setAccessible(true);
+    return method.invoke(target);
   }
 }

@@ -174,6 +174,7 @@ final class RaftTransport implements RaftServerRpc {
     if (!settings.votes().mayStand()) {
       throw new IOException("this node stands for no election");
     }
+    LearnerVotes.beforeStanding(server.getDivision(groupId));
     settings.votes().beforeTelling(request.getCandidateTerm());
     return ask(
         request.getServerRequest().getReplyId(),
