@@ -8,8 +8,12 @@ import dev.stele.proto.v1.HashResponse;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Membership.Add;
+import dev.stele.server.port.Membership.Promote;
+import dev.stele.server.port.Membership.Remove;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -39,6 +43,9 @@ final class LeaderLostInChangeTest {
 
   /** Nothing is flushed and no log is purged, so a joining node needs only the log. */
   private static final Map<String, String> NO_FLUSH = Map.of("storage.flush-interval", "1h");
+
+  private static final BiPredicate<Integer, Entry> ALL_BUT_THE_SECOND =
+      (node, entry) -> entry != Entry.NEW;
 
   private static LocalCluster cluster;
   private static int facts;
@@ -83,7 +90,7 @@ final class LeaderLostInChangeTest {
 
   @Test
   void whenAllHaveTheFirstEntryAndNobodyElseTheSecond() throws InterruptedException {
-    loseLeader((node, entry) -> entry != Entry.NEW, 3);
+    loseLeader(ALL_BUT_THE_SECOND, 3);
   }
 
   /** The learner can't stand for election, so the next leader is one that knows it in two roles. */
@@ -99,7 +106,7 @@ final class LeaderLostInChangeTest {
     try (LocalCluster small = LocalCluster.start(1, NO_FLUSH)) {
       int learner = small.startNewcomer();
       change(small, new Add(small.address(learner), true));
-      killWhilePromoting(small, learner, (node, entry) -> entry == Entry.OTHER, 1);
+      killDuring(small, new Promote("n" + learner), (node, entry) -> entry == Entry.OTHER, 1);
 
       small.restart(0);
 
@@ -116,12 +123,99 @@ final class LeaderLostInChangeTest {
         2);
   }
 
+  @Tag("long")
+  @Test
+  void whenAllNodesAreLostWithIt() throws InterruptedException {
+    int learner = cluster.startNewcomer();
+    change(cluster, new Add(cluster.address(learner), true));
+    String before = write();
+    List<NodeAddress> voters = cluster.node(learner).membership().members().voters();
+    List<Integer> nodes =
+        IntStream.range(0, cluster.size())
+            .filter(node -> node == learner || voters.contains(cluster.address(node)))
+            .boxed()
+            .toList();
+    int leader = killDuring(cluster, new Promote("n" + learner), ALL_BUT_THE_SECOND, 3);
+    List<Integer> others = nodes.stream().filter(node -> node != leader).toList();
+    others.forEach(cluster::kill);
+
+    others.forEach(cluster::restart);
+
+    String after = write();
+    cluster.restart(leader);
+    cluster.remove(learner, PATIENCE);
+    assertHas(before, after);
+  }
+
+  @Tag("long")
+  @Test
+  void whileALearnerIsAddedAndWhileItIsRemoved() throws InterruptedException {
+    int learner = cluster.startNewcomer();
+    // The learner must get the configurations that its cluster had before.
+    BiPredicate<Integer, Entry> passes = ALL_BUT_THE_SECOND.or((node, entry) -> node == learner);
+    for (Membership.Change change :
+        List.of(new Add(cluster.address(learner), true), new Remove("n" + learner))) {
+      finish(change, killDuring(cluster, change, passes, 2));
+    }
+  }
+
+  /** Three of the four old voters are needed, so the one that is to go must still vote. */
+  @Test
+  void whileAVoterIsRemoved() throws InterruptedException {
+    cluster.add(PATIENCE);
+    // A founder, because nodes that came later start as learners anyway.
+    int leaving = cluster.awaitLeader(PATIENCE) == 0 ? 1 : 0;
+    Remove change = new Remove("n" + leaving);
+    int leader = killDuring(cluster, change, ALL_BUT_THE_SECOND, 2);
+    awaitRole(leaving, Leadership.Role.LEARNER);
+    cluster.kill(leaving);
+    cluster.restart(leaving);
+    finish(change, leader);
+  }
+
+  @Test
+  void aVoterThatAloneHeardOfItsRemovalStaysOne() throws InterruptedException {
+    int fourth = cluster.add(PATIENCE);
+    int leaving = cluster.add(PATIENCE);
+    int leader =
+        killDuring(
+            cluster,
+            new Remove("n" + leaving),
+            (node, entry) -> {
+              // The leader is lost only once that node has the entry.
+              if (node != leaving && entry == Entry.BOTH) {
+                awaitRole(leaving, Leadership.Role.LEARNER);
+              }
+              return node == leaving || entry == Entry.OTHER;
+            },
+            3);
+
+    String after = write();
+
+    awaitRole(leaving, Leadership.Role.FOLLOWER);
+    cluster.restart(leader);
+    cluster.remove(leaving, PATIENCE);
+    cluster.remove(fourth, PATIENCE);
+    assertHas(after);
+  }
+
+  private static void awaitRole(int node, Leadership.Role role) {
+    await().atMost(PATIENCE).until(() -> cluster.node(node).leadership().standing().role() == role);
+  }
+
+  private static void finish(Membership.Change change, int lost) throws InterruptedException {
+    String after = write();
+    cluster.restart(lost);
+    change(cluster, change);
+    assertHas(after);
+  }
+
   private void loseLeader(BiPredicate<Integer, Entry> passes, int without)
       throws InterruptedException {
     int learner = cluster.startNewcomer();
     change(cluster, new Add(cluster.address(learner), true));
     String before = write();
-    int leader = killWhilePromoting(cluster, learner, passes, without);
+    int leader = killDuring(cluster, new Promote("n" + learner), passes, without);
 
     // Three of four nodes are left and continue.
     String after = write();
@@ -138,8 +232,8 @@ final class LeaderLostInChangeTest {
    * @param without how many nodes must have missed it before the leader is lost
    * @return the leader that was killed
    */
-  private int killWhilePromoting(
-      LocalCluster nodes, int learner, BiPredicate<Integer, Entry> passes, int without)
+  private int killDuring(
+      LocalCluster nodes, Membership.Change change, BiPredicate<Integer, Entry> passes, int without)
       throws InterruptedException {
     int leader = nodes.awaitLeader(PATIENCE);
     refused.clear();
@@ -150,8 +244,7 @@ final class LeaderLostInChangeTest {
           return false;
         });
     long deadline = Ticker.SYSTEM.nanos() + PATIENCE.toNanos();
-    var unused =
-        nodes.node(leader).membership().change(new Membership.Promote("n" + learner), deadline);
+    var unused = nodes.node(leader).membership().change(change, deadline);
     await().atMost(PATIENCE).until(() -> refused.size() >= without);
     nodes.kill(leader);
     CodeInjectionForTesting.remove(APPENDS);

@@ -236,7 +236,7 @@ public final class RatisNode implements EntryLog {
       server.start();
       CommitSignal.replaceAt(division);
       TransportType.finishAppendsOnLoop(server);
-      if (settings.place() != ConsensusSettings.Place.FOUNDER) {
+      if (settings.place() != ConsensusSettings.Place.FOUNDER || LearnerVotes.isLeaving(division)) {
         LearnerVotes.begin(division);
       }
     } catch (DamagedLogException e) {

@@ -34,6 +34,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
@@ -442,7 +443,7 @@ final class InboundConnections {
       }
       try {
         CompletableFuture<AppendEntriesReplyProto> reply =
-            division().getInfo().isListener()
+            hasConfiguration(append.request())
                 ? votes.append(division(), append.request())
                 : server.appendEntriesAsync(append.request());
         if (append.request().getEntriesCount() > 0) {
@@ -454,6 +455,15 @@ final class InboundConnections {
       } catch (IOException | RuntimeException e) {
         append.caller().fail(append.call(), e);
       }
+    }
+
+    private static boolean hasConfiguration(AppendEntriesRequestProto request) {
+      for (LogEntryProto entry : request.getEntriesList()) {
+        if (entry.hasConfigurationEntry()) {
+          return true;
+        }
+      }
+      return false;
     }
 
     private void ended(

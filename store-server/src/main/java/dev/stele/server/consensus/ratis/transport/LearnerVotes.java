@@ -5,17 +5,18 @@ import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ServerImplUtils;
@@ -23,7 +24,8 @@ import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps elections working while a learner is promoted, and lets a node begin as a learner.
+ * Keeps elections working while a learner is promoted or a voter is removed, and lets a node begin
+ * as a learner.
  *
  * <p>Ratis 3.3.0 makes a learner a voter only when the last entry of the change that promotes it
  * has arrived. A leader that is lost before that leaves, of four nodes, three that must all agree,
@@ -43,10 +45,10 @@ public final class LearnerVotes {
   }
 
   /**
-   * Has a node that came to join begin as a learner. After a start on a copied state, or in the
-   * middle of its promotion, the configuration does not name it, or not everywhere: Ratis would
-   * leave it without a part until some leader takes it for a follower, and it would then stand for
-   * elections that it is not in.
+   * Has a node that came to join, or is leaving, begin as a learner. After a start on a copied
+   * state, or in the middle of its promotion or removal, the configuration does not name it, or not
+   * everywhere: Ratis would leave it without a part until some leader takes it for a follower, and
+   * it would then stand for elections that it is not in.
    */
   public static void begin(RaftServer.Division division) throws IOException {
     synchronized (division) {
@@ -110,17 +112,38 @@ public final class LearnerVotes {
   }
 
   /**
-   * Has {@code division}, a learner, take an append, which may promote it. Ratis would promote it
-   * under its lock, and wait there for a thread of the learner's that may be waiting for that lock:
-   * then the node would hang until it is restarted. It does not do so with a follower.
+   * Has {@code division} take an append with a configuration, which may change its role.
+   *
+   * <p>Ratis would promote a learner under its lock, and wait there for a thread of the learner's
+   * that may be waiting for that lock: then the node would hang until it is restarted. It does not
+   * do so with a follower.
+   *
+   * <p>A voter that is leaving becomes a learner. As a follower it would stand for election when
+   * the leader is lost, and Ratis would close it for that, although the others may need its vote.
    */
   CompletableFuture<AppendEntriesReplyProto> append(
       RaftServer.Division division, AppendEntriesRequestProto request) throws IOException {
-    boolean mayPromote =
-        request.getEntriesList().stream().anyMatch(LogEntryProto::hasConfigurationEntry);
-    return mayPromote
-        ? asFollower(division, () -> server.appendEntriesAsync(request))
-        : server.appendEntriesAsync(request);
+    CompletableFuture<AppendEntriesReplyProto> reply =
+        asFollower(division, () -> server.appendEntriesAsync(request));
+    synchronized (division) {
+      DivisionInfo info = division.getInfo();
+      if (info.getLifeCycleState() == LifeCycle.State.RUNNING
+          && info.isFollower()
+          && isLeaving(division)) {
+        become(division, RaftPeerRole.LISTENER);
+      }
+    }
+    return reply;
+  }
+
+  /** Whether {@code division} votes in the old configuration of a change, and not in the new. */
+  public static boolean isLeaving(RaftServer.Division division) {
+    RaftConfiguration now = division.getRaftConf();
+    return isAmong(now.getPreviousPeers(), division) && !isAmong(now.getCurrentPeers(), division);
+  }
+
+  private static boolean isAmong(Collection<RaftPeer> peers, RaftServer.Division division) {
+    return peers.stream().anyMatch(peer -> peer.getId().equals(division.getId()));
   }
 
   private interface Step<T> {
@@ -157,9 +180,7 @@ public final class LearnerVotes {
   private static void end(RaftServer.Division division, AtomicInteger held) throws IOException {
     synchronized (division) {
       held.decrementAndGet();
-      boolean votes =
-          division.getRaftConf().getCurrentPeers().stream()
-              .anyMatch(peer -> peer.getId().equals(division.getId()));
+      boolean votes = isAmong(division.getRaftConf().getCurrentPeers(), division);
       if (!votes && division.getInfo().isFollower()) {
         become(division, RaftPeerRole.LISTENER);
       }
