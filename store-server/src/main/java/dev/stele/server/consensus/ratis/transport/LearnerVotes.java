@@ -73,6 +73,9 @@ public final class LearnerVotes {
    * stay as they are.
    */
   static void beforeStanding(RaftServer.Division division) throws IOException {
+    if (division.getRaftConf().getPreviousPeers(RaftPeerRole.LISTENER).isEmpty()) {
+      return;
+    }
     try {
       Object state = call(division, "getState");
       Field field = state.getClass().getDeclaredField("configurationManager");

@@ -51,6 +51,7 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -149,6 +150,7 @@ final class RaftTransportTest {
     RaftTransport n1 = started("n1", "secret", at1);
     try (ServerSocket earlier = new ServerSocket()) {
       earlier.bind(HostPort.of(at2).resolve());
+      earlier.setSoTimeout((int) PATIENCE.toMillis());
       CompletableFuture<Long> voted =
           CompletableFuture.supplyAsync(
               () -> {
@@ -197,6 +199,7 @@ final class RaftTransportTest {
     HostPort address = HostPort.of(at2);
     try (ServerSocket pretender = new ServerSocket()) {
       pretender.bind(address.resolve());
+      pretender.setSoTimeout((int) PATIENCE.toMillis());
       Thread asking =
           new Thread(
               () -> {
@@ -520,10 +523,17 @@ final class RaftTransportTest {
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
     RaftLog log = fake(RaftLog.class, (proxy, method, arguments) -> flushed);
+    RaftConfiguration unchanging =
+        fake(RaftConfiguration.class, (proxy, method, arguments) -> List.of());
     RaftServer.Division division =
         fake(
             RaftServer.Division.class,
-            (proxy, method, arguments) -> method.getName().equals("getInfo") ? info : log);
+            (proxy, method, arguments) ->
+                switch (method.getName()) {
+                  case "getInfo" -> info;
+                  case "getRaftConf" -> unchanging;
+                  default -> log;
+                });
     return fake(
         RaftServer.class,
         (proxy, method, arguments) ->
