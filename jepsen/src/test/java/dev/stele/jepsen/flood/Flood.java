@@ -31,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
@@ -63,11 +64,13 @@ public final class Flood {
   private final Map<String, LongAdder> outcomes = new ConcurrentHashMap<>();
   private final Map<Long, LongAdder> delaysMillis = new ConcurrentHashMap<>();
   private final Map<String, Long> acknowledged = new ConcurrentHashMap<>();
+  private final CountDownLatch stopped;
   private volatile boolean ended;
 
   private Flood(List<String> endpoints, int clients, int connections) {
     this.endpoints = endpoints;
     this.clients = clients;
+    this.stopped = new CountDownLatch(clients);
     for (int i = 0; i < connections; i++) {
       channels.add(channel(endpoint(i)).build());
     }
@@ -102,7 +105,7 @@ public final class Flood {
     TimeUnit.SECONDS.sleep(seconds);
     ended = true;
     // What is under way may still be acknowledged, and then counts.
-    TimeUnit.SECONDS.sleep(DEADLINE_SECONDS + 1);
+    stopped.await();
     channels.forEach(ManagedChannel::shutdownNow);
     slow.forEach(ManagedChannel::shutdownNow);
     ObjectNode report = new ObjectMapper().createObjectNode();
@@ -133,6 +136,7 @@ public final class Flood {
 
   private void put(int client, long number) {
     if (ended) {
+      stopped.countDown();
       return;
     }
     String key = PREFIX + client;
