@@ -64,7 +64,7 @@
     <tests.left-out>long</tests.left-out>
     <tests.simulations>1</tests.simulations>
     <tests.tries>300</tests.tries>
-    <!-- Error Prone takes a tenth of the short run to read the tests, so only -Plong has it do that. -->
+    <!-- Error Prone takes minutes to read the tests, so only -Plong has it do that. -->
     <errorprone.left-out>target/generated-|src/test/</errorprone.left-out>
     <!--
       No test runs the same code long enough to gain from the second compiler, or from a collector with threads. That
