@@ -8,6 +8,7 @@ import dev.stele.server.consensus.ratis.TestCluster;
 import dev.stele.server.port.NodeAddress;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,6 +27,7 @@ final class PowerLossIT {
 
   /** Without this the test above would prove nothing. */
   @Test
+  @Tag("long")
   void withoutOurSyncAVoterVotesTwiceInOneTerm() throws Exception {
     assertThat(votesTwice(false)).isTrue();
   }

@@ -13,6 +13,7 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,6 +26,7 @@ final class StoreProcessIT {
   @TempDir private Path directory;
 
   @Test
+  @Tag("long")
   void aKilledProcessLeavesWholeEntriesAndAllThatItPublished() throws Exception {
     for (int round = 0; round < ROUNDS; round++) {
       long published = writeUntilKilled();
