@@ -97,7 +97,8 @@ raft:
   # STELE_RAFT_ELECTION_TIMEOUT_MIN: a duration from 50ms to 30s
   election-timeout-min: 300ms
 
-  # The upper end of that random time. A leader that has had no majority for this long steps down.
+  # The upper end of that random time. A follower may take twice as long to notice the silence. A
+  # leader that has had no majority for this long steps down.
   # STELE_RAFT_ELECTION_TIMEOUT_MAX: a duration from 100ms to 1m
   election-timeout-max: 600ms
 

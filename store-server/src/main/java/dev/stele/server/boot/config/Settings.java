@@ -184,8 +184,8 @@ public final class Settings {
           "raft.election-timeout-max",
           duration(Duration.ofMillis(100), Duration.ofSeconds(60)),
           Duration.ofMillis(600),
-          "The upper end of that random time. A leader that has had no majority for this"
-              + " long steps down.");
+          "The upper end of that random time. A follower may take twice as long to notice the"
+              + " silence. A leader that has had no majority for this long steps down.");
 
   static final Setting<Long> RAFT_SEGMENT_SIZE =
       new Setting<>(
