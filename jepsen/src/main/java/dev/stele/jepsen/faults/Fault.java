@@ -273,6 +273,15 @@ public interface Fault {
       return this == VERSIONS;
     }
 
+    /**
+     * Whether it needs a leader that is slow to notice that it was cut off. As a follower such a
+     * node is just as slow to miss its leader, so no other fault may meet it: if it has the longest
+     * log, nobody else can be elected, and most of the time that a recovery may take is gone.
+     */
+    public boolean needsStubbornNode() {
+      return this == ISOLATION;
+    }
+
     /** Whether it needs servers whose clocks and syncs can be changed. */
     public boolean needsPreload() {
       return tools.contains("gcc");

@@ -101,6 +101,7 @@ public final class SandboxRun {
                 Sandbox.mayMountDisks(environment),
                 together.stream().anyMatch(cell -> cell.fault().needsPreload()),
                 together.get(0).fault().needsOlderServers(),
+                together.get(0).fault().needsStubbornNode(),
                 together.get(0).isSecure()));
     cluster.start();
     StoreClientBuilder asNode =
@@ -139,6 +140,7 @@ public final class SandboxRun {
             cell ->
                 cell.nodes() == first.nodes()
                     && cell.isSecure() == first.isSecure()
+                    && cell.fault().needsStubbornNode() == first.fault().needsStubbornNode()
                     && !cell.fault().needsOlderServers())
         .toList();
   }

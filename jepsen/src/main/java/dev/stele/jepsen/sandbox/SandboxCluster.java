@@ -28,9 +28,7 @@ public final class SandboxCluster {
   /** How long nodes may take to serve on a busy machine. */
   public static final Duration START_TIMEOUT = ServerNode.START_TIMEOUT;
 
-  /**
-   * The election timeout of the {@link #stubborn} node. It may take this long until it is elected.
-   */
+  /** The longest election timeout of the {@link #stubborn} node. */
   private static final String STUBBORN = "4s";
 
   /**
@@ -82,6 +80,7 @@ public final class SandboxCluster {
    *     may mount
    * @param preload whether their clocks and syncs can be changed, which needs gcc
    * @param older whether they behave as an older release until {@link ServerNode#restart}
+   * @param stubborn whether one of them is {@linkplain SandboxCluster#stubborn stubborn}
    * @param secure whether they take TLS only, and serve only callers that have a permission
    */
   public record Plan(
@@ -94,6 +93,7 @@ public final class SandboxCluster {
       boolean mountDisks,
       boolean preload,
       boolean older,
+      boolean stubborn,
       boolean secure) {
     public Plan {
       if (size < 1 || size > MAX_NODES) {
@@ -135,7 +135,7 @@ public final class SandboxCluster {
         root = Files.createDirectories(folder.resolve("nodes/n" + number));
       }
       List<String> founding = new ArrayList<>(List.of("cluster.nodes=" + members));
-      if (number == plan.size()) {
+      if (plan.stubborn() && number == plan.size()) {
         founding.add("raft.election-timeout-max=" + STUBBORN);
       }
       cluster.nodes.add(cluster.node(number, "n" + number, root.resolve("data"), founding));
@@ -273,8 +273,13 @@ public final class SandboxCluster {
   /**
    * The node that, as a leader, takes seconds to notice that it was cut off. The others elect
    * another one as fast as always, so that for a while two nodes believe to lead.
+   *
+   * @throws IllegalStateException if the cluster was planned without one
    */
   public ServerNode stubborn() {
+    if (!plan.stubborn()) {
+      throw new IllegalStateException("this cluster has no stubborn node");
+    }
     return nodes.get(plan.size() - 1);
   }
 

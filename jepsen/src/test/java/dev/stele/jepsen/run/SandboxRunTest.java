@@ -24,4 +24,13 @@ final class SandboxRunTest {
     assertThat(SandboxRun.together(cells.subList(2, 4))).isEqualTo(cells.subList(2, 3));
     assertThat(SandboxRun.together(cells.subList(3, 4))).isEqualTo(cells.subList(3, 4));
   }
+
+  /** That node may take 8 s to miss a leader, and a recovery may take 10. */
+  @Test
+  void noOtherFaultMeetsTheStubbornNodeOfAnIsolation() {
+    List<CellPlan> cells =
+        cells(Faults.PAUSE, Faults.ISOLATION, Faults.ISOLATION, Faults.PARTITION);
+    assertThat(SandboxRun.together(cells)).isEqualTo(cells.subList(0, 1));
+    assertThat(SandboxRun.together(cells.subList(1, 4))).isEqualTo(cells.subList(1, 3));
+  }
 }
