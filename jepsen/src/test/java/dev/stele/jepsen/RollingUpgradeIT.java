@@ -125,7 +125,7 @@ final class RollingUpgradeIT {
     }
     awaitReady();
     Running old = startLoad(released, 0, 2, LOAD);
-    awaitWrites(0);
+    awaitWrites(old, 0);
     makeCertificates();
     tls = "allow";
     replaceAll(launcher);
@@ -261,7 +261,7 @@ final class RollingUpgradeIT {
     List<Running> loads = new ArrayList<>();
     clients.forEach(client -> loads.add(startLoad(client, loads.size(), clients.size(), LOAD)));
     for (int which = 0; which < loads.size(); which++) {
-      awaitWrites(which);
+      awaitWrites(loads.get(which), which);
     }
     replaceAll(next);
     assertThat(loads).as("the load outlasts the restarts").allMatch(it -> it.process().isAlive());
@@ -274,11 +274,12 @@ final class RollingUpgradeIT {
   }
 
   /** A load that is still starting gives up when its first request meets a node that stops. */
-  private void awaitWrites(int which) {
+  private void awaitWrites(Running load, int which) {
     String prefix = "config/upgrade-" + which + "/";
     await()
         .atMost(PATIENCE)
         .pollInterval(Duration.ofSeconds(1))
+        .failFast(() -> assertThat(load.process().isAlive()).as(() -> read(load.errors())).isTrue())
         .until(() -> operator("list", prefix, "--limit", "1").output().contains(prefix));
   }
 

@@ -103,6 +103,9 @@ public final class Launcher {
   public record Finished(int exitCode, String output, String errors) {
     /** Its output as one JSON document. */
     public JsonNode json() {
+      if (output.isBlank()) {
+        throw new IllegalStateException("no output, and exit code " + exitCode + ": " + errors);
+      }
       try {
         return JSON.readTree(output);
       } catch (IOException e) {

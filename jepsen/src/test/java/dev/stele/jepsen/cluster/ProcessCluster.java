@@ -126,7 +126,7 @@ public final class ProcessCluster implements AutoCloseable {
               endpoints(),
               "-o",
               "json");
-      String id = status.json().path("leader").asText("");
+      String id = status.output().isBlank() ? "" : status.json().path("leader").asText("");
       Optional<Node> leader = nodes.stream().filter(node -> node.id().equals(id)).findFirst();
       if (leader.isPresent()) {
         return leader.get();

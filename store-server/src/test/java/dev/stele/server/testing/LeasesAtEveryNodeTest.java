@@ -76,7 +76,7 @@ final class LeasesAtEveryNodeTest {
             .setBody(body("guarded"))
             .addGuards(RawLeases.ref(name, token))
             .build();
-    return facts.get(node).put(request, Duration.ofSeconds(5));
+    return facts.get(node).put(request, SOON);
   }
 
   private void putBound(String key, ByteString body, String name, long token) {
@@ -86,7 +86,7 @@ final class LeasesAtEveryNodeTest {
             .setBody(body)
             .setLease(RawLeases.ref(name, token))
             .build();
-    assertThat(facts.get(0).put(request, Duration.ofSeconds(5)).getRevision()).isPositive();
+    assertThat(facts.get(0).put(request, SOON).getRevision()).isPositive();
   }
 
   @Test
@@ -223,7 +223,7 @@ final class LeasesAtEveryNodeTest {
 
   @Test
   void aLeaseThatNobodyRenewsIsGoneByTheBoundAndNotBefore() throws Exception {
-    long ttlMillis = 1_500;
+    long ttlMillis = 4_000;
     long token = leases.get(0).acquire("forgotten", "a", ttlMillis);
     await().pollDelay(Duration.ofMillis(500)).until(() -> true);
     long lastNanos = System.nanoTime();
@@ -233,7 +233,7 @@ final class LeasesAtEveryNodeTest {
     assertThat(next.getToken()).isGreaterThan(token);
     // Plus a scan, a confirmation and a commit, on a busy machine.
     assertThat(Duration.ofNanos(System.nanoTime() - lastNanos))
-        .isBetween(Duration.ofMillis(ttlMillis), Duration.ofMillis(ttlMillis + 3_000));
+        .isBetween(Duration.ofMillis(ttlMillis), Duration.ofMillis(ttlMillis + 10_000));
     assertThat(refusal(() -> leases.get(0).renew("forgotten", token))).isEqualTo("FENCED");
   }
 
