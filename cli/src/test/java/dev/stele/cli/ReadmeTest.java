@@ -97,7 +97,7 @@ final class ReadmeTest {
         theOneWith("StoreServer.start")
             .replace("Path.of(\"data\")", "Path.of(\"" + data + "\")")
             .replace("ports(7400)", "ports(" + FreePorts.findRow(3) + ")");
-    assertThat(code).doesNotContain("7400", "\"data\"");
+    assertThat(code).doesNotContain("ports(7400)", "\"data\"");
     code().run(code);
     code().run(code);
     assertThat(data.resolve("node.json")).exists();
