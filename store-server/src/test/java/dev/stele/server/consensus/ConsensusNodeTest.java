@@ -163,7 +163,9 @@ final class ConsensusNodeTest {
       cluster.write(KEY, "green");
       cluster.links.heal(old.id);
 
-      assertThat(now(lost)).isInstanceOf(Proposal.Unknown.class);
+      assertThat(now(lost))
+          .isInstanceOfSatisfying(
+              Proposal.Unknown.class, it -> assertThat(it.message()).doesNotContain("Exception"));
       cluster.awaitEqualStates();
       assertThat(old.body(KEY)).contains("green");
     }

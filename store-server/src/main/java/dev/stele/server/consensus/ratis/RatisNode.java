@@ -309,6 +309,8 @@ public final class RatisNode implements EntryLog {
   private static void ended(ProposedEntry batch, RaftClientReply reply, Throwable thrown) {
     if (thrown != null) {
       batch.failed(thrown.toString());
+    } else if (reply.getNotLeaderException() != null) {
+      batch.failed("this node is no longer the leader");
     } else if (!reply.isSuccess()) {
       batch.failed(reply.getException().toString());
     } else {

@@ -163,8 +163,9 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
   private static IndexAnswer indexAnswer(
       String leader, ConfirmedIndexResponse answer, Throwable failure) {
     if (failure != null) {
-      return new NotConfirmed(
-          Reason.NO_QUORUM, "the leader " + leader + " did not confirm: " + failure.getMessage());
+      boolean silent = Status.fromThrowable(failure).getCode() == Status.Code.DEADLINE_EXCEEDED;
+      String what = silent ? " does not answer" : " did not confirm: " + failure.getMessage();
+      return new NotConfirmed(Reason.NO_QUORUM, "the leader " + leader + what);
     }
     if (!answer.getMember().equals(leader)) {
       return new NotConfirmed(

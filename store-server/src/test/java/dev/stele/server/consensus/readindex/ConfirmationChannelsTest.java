@@ -13,6 +13,7 @@ import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.readindex.LeadershipConfirmer.TermQuestions.TermAnswer;
 import dev.stele.server.core.model.Limits.FeatureLevels;
+import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries.ConfirmedIndex;
@@ -91,7 +92,8 @@ final class ConfirmationChannelsTest {
     assertThatThrownBy(() -> links.ask("n1", 7, in(50)).get())
         .isInstanceOf(ExecutionException.class)
         .hasMessageContaining("DEADLINE_EXCEEDED");
-    assertThat(links.confirmedIndex("n1", in(50)).get()).isInstanceOf(NotConfirmed.class);
+    assertThat(links.confirmedIndex("n1", in(50)).get())
+        .isEqualTo(new NotConfirmed(Reason.NO_QUORUM, "the leader n1 does not answer"));
   }
 
   @Test
