@@ -4,6 +4,7 @@ package dev.stele.jepsen.run;
 import dev.stele.client.StateComparison;
 import dev.stele.client.StateComparison.NodeHash;
 import dev.stele.client.error.SteleException;
+import dev.stele.jepsen.check.ClusterCheckers.RecoveryChecker;
 import dev.stele.jepsen.faults.Fault;
 import dev.stele.jepsen.faults.Fault.Evidence;
 import dev.stele.jepsen.faults.Fault.FaultContext;
@@ -133,7 +134,22 @@ final class CellRun {
     while (clock.now() < end && !running.sawBrokenPromise()) {
       pause(LOOK);
     }
+    if (!beside.isEmpty()) {
+      awaitRecovery(beside.get(beside.size() - 1).end());
+    }
     return least;
+  }
+
+  /**
+   * Keeps the load up until the judge of recovery can decide: each workload has made a change since
+   * the last fault, or the time for that is over. A workload with few, large writes may need longer
+   * than the others on nodes that have just started.
+   */
+  private void awaitRecovery(long healed) throws InterruptedException {
+    long until = healed + RecoveryChecker.MAX_RECOVERY.toNanos();
+    while (clock.now() < until && !running.sawBrokenPromise() && !running.allChangedAfter(healed)) {
+      pause(LOOK);
+    }
   }
 
   /** Waits until there is enough load for an injection, and returns the requests a second. */
@@ -371,6 +387,13 @@ final class CellRun {
     /** Requests answered so far. */
     long answered() {
       return parts.stream().mapToLong(part -> part.recorder().answered()).sum();
+    }
+
+    /** Whether each workload has had a change acknowledged after that moment. */
+    boolean allChangedAfter(long moment) {
+      return parts.stream()
+          .map(part -> part.recorder().operations())
+          .allMatch(all -> all.stream().anyMatch(it -> it.isChange() && it.end() > moment));
     }
 
     /** Whether a client itself has found a broken promise. */
