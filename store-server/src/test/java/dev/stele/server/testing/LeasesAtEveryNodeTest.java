@@ -233,7 +233,7 @@ final class LeasesAtEveryNodeTest {
     assertThat(next.getToken()).isGreaterThan(token);
     // Plus a scan, a confirmation and a commit, on a busy machine.
     assertThat(Duration.ofNanos(System.nanoTime() - lastNanos))
-        .isBetween(Duration.ofMillis(ttlMillis), Duration.ofMillis(ttlMillis + 10_000));
+        .isBetween(Duration.ofMillis(ttlMillis), Duration.ofMillis(ttlMillis + 3_000));
     assertThat(refusal(() -> leases.get(0).renew("forgotten", token))).isEqualTo("FENCED");
   }
 
