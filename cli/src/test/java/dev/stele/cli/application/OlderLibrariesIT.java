@@ -8,6 +8,7 @@ import com.google.common.base.Preconditions;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.snapshot.SnapshotReader;
 import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
+import io.grpc.netty.shaded.io.netty.util.internal.PlatformDependent;
 import io.micrometer.common.KeyValue;
 import io.micrometer.observation.Observation;
 import java.io.IOException;
@@ -54,6 +55,9 @@ final class OlderLibrariesIT {
       Object epoll =
           loader.loadClass(INSIDE + Epoll.class.getName()).getMethod("isAvailable").invoke(null);
       assertThat(epoll).isEqualTo(Epoll.isAvailable());
+      // It leaves the application's flight recorder alone.
+      Class<?> platform = loader.loadClass(INSIDE + PlatformDependent.class.getName());
+      assertThat(platform.getMethod("isJfrEnabled").invoke(null)).isEqualTo(false);
     }
   }
 

@@ -42,6 +42,18 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   /** The largest answer: a page with 1 MiB of bodies, their keys and numbers. */
   public static final int MAX_ANSWER_BYTES = 8 << 20;
 
+  /** In the jar that users get, this name is relocated together with Netty. */
+  private static final String FLIGHT_RECORDER = "io.grpc.netty.shaded.io.netty.jfr.enabled";
+
+  static {
+    // Netty would set up the flight recorder for events of its buffers, while the first requests
+    // wait. A Netty that is not relocated is the application's too, and stays as it is.
+    boolean own = FLIGHT_RECORDER.startsWith("dev.stele.");
+    if (own && System.getProperty(FLIGHT_RECORDER) == null) {
+      System.setProperty(FLIGHT_RECORDER, "false");
+    }
+  }
+
   private final Duration connectTimeout;
   private final Optional<SslContext> tls;
   private final Optional<TokenSource> token;
