@@ -3,10 +3,13 @@ package dev.stele.server.consensus.readindex;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView.Voters;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
+import java.util.SplittableRandom;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,17 +34,44 @@ final class ConfirmSimulationTest {
     long admitted = 0;
     long denied = 0;
     long first = Long.getLong("confirm.seed", new Random().nextInt(Integer.MAX_VALUE));
+    System.out.println("confirm schedules from seed " + first + " on: " + SCHEDULES);
     for (long seed = first; seed < first + SCHEDULES; seed++) {
       SimReads schedule = new SimReads(seed, Mutant.NONE, meters);
       assertThat(schedule.run(STEPS)).as("seed %d", seed).isEmpty();
       admitted += schedule.admitted;
       denied += schedule.denied;
     }
-    System.out.printf(
-        "%d schedules from seed %d: %d reads admitted, %d denied%n",
-        SCHEDULES, first, admitted, denied);
+    System.out.printf("%d reads admitted, %d denied%n", admitted, denied);
     // A gate that lets nobody through would be safe too.
     assertThat(admitted).isGreaterThan(SCHEDULES * 5L);
+  }
+
+  /** Random schedules meet this order too rarely to show that the model is Raft in it. */
+  @Test
+  void aCandidateThatFollowsTheWinnerCountsNoLateVote() {
+    SimRaft raft = new SimRaft(new SplittableRandom(1), (node, index, entry) -> {});
+    SimRaft.Node winner = raft.nodes[0];
+    SimRaft.Node loser = raft.nodes[1];
+    int late = 1 << 4;
+    assertThat(winner.config.current()).containsExactlyInAnyOrder("n0", "n1", "n2");
+    raft.cutApart(1 << loser.number | late, false);
+    raft.campaign(loser);
+    raft.campaign(winner);
+    // n2 and n3 vote for the winner, and n4 for the loser.
+    raft.hurry(3);
+    // That vote stays on its way until the loser is the only voter.
+    raft.cutApart(late, false);
+    for (int entry = 0; entry < 2; entry++) {
+      raft.hurry(1_000);
+      raft.change(winner, () -> Set.of(loser.id));
+    }
+    raft.hurry(1_000);
+    assertThat(loser.config).isEqualTo(new Voters(Set.of(loser.id), Set.of()));
+
+    raft.heal();
+    raft.hurry(1_000);
+
+    assertThat(raft.nodes).filteredOn(node -> node.leader).containsExactly(winner);
   }
 
   @Tag("long")

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 
 /**
  * A small Raft with joint consensus, in which messages are late, lost and overtaken, and links are
@@ -278,7 +279,8 @@ final class SimRaft {
     }
   }
 
-  private void cutApart(int side, boolean oneWay) {
+  /** Cuts the nodes whose bits are in {@code side} from the others. */
+  void cutApart(int side, boolean oneWay) {
     for (int a = 0; a < NODES; a++) {
       for (int b = 0; b < NODES; b++) {
         boolean inside = ((side >> a) & 1) == 1;
@@ -288,7 +290,7 @@ final class SimRaft {
     }
   }
 
-  private void campaign(Node node) {
+  void campaign(Node node) {
     if (!listed(node) || node.leader) {
       return;
     }
@@ -318,7 +320,8 @@ final class SimRaft {
           candidate.number,
           true,
           () -> {
-            if (candidate.term == term && !candidate.leader) {
+            // A candidate that knows the leader of its term is a follower again.
+            if (candidate.term == term && candidate.knownLeader < 0) {
               candidate.votes.add(voter.id);
               elect(candidate);
             }
@@ -347,15 +350,19 @@ final class SimRaft {
     }
   }
 
-  /** Begins or ends a change of configuration, of any number of nodes at once. */
   private void change(Node node) {
+    change(node, this::someNames);
+  }
+
+  /** Begins or ends a change of configuration, of any number of nodes at once. */
+  void change(Node node, Supplier<Set<String>> voters) {
     if (!node.ready() || lastConfigAt(node) > node.commit || node.log.size() >= MAX_LOG) {
       return;
     }
     Voters now = node.config;
     Voters next =
         now.previous().isEmpty()
-            ? new Voters(someNames(), now.current())
+            ? new Voters(voters.get(), now.current())
             : new Voters(now.current(), Set.of());
     node.log.add(new Entry(node.term, next, -1));
     node.config = next;
