@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Random;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -16,6 +17,11 @@ final class LeaseSimulationTest {
 
   /** Another one each time. {@code -Dlease.seed=N} repeats a run. */
   private static final long FIRST = Long.getLong("lease.seed", new Random().nextInt());
+
+  @BeforeAll
+  static void printTheSeed() {
+    System.out.println("lease schedules from seed " + FIRST + " on: " + SEEDS);
+  }
 
   @Test
   void nobodyBelievesInALeaseThatTheStoreHasTakenAway() {

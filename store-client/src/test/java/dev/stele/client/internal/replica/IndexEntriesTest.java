@@ -24,7 +24,8 @@ final class IndexEntriesTest {
 
   @Test
   void itIsASortedSetThatNeverChanges() {
-    long seed = new Random().nextLong();
+    long seed = Long.getLong("index.seed", new Random().nextLong());
+    System.out.println("changes of an index from seed " + seed);
     Random random = new Random(seed);
     TreeSet<String> model = new TreeSet<>();
     IndexEntries entries = IndexEntries.EMPTY;

@@ -26,7 +26,8 @@ final class HeaderBlockTest {
 
   @Test
   void whatNettyWritesIsReadCompressedOrNot() throws Exception {
-    long seed = new Random().nextInt();
+    long seed = Long.getLong("headers.seed", new Random().nextInt());
+    System.out.println("headers from seed " + seed);
     Random random = new Random(seed);
     for (int i = 0; i < TRIES; i++) {
       List<String> fields = new ArrayList<>(List.of(":status", "200"));
