@@ -70,7 +70,8 @@ public interface Cluster {
   /**
    * Waits until enough named watchers have applied a revision. Also completes when so many refused
    * it that there will not be enough, or when the query's time is over. The report tells how far
-   * each watcher is.
+   * each watcher is. After a refusal, those that lag have not had their time: to judge them, ask
+   * again without the ones that refused.
    */
   CompletableFuture<AppliedReport> awaitApplied(AppliedQuery query);
 }

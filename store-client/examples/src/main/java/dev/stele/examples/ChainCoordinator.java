@@ -106,7 +106,8 @@ public final class ChainCoordinator implements AutoCloseable {
     if (left.size() < chain.nodes().size()) {
       return order(pass, chain, left);
     }
-    AppliedReport report = ask(pass.fact().get().modRevision(), prefix, well);
+    List<String> watchers = well.stream().map(prefix::concat).toList();
+    AppliedReport report = ask(pass.fact().get().modRevision(), watchers);
     if (report.outcome() == AppliedReport.Outcome.INCOMPLETE) {
       return Next.in(patience);
     }
@@ -134,13 +135,18 @@ public final class ChainCoordinator implements AutoCloseable {
     return ready.size() < well.size() ? Next.in(patience) : Next.done();
   }
 
-  private AppliedReport ask(long revision, String prefix, List<String> nodes)
-      throws InterruptedException {
-    String[] watchers = nodes.stream().map(prefix::concat).toArray(String[]::new);
-    return Calls.await(
-        store
-            .cluster()
-            .awaitApplied(AppliedQuery.of(revision).expecting(watchers).timeout(patience)));
+  /** Waits for all that don't refuse. The report may lack those that do. */
+  private AppliedReport ask(long revision, List<String> watchers) throws InterruptedException {
+    AppliedQuery query = AppliedQuery.of(revision).expecting(watchers.toArray(String[]::new));
+    AppliedReport report = Calls.await(store.cluster().awaitApplied(query.timeout(patience)));
+    List<String> willing =
+        report.watchers().stream()
+            .filter(node -> node.state() != State.REFUSED)
+            .map(Watcher::name)
+            .toList();
+    // One refusal ends the wait at once, before the others have had their time.
+    boolean endedEarly = report.outcome() == AppliedReport.Outcome.REFUSED && !willing.isEmpty();
+    return endedEarly ? ask(revision, willing) : report;
   }
 
   /** This change wakes the chain again, so the next step follows. */
