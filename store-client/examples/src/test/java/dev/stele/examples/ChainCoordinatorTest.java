@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.AppliedQuery;
+import dev.stele.client.AppliedReport;
 import dev.stele.client.Calls;
+import dev.stele.client.Cluster;
 import dev.stele.client.Fact;
 import dev.stele.client.StoreClient;
 import dev.stele.client.kind.ConfigDocument;
@@ -13,17 +15,22 @@ import dev.stele.client.rollout.LiveConfigBuilder.Change;
 import dev.stele.examples.ChainCoordinator.Chain;
 import dev.stele.examples.ChainCoordinator.Node;
 import dev.stele.server.testing.StoreExtension;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 final class ChainCoordinatorTest {
-  @RegisterExtension static final StoreExtension STORE = StoreExtension.nodes(1).build();
-
   private static final Duration PATIENCE = Duration.ofSeconds(30);
+
+  /** One for each test: a coordinator would wait for the nodes that another test has left. */
+  @RegisterExtension final StoreExtension cluster = StoreExtension.nodes(1).build();
 
   private final Set<String> broken = ConcurrentHashMap.newKeySet();
 
@@ -53,7 +60,7 @@ final class ChainCoordinatorTest {
 
   @Test
   void whoDoesNotApplyTheOrderIsLeftOutUntilItDoes() throws Exception {
-    try (StoreClient store = StoreClient.connect(STORE.endpoints());
+    try (StoreClient store = StoreClient.connect(cluster.endpoints());
         ChainCoordinator coordinator = new ChainCoordinator(store, Duration.ofSeconds(5));
         Node a = node(store, "a")) {
       assertThat(coordinator).isNotNull();
@@ -75,23 +82,52 @@ final class ChainCoordinatorTest {
   @Test
   @SuppressWarnings("try") // the coordinator and the nodes work by themselves
   void aRefusalTakesNoTimeFromTheOthers() throws Exception {
+    CountDownLatch refused = new CountDownLatch(1);
     Change<Chain> slowly =
         chain -> {
           if (chain.nodes().size() == 3) {
-            TimeUnit.SECONDS.sleep(1);
+            assertThat(refused.await(PATIENCE.toSeconds(), TimeUnit.SECONDS)).isTrue();
           }
         };
-    try (StoreClient store = StoreClient.connect(STORE.endpoints());
-        ChainCoordinator coordinator = new ChainCoordinator(store, PATIENCE)) {
+    try (StoreClient store = StoreClient.connect(cluster.endpoints());
+        ChainCoordinator coordinator = new ChainCoordinator(onRefusal(store, refused), PATIENCE)) {
       ChainCoordinator.create(store, "c2", "a");
       try (Node a = new Node(store, "c2", "a", slowly);
           Node b = new Node(store, "c2", "b", chain -> refuseAfterC(store, chain))) {
         awaitChain(store, "c2", "a b");
-        try (Node c = new Node(store, "c2", "c", chain -> {})) {
+        // The coordinator is closed first: it would wait with all its patience for a closed node.
+        try (Node c = new Node(store, "c2", "c", chain -> {});
+            coordinator) {
           awaitChain(store, "c2", "a c");
+          // No other order came between, as "c" or "c a" would if a were left out.
+          assertThat(document(store, "c2").body().text()).isEqualTo("4 a c");
         }
       }
     }
+  }
+
+  /** The same client, which opens {@code latch} when it is told that a watcher has refused. */
+  private static StoreClient onRefusal(StoreClient store, CountDownLatch latch) {
+    Function<AppliedReport, AppliedReport> notice =
+        report -> {
+          if (report.outcome() == AppliedReport.Outcome.REFUSED) {
+            latch.countDown();
+          }
+          return report;
+        };
+    Cluster noticing =
+        proxy(
+            Cluster.class,
+            (self, method, with) ->
+                store.cluster().awaitApplied((AppliedQuery) with[0]).thenApply(notice));
+    return proxy(
+        StoreClient.class,
+        (self, method, with) ->
+            method.getName().equals("cluster") ? noticing : method.invoke(store, with));
+  }
+
+  private static <T> T proxy(Class<T> type, InvocationHandler handler) {
+    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
   }
 
   private static void refuseAfterC(StoreClient store, Chain chain) throws InterruptedException {
