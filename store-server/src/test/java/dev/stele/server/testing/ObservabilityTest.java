@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stele.proto.v1.WatchResponse.ResponseCase;
 import dev.stele.proto.v1.WatcherName;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.wire.WatchCall;
@@ -77,26 +78,27 @@ final class ObservabilityTest {
           NettyChannelBuilder.forTarget("dns:///" + cluster.endpoints().get(0))
               .usePlaintext()
               .build();
+      // The watch has to last through an election, which a busy machine may bring about.
       WatchCall.open(channel)
           .send(
               WatchCall.create(1, "config/")
-                  .setWatcher(WatcherName.newBuilder().setName("w").setIncarnation(1)));
+                  .setStayWithoutLeader(true)
+                  .setWatcher(WatcherName.newBuilder().setName("w").setIncarnation(1)))
+          .next(1, ResponseCase.CREATED);
       // The metric of pauses appears only after one, when the JVM has reported it.
       System.gc();
       // The values by kind and by peer are updated a few times a second.
       await()
-          .atMost(Duration.ofSeconds(10))
-          .until(
+          .atMost(Duration.ofSeconds(30))
+          .untilAsserted(
               () -> {
                 readAll(cluster);
-                return EXPOSED
-                    .keySet()
-                    .containsAll(
-                        Set.of(
-                            "stele_facts",
-                            "stele_raft_lag",
-                            "stele_applied_lag",
-                            "jvm_gc_pause_seconds_max"));
+                assertThat(EXPOSED.keySet())
+                    .contains(
+                        "stele_facts",
+                        "stele_raft_lag",
+                        "stele_applied_lag",
+                        "jvm_gc_pause_seconds_max");
               });
       channel.shutdownNow();
     }
