@@ -131,7 +131,7 @@ final class ClientLoad implements AutoCloseable {
               .isEqualTo(count);
           List<Long> all = LongStream.rangeClosed(1, count).boxed().toList();
           await()
-              .atMost(Duration.ofSeconds(30))
+              .atMost(Duration.ofSeconds(10))
               .untilAsserted(() -> assertThat(List.copyOf(watched.get(key))).isEqualTo(all));
         });
   }

@@ -37,7 +37,7 @@ final class DeadlineSweeperTest {
       waits.set(true);
       sweep.arm();
       int before = rounds.get();
-      await().atMost(Duration.ofSeconds(30)).until(() -> rounds.get() > before + 3);
+      await().atMost(Duration.ofSeconds(10)).until(() -> rounds.get() > before + 3);
     }
   }
 

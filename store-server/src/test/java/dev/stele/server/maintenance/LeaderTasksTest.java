@@ -92,7 +92,7 @@ final class LeaderTasksTest {
     LeaderTasks leaderTasks = LeaderTasks.start(setup(this::decided, Ticker.SYSTEM));
     claims.draining(1, 6, 1);
     await()
-        .atMost(Duration.ofSeconds(30))
+        .atMost(Duration.ofSeconds(10))
         .untilAsserted(() -> assertThat(items("drains", "done")).isEqualTo(1));
     assertThat(proposed).contains(new EndDrain(4, Claims.key(1), 1));
     leaderTasks.close();
@@ -114,7 +114,7 @@ final class LeaderTasksTest {
     claims.owned(2, 1);
     claims.owned(3, 1);
     await()
-        .atMost(Duration.ofSeconds(30))
+        .atMost(Duration.ofSeconds(10))
         .untilAsserted(() -> assertThat(faults).containsExactly("the tasks of the leader failed"));
     leaderTasks.close();
   }

@@ -137,7 +137,7 @@ final class ProposerPropertyTest {
           proposer.propose(put("desired/a"), Ticker.SYSTEM.nanos() + TimeUnit.SECONDS.toNanos(1));
       CompletableFuture<Proposal> waiting =
           proposer.propose(put("desired/b"), Ticker.SYSTEM.nanos() + TimeUnit.SECONDS.toNanos(1));
-      await().atMost(Duration.ofSeconds(30)).until(() -> flying.isDone() && waiting.isDone());
+      await().atMost(Duration.ofSeconds(10)).until(() -> flying.isDone() && waiting.isDone());
       blocked.complete(null);
     }
   }
@@ -168,7 +168,7 @@ final class ProposerPropertyTest {
       proposer.start();
       CompletableFuture<Proposal> flying =
           proposer.propose(put("desired/a"), Ticker.SYSTEM.nanos() + TimeUnit.SECONDS.toNanos(1));
-      await().atMost(Duration.ofSeconds(30)).until(flying::isDone);
+      await().atMost(Duration.ofSeconds(10)).until(flying::isDone);
       assertThat(flying.join()).isInstanceOf(Proposal.Unknown.class);
       blocked.complete(null);
     }
