@@ -255,7 +255,9 @@ final class WatchLifecycle {
       boolean settled =
           watcher.spec().start() instanceof WatchSpec.From from
               && from.revision() <= meta.revision() + 1;
-      if (settled && unknownKind(watcher.spec()).isEmpty()) {
+      // This node may not have applied yet what declares a kind, or what gives the caller its
+      // right.
+      if (settled && unknownKind(watcher.spec()).isEmpty() && !isForbidden(watcher)) {
         settle(watcher, meta);
         return;
       }
@@ -265,6 +267,10 @@ final class WatchLifecycle {
               .linearizable(context.ticker().nanos() + CONFIRM_TIME.toNanos())
               .thenAccept(
                   admission -> context.inbox().execute(() -> confirmed(watcher, admission)));
+    }
+
+    private static boolean isForbidden(Watcher watcher) {
+      return watcher.refusal().filter(why -> why.reason() == Reason.FORBIDDEN).isPresent();
     }
 
     private void confirmed(Watcher watcher, ReadIndex.Admission admission) {

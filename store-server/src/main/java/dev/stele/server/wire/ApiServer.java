@@ -182,6 +182,7 @@ public final class ApiServer implements AutoCloseable {
                     context.membership()::waitsAt,
                     peer -> connected(network, context.selfId(), peer),
                     context.store(),
+                    context.readIndex(),
                     context.accesses(),
                     context.tokenCallers(connections.cryptography()),
                     context.ticker()))

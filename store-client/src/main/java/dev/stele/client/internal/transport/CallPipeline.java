@@ -19,6 +19,7 @@ import io.grpc.Status;
 import io.grpc.netty.shaded.io.netty.util.collection.LongObjectHashMap;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -176,6 +177,7 @@ public final class CallPipeline {
     while (call != null) {
       OutgoingCall<?, ?> following = call.next;
       call.next = null;
+      call.joined = exchange != null;
       waiting.addLast(call);
       planSweep(call.deadlineNanos);
       call = following;
@@ -385,19 +387,25 @@ public final class CallPipeline {
     }
     exchange = null;
     cancelled.clear();
-    List<OutgoingCall<?, ?>> sent = new ArrayList<>(underWay.values());
-    List<OutgoingCall<?, ?>> unsent = new ArrayList<>(waiting);
+    List<OutgoingCall<?, ?>> open = new ArrayList<>(underWay.values());
+    open.sort(Comparator.comparingLong(call -> call.id));
+    open.addAll(waiting);
+    open.removeIf(call -> call.stage == Stage.ENDED);
     underWay.clear();
     waiting.clear();
     endedButWaiting = 0;
-    for (OutgoingCall<?, ?> call : sent) {
-      ended(call);
-      tell(call, () -> call.ended(status, trailers, true, ended.served));
-    }
-    for (OutgoingCall<?, ?> call : unsent) {
-      if (call.stage != Stage.ENDED) {
+    // A node refuses a stream before it reads from it, by the rights that stand when it is opened.
+    // A call that came later may have newer ones, so it gets the next stream.
+    boolean refused = status.getCode() == Status.Code.PERMISSION_DENIED && !ended.served;
+    for (OutgoingCall<?, ?> call : open) {
+      if (refused && call.joined) {
+        call.joined = false;
+        call.stage = Stage.WAITING;
+        waiting.addLast(call);
+      } else {
+        boolean sent = call.stage == Stage.SENT;
         ended(call);
-        tell(call, () -> call.ended(status, trailers, false, ended.served));
+        tell(call, () -> call.ended(status, trailers, sent, ended.served));
       }
     }
     // Calls may wait for the end of a batch of callbacks. They must not depend on it now that the

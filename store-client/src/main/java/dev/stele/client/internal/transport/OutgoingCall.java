@@ -37,6 +37,8 @@ public abstract class OutgoingCall<Q, A> {
   @Nullable OutgoingCall<?, ?> next;
   // Of the transport thread, once the call is in its pipeline.
   Stage stage = Stage.WAITING;
+  // Whether the pipeline's stream was opened before this call came.
+  boolean joined;
   long id;
   long deadlineNanos;
   @Nullable PipelineCall message;

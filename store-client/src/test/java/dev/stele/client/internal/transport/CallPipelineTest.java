@@ -87,6 +87,31 @@ final class CallPipelineTest {
     assertThat(stream().last().getCalls(0).getTimeoutMillis()).isBetween(1_000, 1_001);
   }
 
+  /** The caller may have been given its first role between the two. */
+  @Test
+  void theRefusalOfAStreamIsNoAnswerToCallsThatBeganAfterIt() {
+    RecordedCall first = send();
+    loop.turn();
+    RecordedCall sent = send();
+    loop.turn();
+    stream().ready = false;
+    RecordedCall unsent = send();
+    loop.turn();
+    stream().ends(Status.PERMISSION_DENIED);
+    loop.turn();
+    assertThat(first.told).containsExactly("ended sent: PERMISSION_DENIED");
+    assertThat(streams).hasSize(2);
+    assertThat(stream().last().getCallsList().stream().map(PipelineCall::getId))
+        .containsExactly(sent.id, unsent.id);
+
+    stream().ends(Status.PERMISSION_DENIED);
+    loop.turn();
+    assertThat(sent.told).containsExactly("ended sent: PERMISSION_DENIED");
+    assertThat(unsent.told).containsExactly("ended sent: PERMISSION_DENIED");
+    assertThat(streams).hasSize(2);
+    assertThat(pipe.size()).isZero();
+  }
+
   @Test
   void callsThatFollowFromAnswersThatCameTogetherLeaveTogether() {
     for (int i = 0; i < 50; i++) {

@@ -23,11 +23,13 @@ import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerIdentity.Introduction;
+import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.wire.call.Call.Source;
 import dev.stele.server.wire.call.Call.UnaryCall.Deadlines;
 import dev.stele.server.wire.call.ConnectionLimiter.Connection;
+import dev.stele.server.wire.call.RequestQuota.InFlightLimit;
 import dev.stele.server.wire.call.TokenCallers.Shown;
 import dev.stele.tls.AccessToken;
 import io.grpc.Context;
@@ -47,12 +49,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Finds out who calls, and refuses callers that may not call the method. */
 public final class AuthInterceptor implements ServerInterceptor {
+  /** Calls that wait at one time for a majority to confirm their refusal. */
+  public static final int UNCONFIRMED_MAX = 100;
+
   /** Tells a node that it was removed, so that it ends. */
   private static final String BELONGING = PeerGrpc.getBelongingMethod().getFullMethodName();
 
@@ -60,14 +66,19 @@ public final class AuthInterceptor implements ServerInterceptor {
   private final Supplier<Optional<NodeAddress>> waiting;
   private final Predicate<String> hears;
   private final StateStore store;
+  private final ReadIndex readIndex;
   private final AccessGuard accesses;
   private final TokenCallers tokens;
   private final Ticker ticker;
+
+  /** Strangers must not take the places of reads that wait for a majority too. */
+  private final InFlightLimit unconfirmed = new InFlightLimit(UNCONFIRMED_MAX, Long.MAX_VALUE);
 
   /**
    * @param waiting this node's address while it waits to be added to a cluster
    * @param hears whether calls of the node with this id arrive. Tests cut links with it
    * @param store has what callers may do
+   * @param readIndex tells when the store is fresh enough to say that a caller lacks a right
    * @param accesses tells what callers may not do
    * @param tokens recognises clients that have no certificate
    */
@@ -76,12 +87,14 @@ public final class AuthInterceptor implements ServerInterceptor {
       Supplier<Optional<NodeAddress>> waiting,
       Predicate<String> hears,
       StateStore store,
+      ReadIndex readIndex,
       AccessGuard accesses,
       TokenCallers tokens,
       Ticker ticker) {
     this.tokens = tokens;
     this.ticker = ticker;
     this.store = store;
+    this.readIndex = readIndex;
     this.accesses = accesses;
     this.identity = identity;
     this.waiting = waiting;
@@ -145,10 +158,37 @@ public final class AuthInterceptor implements ServerInterceptor {
       Role role, ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {}
 
   private <Q, R> ServerCall.Listener<Q> admit(Admission<Q, R> admission, Source source) {
-    Optional<Failure> forbidden =
-        refusal(admission.role(), source.caller()).or(() -> tooManyConnections(admission, source));
-    if (forbidden.isPresent()) {
-      return refuse(admission.call(), forbidden.get(), new Metadata());
+    Optional<String> forbidden = refusal(admission.role(), source.caller());
+    return forbidden.isEmpty()
+        ? begin(admission, source)
+        : confirm(admission, source, forbidden.get());
+  }
+
+  /** Judges a caller once more on a confirmed state: its right may be newer than this node's. */
+  private <Q, R> ServerCall.Listener<Q> confirm(
+      Admission<Q, R> admission, Source source, String why) {
+    ServerCall<Q, R> call = admission.call();
+    String unsure = why + ", unless this node lags, and it can't tell: ";
+    if (!unconfirmed.tryTake(0)) {
+      return refuse(call, Reason.OVERLOADED, unsure + "too many refusals wait for a majority");
+    }
+    return after(
+        readIndex
+            .linearizable(Deadlines.ofThisCall(ticker))
+            .whenComplete((fresh, thrown) -> unconfirmed.giveBack(0)),
+        call,
+        fresh ->
+            fresh instanceof ReadIndex.Denied denied
+                ? refuse(call, denied.reason(), unsure + denied.message())
+                : refusal(admission.role(), source.caller())
+                    .map(confirmed -> refuse(call, Reason.FORBIDDEN, confirmed))
+                    .orElseGet(() -> begin(admission, source)));
+  }
+
+  private <Q, R> ServerCall.Listener<Q> begin(Admission<Q, R> admission, Source source) {
+    Optional<Failure> tooMany = tooManyConnections(admission, source);
+    if (tooMany.isPresent()) {
+      return refuse(admission.call(), tooMany.get(), new Metadata());
     }
     return Contexts.interceptCall(
         Context.current().withValue(Source.KEY, source),
@@ -188,14 +228,22 @@ public final class AuthInterceptor implements ServerInterceptor {
             String.valueOf(admission.headers().get(Credentials.TOKEN)),
             address(call),
             Deadlines.ofThisCall(ticker));
-    if (caller.isDone()) {
-      return admit(admission, connection, caller.join());
+    return after(caller, call, shown -> admit(admission, connection, shown));
+  }
+
+  /** Lets {@code call} wait for {@code awaited}, and goes on with it on its connection's thread. */
+  private static <T, Q> ServerCall.Listener<Q> after(
+      CompletableFuture<T> awaited,
+      ServerCall<Q, ?> call,
+      Function<T, ServerCall.Listener<Q>> next) {
+    if (awaited.isDone()) {
+      return next.apply(awaited.join());
     }
+    Connection connection = Connection.of(call.getAttributes());
     WaitingCall<Q> waiting = new WaitingCall<>(Context.current());
     CompletableFuture<Void> unused =
-        caller.thenAccept(
-            shown ->
-                connection.execute(() -> waiting.begin(() -> admit(admission, connection, shown))));
+        awaited.thenAccept(
+            result -> connection.execute(() -> waiting.begin(() -> next.apply(result))));
     return waiting;
   }
 
@@ -226,7 +274,7 @@ public final class AuthInterceptor implements ServerInterceptor {
   }
 
   /** Why {@code caller} may not call methods that need {@code role}. Empty if it may. */
-  private Optional<Failure> refusal(Role role, Caller caller) {
+  private Optional<String> refusal(Role role, Caller caller) {
     boolean decidedElsewhere = role == Role.ANYBODY || role == Role.BY_REQUEST || role == Role.PEER;
     if (decidedElsewhere || !store.meta().hasPermissions()) {
       return Optional.empty();
@@ -240,7 +288,7 @@ public final class AuthInterceptor implements ServerInterceptor {
     String why =
         caller.name() + (known ? " has no role" : " may not " + access.verb() + "the cluster");
     return accesses.refuses(known ? rights.anything() : rights.cluster(access), () -> why)
-        ? Optional.of(Failure.of(Reason.FORBIDDEN, why))
+        ? Optional.of(why)
         : Optional.empty();
   }
 

@@ -142,16 +142,21 @@ public final class LeasesService {
     headers.checkRead(request.getHeader());
     LeaseRef lease = LeaseParser.renew(request);
     return LeaderCall.ask(
-        dependencies,
-        call,
-        LeasesGrpc.getRenewMethod(),
-        Repeat.READ,
-        () -> {
-          try (StateStore.Snapshot snapshot = dependencies.context().store().snapshot()) {
-            reads.rights().requireRenewal(snapshot, call, lease);
-          }
+        dependencies, call, LeasesGrpc.getRenewMethod(), Repeat.READ, () -> renew(call, lease));
+  }
+
+  private CompletableFuture<CallResult<RenewLeaseResponse>> renew(Call call, LeaseRef lease) {
+    ReadExecutor.SnapshotStep<RenewLeaseResponse> step =
+        snapshot -> {
+          reads.rights().requireRenewal(snapshot, call, lease);
           return leases.renew(lease, call.deadlineNanos()).thenApply(this::renewalAnswer);
-        });
+        };
+    try (StateStore.Snapshot snapshot = dependencies.context().store().snapshot()) {
+      return step.begin(snapshot);
+    } catch (Failure.RefusedException forbidden) {
+      // A leader that is new, or was deposed, may not have applied the caller's right yet.
+      return reads.begin(call, new ReadConsistency.Linearizable(), step);
+    }
   }
 
   private CallResult<RenewLeaseResponse> renewalAnswer(Renewal renewal) {

@@ -57,6 +57,7 @@ final class AuthInterceptorTest {
           Optional::empty,
           node -> true,
           store,
+          new NoGate(),
           accesses,
           new TokenCallers(store, new NoGate(), accesses, Clock.systemUTC(), Runnable::run),
           () -> 0);
