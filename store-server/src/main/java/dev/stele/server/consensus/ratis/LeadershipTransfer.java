@@ -139,7 +139,7 @@ final class LeadershipTransfer {
     LOG.atWarn()
         .addKeyValue("node", division.getId())
         .addKeyValue("successor", successor)
-        .setCause(why)
+        .addKeyValue("why", why)
         .log("leadership was not taken");
   }
 }
