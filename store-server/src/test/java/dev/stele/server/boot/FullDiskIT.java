@@ -25,17 +25,23 @@ final class FullDiskIT {
   private static final long MIB = 1 << 20;
   private static final int MOST_PUTS = 100_000;
 
+  /**
+   * Room for what is written between two looks at the disk, and for a merge of RocksDB's files,
+   * which holds old and new ones at once. Each takes some tens of MiB here.
+   */
+  private static final long RESERVE_MIB = 128;
+
   @TempDir private Path directory;
 
   @Test
   void putsAreRefusedBeforeAnythingDiesAndDeletesMakeRoomForThemAgain() throws Exception {
-    try (LoopDisk disk = LoopDisk.makeOrSkip(directory, 128 * MIB);
+    try (LoopDisk disk = LoopDisk.makeOrSkip(directory, 256 * MIB);
         DiskFleet fleet = new DiskFleet(disk.root().resolve("n0"))) {
-      TestProcess node = fleet.start(0, "storage.reserve=48MiB");
+      TestProcess node = fleet.start(0, "storage.reserve=" + RESERVE_MIB + "MiB");
       node.awaitLine("- ready");
       int kept = putUntilRefused(fleet, 0).orElseThrow();
       // No upper bound for the free space: a flush gives some back right after the refusal.
-      assertThat(free(disk)).isGreaterThan(24 * MIB);
+      assertThat(free(disk)).isGreaterThan(RESERVE_MIB / 2 * MIB);
       assertThat(kept).as("writes before the refusal").isGreaterThan(500);
 
       long revision = 0;
@@ -47,7 +53,7 @@ final class FullDiskIT {
           .atMost(Duration.ofMinutes(1))
           .ignoreExceptions()
           .until(() -> fleet.put(0, MOST_PUTS) > 0);
-      assertThat(free(disk)).isGreaterThan(48 * MIB);
+      assertThat(free(disk)).isGreaterThan(RESERVE_MIB * MIB);
     }
   }
 
