@@ -101,18 +101,20 @@ public final class Summary {
    * is higher than a peer's. Empty without a goal or without figures.
    */
   public Optional<Mark> verdict(Row row, String subject) {
-    if (row == Row.MEMORY) {
-      return figures(row, subject).map(memory -> isTooMuch(memory) ? Mark.SHORT : Mark.REACHED);
-    }
+    Optional<Mark> byOwnBound =
+        figures(row, subject)
+            .filter(found -> row == Row.MEMORY)
+            .map(memory -> isTooMuch(memory) ? Mark.SHORT : Mark.REACHED);
     List<Mark> tails =
         PEERS.stream().flatMap(peer -> tail(row, subject, peer).stream()).map(Tail::mark).toList();
-    if (tails.contains(Mark.SHORT)) {
+    if (tails.contains(Mark.SHORT) || byOwnBound.equals(Optional.of(Mark.SHORT))) {
       return Optional.of(Mark.SHORT);
     }
     return PEERS.stream()
         .flatMap(peer -> ratio(row, subject, peer).flatMap(Ratio::mark).stream())
         .max(Comparator.naturalOrder())
-        .or(() -> tails.stream().findFirst());
+        .or(() -> tails.stream().findFirst())
+        .or(() -> byOwnBound);
   }
 
   private static boolean isTooMuch(Figures memory) {
@@ -324,6 +326,7 @@ public final class Summary {
             new Goal(Row.CLAIMS_SPREAD, STELE, ETCD, 5, 10),
             new Goal(Row.FAILOVER, STELE, ETCD, 0.8, 0.5),
             new Goal(Row.FAILOVER, STELE, ZOOKEEPER, 1.2, 0.8),
+            new Goal(Row.MEMORY, STELE, ETCD, 1.5, 1.0),
             new Goal(Row.RESTART, STELE, ETCD, 1.0, 0.5),
             new Goal(Row.RESTART, STELE, ZOOKEEPER, 1.0, 0.5));
 

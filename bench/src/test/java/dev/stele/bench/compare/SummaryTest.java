@@ -149,6 +149,16 @@ final class SummaryTest {
   }
 
   @Test
+  void memoryIsJudgedBesideEtcdsToo() {
+    add(1, Names.STELE, Row.MEMORY, 500, 0);
+    add(1, Names.ETCD, Row.MEMORY, 200, 0);
+    assertThat(summary().verdict(Row.MEMORY, Names.STELE)).contains(Mark.SHORT);
+    assertThat(summary().shortfalls())
+        .containsExactly(
+            "memory of a node after the put rows, stele: 2.50× of etcd's, must be ≤ 1.5×");
+  }
+
+  @Test
   void whatFallsShortIsListed() {
     aRun();
     assertThat(summary().shortfalls())
