@@ -6,8 +6,14 @@ import dev.stele.client.internal.transport.CallPipeline.TransportThread;
 import dev.stele.client.internal.transport.EndpointConnection.BoundChannel;
 import dev.stele.client.internal.transport.EndpointConnection.ChannelFactory;
 import dev.stele.tls.TlsContext;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
 import io.grpc.ConnectivityState;
+import io.grpc.ForwardingClientCall;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
@@ -103,6 +109,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
             .channelType(all.channelType())
             // Our own retries know what may be sent twice, and gRPC's would buffer each call.
             .disableRetry()
+            .intercept(new StartAgain())
             .directExecutor()
             .withOption(
                 ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) Math.max(1, connectTimeout.toMillis()))
@@ -140,6 +147,46 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   @Override
   public void close() {
     loops.close();
+  }
+
+  /**
+   * Makes a call anew that was made just as its channel went to rest. gRPC looks twice whether the
+   * endpoint's name is resolved, and the call throws at its start if that changed in between.
+   * Nothing was sent by then.
+   */
+  static final class StartAgain implements ClientInterceptor {
+    /** What gRPC says. */
+    static final String PENDING = "Resolution is pending";
+
+    static final int MOST_STARTS = 5;
+
+    @Override
+    public <Q, A> ClientCall<Q, A> interceptCall(
+        MethodDescriptor<Q, A> method, CallOptions options, io.grpc.Channel next) {
+      return new ForwardingClientCall<>() {
+        private volatile ClientCall<Q, A> call = next.newCall(method, options);
+
+        @Override
+        protected ClientCall<Q, A> delegate() {
+          return call;
+        }
+
+        @Override
+        public void start(Listener<A> listener, Metadata headers) {
+          for (int starts = 1; ; starts++) {
+            try {
+              call.start(listener, headers);
+              return;
+            } catch (IllegalStateException e) {
+              if (!PENDING.equals(e.getMessage()) || starts == MOST_STARTS) {
+                throw e;
+              }
+              call = next.newCall(method, options);
+            }
+          }
+        }
+      };
+    }
   }
 
   /**
