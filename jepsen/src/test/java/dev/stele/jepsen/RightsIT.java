@@ -31,6 +31,7 @@ import java.util.SplittableRandom;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 
 /**
  * Rights are taken away and given back while the nodes of a secure cluster fail. {@code stele
@@ -43,30 +44,16 @@ final class RightsIT {
   /** Requests that are answered before each fault, and during it. */
   private static final long SOME = 300;
 
+  private static final Map<String, String> SECURE =
+      Map.of("cluster.name", "jepsen", "tls.mode", "require", "cluster.auth", "enforce");
+
   private final HistoryRecorder recorder = new HistoryRecorder(new Clock(), new Leaders());
 
   @Test
-  void aRightThatWasTakenAwayIsGoneWhileLeadersFailAndNodesLag() throws Exception {
-    Map<String, String> secure =
-        Map.of("cluster.name", "jepsen", "tls.mode", "require", "cluster.auth", "enforce");
-    try (LocalCluster cluster = LocalCluster.start(3, secure)) {
+  void aRightThatWasTakenAwayIsGoneWhileLeadersFailAndNodesLag() throws Throwable {
+    try (LocalCluster cluster = LocalCluster.start(3, SECURE)) {
       permit(cluster);
-      try (Clients clients =
-          new Clients(
-              cluster.endpoints(), (client, caller) -> show(client, cluster.client(caller)))) {
-        Workers workers =
-            new Workers(
-                Workloads.RIGHTS.in(new KeySpace(KeySpace.KIND + "/rights/")),
-                recorder,
-                clients,
-                new Workers.Load(Workloads.RIGHTS.processes(), Duration.ZERO),
-                new SplittableRandom(7));
-        workers.start();
-        fail(cluster);
-        workers.stop();
-        workers.conclude(true);
-        assertThat(workers.problems()).isEmpty();
-      }
+      work(cluster, () -> fail(cluster));
     }
     List<Operation> history = recorder.operations();
     assertThat(history)
@@ -75,6 +62,43 @@ final class RightsIT {
         .anyMatch(it -> it.isOk() && it.action() instanceof Action.Write);
     assertThat(Checkers.check("rights", history, Limits.defaults()).overall())
         .isInstanceOf(Verdict.Valid.class);
+  }
+
+  /** Nobody has a right at first, so nothing would be written without the warden. */
+  @Test
+  void callersGetTheirRightsWhileTheFirstNodeIsDown() throws Throwable {
+    try (LocalCluster cluster = LocalCluster.start(3, SECURE)) {
+      permit(cluster);
+      cluster.kill(0);
+      work(cluster, () -> Awaitility.await().atMost(PATIENCE).until(this::hasWritten));
+    }
+  }
+
+  private boolean hasWritten() {
+    return recorder.operations().stream()
+        .anyMatch(it -> it.isOk() && it.action() instanceof Action.Write);
+  }
+
+  private void work(LocalCluster cluster, Executable meanwhile) throws Throwable {
+    try (Clients clients =
+        new Clients(
+            cluster.endpoints(), (client, caller) -> show(client, cluster.client(caller)))) {
+      Workers workers =
+          new Workers(
+              Workloads.RIGHTS.in(new KeySpace(KeySpace.KIND + "/rights/")),
+              recorder,
+              clients,
+              new Workers.Load(Workloads.RIGHTS.processes(), Duration.ZERO),
+              new SplittableRandom(7));
+      workers.start();
+      try {
+        meanwhile.execute();
+      } finally {
+        workers.stop();
+      }
+      workers.conclude(true);
+      assertThat(workers.problems()).isEmpty();
+    }
   }
 
   private static void show(StoreClientBuilder client, TlsFiles files) {

@@ -27,6 +27,8 @@ public final class RightsWorkload implements Workload {
   /** Whoever may write the permissions. */
   private static final String WARDEN = "warden";
 
+  private static final int WARDENS_PROCESS = 0;
+
   private static final String KIND = "stele-auth/";
 
   /** Of a caller's permission, in the history too. */
@@ -58,9 +60,15 @@ public final class RightsWorkload implements Workload {
     return "caller-" + process % CALLERS;
   }
 
+  /** The warden is: there are moments at which no caller has its right. */
+  @Override
+  public boolean isNeededByAll(int process) {
+    return process == WARDENS_PROCESS;
+  }
+
   @Override
   public void act(Worker worker) {
-    if (worker.number() == 0) {
+    if (worker.number() == WARDENS_PROCESS) {
       permit(worker, caller(worker.random().nextInt(CALLERS)), worker.random().nextBoolean());
       LockSupport.parkNanos(worker.random().nextLong(LONGEST_STANDING_NANOS));
       return;

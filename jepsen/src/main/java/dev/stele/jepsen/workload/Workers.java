@@ -57,7 +57,7 @@ public final class Workers {
     this.recorder = recorder;
     this.pauseNanos = load.pause().toNanos();
     for (int number = 0; number < load.processes(); number++) {
-      Clients.Named client = clients.of(number);
+      Clients.Named client = workload.isNeededByAll(number) ? clients.any : clients.of(number);
       workers.add(
           new Worker(
               recorder,
@@ -317,6 +317,7 @@ public final class Workers {
 
     private final BiConsumer<StoreClientBuilder, String> identify;
     private final List<Named> all = new ArrayList<>();
+    private final Named any;
     private final Map<String, Named> others = new ConcurrentHashMap<>();
 
     /** A client and its name in the history. */
@@ -332,7 +333,8 @@ public final class Workers {
       for (int node = 0; node < endpoints.size(); node++) {
         all.add(named("at-n" + (node + 1), List.of(endpoints.get(node)), true, EVERYBODY));
       }
-      all.add(named("any", endpoints, true, EVERYBODY));
+      any = named("any", endpoints, true, EVERYBODY);
+      all.add(any);
       all.add(named("no-session", endpoints, false, EVERYBODY));
     }
 

@@ -30,6 +30,15 @@ public interface Workload {
   /** Does one operation, or a few that belong together, and records each. */
   void act(Worker worker);
 
+  /**
+   * Whether the others can change nothing without this process. Then its client must find the
+   * leader: if it stayed at one node, the death of that node would look like a cluster that does
+   * not recover.
+   */
+  default boolean isNeededByAll(int process) {
+    return false;
+  }
+
   /** Called for one process at the end, when every fault is healed and the others have stopped. */
   default void conclude(Worker worker) {}
 
