@@ -34,6 +34,9 @@ import org.knowm.xchart.style.Styler.LegendPosition;
  * @param groups in the order of the table
  */
 record BarChart(String title, String caption, List<Group> groups) {
+  /** Longer bars are cut, so that the others can be compared. Their numbers tell the rest. */
+  private static final double LONGEST_BAR = 6;
+
   /**
    * The bars of one row.
    *
@@ -137,9 +140,6 @@ record BarChart(String title, String caption, List<Group> groups) {
     private static final int LEGEND_WIDTH = 190;
     private static final int LINE_HEIGHT = 19;
     private static final int MAX_LINES = 8;
-
-    /** Longer bars are cut, so that the others can be compared. Their numbers tell the rest. */
-    private static final double LONGEST_BAR = 6;
 
     private static final String INK = "#1f2933";
     private static final String FAINT = "#d5dbe1";
@@ -300,7 +300,7 @@ record BarChart(String title, String caption, List<Group> groups) {
       }
     }
 
-    private static CategoryChart chart(BarChart bars) {
+    static CategoryChart chart(BarChart bars) {
       CategoryChart chart =
           new CategoryChartBuilder()
               .width(WIDTH)
@@ -319,12 +319,14 @@ record BarChart(String title, String caption, List<Group> groups) {
       style.setXAxisLabelRotation(LABEL_ROTATION_DEGREES);
       style.setAvailableSpaceFill(0.7);
       style.setYAxisMin(0.0);
+      if (bars.highest() > LONGEST_BAR) {
+        style.setYAxisMax(LONGEST_BAR);
+      }
       style.setLabelsVisible(true);
       style.setLabelsFont(new Font(Font.SANS_SERIF, Font.BOLD, 15));
       style.setLabelsPosition(0.93);
       style.setSeriesColors(new Color[] {new Color(0x2563a8), new Color(0xe08a1e)});
-      List<String> labels =
-          bars.groups().stream().map(group -> String.join(" ", group.label())).toList();
+      List<String> labels = bars.groups().stream().map(PngChart::label).toList();
       for (int peer = 0; peer < Summary.PEERS.size(); peer++) {
         int which = peer;
         List<@Nullable Double> values =
@@ -332,6 +334,16 @@ record BarChart(String title, String caption, List<Group> groups) {
         chart.addSeries("next to " + Summary.PEERS.get(peer), labels, values);
       }
       return chart;
+    }
+
+    /** A bar's number is cut off with its top, so the label has it. */
+    private static String label(Group group) {
+      StringBuilder label = new StringBuilder(String.join(" ", group.label()));
+      group.ratios().stream()
+          .flatMap(Optional::stream)
+          .filter(ratio -> ratio.value() > LONGEST_BAR)
+          .forEach(ratio -> label.append(String.format(Locale.ROOT, " (%.1f×)", ratio.value())));
+      return label.toString();
     }
 
     /** Null leaves a gap; a zero would be drawn, with a label. */

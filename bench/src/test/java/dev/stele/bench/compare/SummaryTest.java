@@ -259,6 +259,17 @@ final class SummaryTest {
   }
 
   @Test
+  void aBarThatWouldDwarfTheOthersIsCutAndKeepsItsNumber() {
+    add(1, Names.STELE, Row.GET_64, 4_400, 9_000);
+    add(1, Names.ETCD, Row.GET_64, 44, 9_000);
+    var chart = BarChart.PngChart.chart(BarChart.of(summary()));
+    assertThat(chart.getStyler().getYAxisMax()).isEqualTo(6);
+    assertThat(chart.getSeries("next to etcd").getXData())
+        .singleElement()
+        .isEqualTo("get 64 clients (100.0×)");
+  }
+
+  @Test
   void withoutAPeerThereIsNoChart(@TempDir Path folder) throws IOException {
     add(1, Names.STELE, Row.PUT_512, 50_000, 9_000);
     assertThat(ReportFiles.write(summary(), "stele bench compare", folder)).isEmpty();
