@@ -191,12 +191,8 @@ final class CatchUpTest {
     long revision = put(leader, once);
     int away = leaveBehind(leader);
     awaitAsFarAs(leader, away);
-    for (int i = 0; cluster.awaitLeader(SOON) != away && i < 20; i++) {
-      int old = cluster.awaitLeader(SOON);
-      cluster.stop(old);
-      cluster.awaitLeader(SOON);
-      cluster.restart(old);
-      assertThat(cluster.awaitReady(SOON)).isTrue();
+    try (RawClient client = new RawClient(cluster.endpoints().get(leader))) {
+      await().atMost(SOON).until(() -> client.handOverTo(away));
     }
     assertThat(cluster.awaitLeader(SOON)).isEqualTo(away);
 

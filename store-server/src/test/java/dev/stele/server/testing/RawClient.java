@@ -23,6 +23,7 @@ import dev.stele.proto.v1.PutResponse;
 import dev.stele.proto.v1.ReadMode;
 import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.StatusResponse;
+import dev.stele.proto.v1.TransferLeadershipRequest;
 import dev.stele.proto.v1.TxnRequest;
 import dev.stele.proto.v1.TxnResponse;
 import io.grpc.ManagedChannel;
@@ -102,6 +103,14 @@ final class RawClient implements AutoCloseable {
     return ClusterGrpc.newBlockingStub(channel)
         .withDeadlineAfter(PATIENCE.toSeconds(), TimeUnit.SECONDS)
         .hash(HashRequest.getDefaultInstance());
+  }
+
+  /** Whether {@code node} leads now. */
+  boolean handOverTo(int node) {
+    return ClusterGrpc.newBlockingStub(channel)
+        .withDeadlineAfter(PATIENCE.toSeconds(), TimeUnit.SECONDS)
+        .transferLeadership(TransferLeadershipRequest.newBuilder().setId("n" + node).build())
+        .getDone();
   }
 
   StatusResponse status() {
