@@ -60,7 +60,7 @@ public final class RightsWorkload implements Workload {
     return "caller-" + process % CALLERS;
   }
 
-  /** The warden is: there are moments at which no caller has its right. */
+  /** At times no caller has its right, and only the warden can give one. */
   @Override
   public boolean isNeededByAll(int process) {
     return process == WARDENS_PROCESS;
