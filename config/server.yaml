@@ -65,7 +65,7 @@ node:
 
   # Makes the node behave as one of an older release, which knows feature levels only up to this
   # one: to rehearse a rolling upgrade. 0: all that it knows.
-  # STELE_NODE_MAX_FEATURE_LEVEL: a whole number from 0 to 3
+  # STELE_NODE_MAX_FEATURE_LEVEL: a whole number from 0 to 4
   max-feature-level: 0
 
 # The listener for clients and the other nodes' calls.
