@@ -67,6 +67,9 @@ final class GrpcServices implements AutoCloseable {
   final ThreadPoolExecutor readers;
   final PeerClient peers;
 
+  /** Renewals have their own connections, so that they never queue behind forwarded writes. */
+  private final PeerClient renewalPeers;
+
   private final ServerContext context;
   private final RequestLimits limits;
   private final CallTimes times;
@@ -95,10 +98,11 @@ final class GrpcServices implements AutoCloseable {
     this.timer = loops.timer();
     readers = Readers.start(settings.readers());
     peers = new PeerClient(loops, context.ticker(), context.identity(), context.tls());
+    renewalPeers = new PeerClient(loops, context.ticker(), context.identity(), context.tls());
     leaderRetry = new LeaderRetry(timer);
     statuses = new NodeStatusReader(context, peers, readiness, readers);
     disks = new DiskSpaceGuard(context.selfId(), context.alarms(), context.ticker());
-    keepAlives = new LeaseKeepAlives(context, new ResponseHeaders(context), timer);
+    keepAlives = new LeaseKeepAlives(context, new ResponseHeaders(context), renewalPeers, timer);
     watchLimiter = new SlowWatchLimiter(limits.replyBytes(), context.ticker(), context.meters());
     checkpoints = new CheckpointSender(context);
   }
@@ -241,6 +245,7 @@ final class GrpcServices implements AutoCloseable {
   public void close() {
     checkpoints.close();
     peers.close();
+    renewalPeers.close();
     Readers.stop(checker);
     Readers.stop(pageReaders);
     Readers.stop(longReaders);

@@ -120,6 +120,28 @@ final class LeaseFaultsTest {
     }
   }
 
+  @Test
+  void aHolderWhoReachesOneFollowerKeepsItsLeaseOverAFailoverButNotOverAPartition()
+      throws Exception {
+    int old = STORE.leader();
+    int follower = (old + 1) % 3;
+    long token = leases.get(follower).acquire("tunnel", "a", TTL_MILLIS);
+    try (Holder holder = new Holder(List.of(leases.get(follower)), 0, "tunnel", token)) {
+      await().atMost(SOON).until(() -> holder.renewals() > 2);
+      STORE.isolate(old);
+      await().atMost(SOON).until(() -> STORE.leader() != old);
+      long before = holder.renewals();
+      await().atMost(SOON).until(() -> holder.renewals() > before + 2);
+      assertThat(holder.lost()).isEmpty();
+      STORE.heal();
+      STORE.isolate(follower);
+      AcquireLeaseResponse next = acquiredOverFailures(old, "tunnel", "b");
+      assertThat(next.getToken()).isGreaterThan(token);
+      assertThat(Duration.ofNanos(System.nanoTime() - holder.lastSentNanos()))
+          .isGreaterThanOrEqualTo(Duration.ofMillis(TTL_MILLIS));
+    }
+  }
+
   private static boolean isRefused(ListenableFuture<?> call) {
     try {
       call.get(0, TimeUnit.SECONDS);

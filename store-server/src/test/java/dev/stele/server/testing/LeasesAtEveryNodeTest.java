@@ -21,7 +21,6 @@ import dev.stele.proto.v1.PutResponse;
 import dev.stele.proto.v1.WatchEvent;
 import dev.stele.server.wire.KeepAliveCall;
 import dev.stele.server.wire.WatchCall;
-import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -109,30 +108,21 @@ final class LeasesAtEveryNodeTest {
   }
 
   @Test
-  void onlyTheLeaderRenewsInStreamsAndTheOthersSayWhoLeads() throws InterruptedException {
-    int leader = STORE.leader();
-    RawLeases follower = leases.get((leader + 1) % 3);
-    long token = follower.acquire("streamed", "a", LONG_TTL_MILLIS);
-    try (KeepAliveCall there = KeepAliveCall.open(leases.get(leader).channel());
-        KeepAliveCall here = KeepAliveCall.open(follower.channel())) {
-      there.send(3, RawLeases.ref("streamed", token), RawLeases.ref("streamed", token + 1));
-      List<dev.stele.proto.v1.Renewal> renewals = new ArrayList<>();
-      while (renewals.size() < 2) {
-        renewals.addAll(there.next().getRenewalsList());
+  void everyNodeServesAStreamOfRenewals() {
+    long token = leases.get(0).acquire("streamed", "a", LONG_TTL_MILLIS);
+    for (RawLeases node : leases) {
+      try (KeepAliveCall call = KeepAliveCall.open(node.channel())) {
+        call.send(3, RawLeases.ref("streamed", token), RawLeases.ref("streamed", token + 1));
+        List<dev.stele.proto.v1.Renewal> renewals = new ArrayList<>();
+        while (renewals.size() < 2) {
+          renewals.addAll(call.next().getRenewalsList());
+        }
+        assertThat(renewals)
+            .filteredOn(renewal -> renewal.getLease().getToken() == token)
+            .singleElement()
+            .satisfies(it -> assertThat(it.getRenewedTtlMillis()).isEqualTo(LONG_TTL_MILLIS));
+        assertThat(renewals).filteredOn(dev.stele.proto.v1.Renewal::hasLost).hasSize(1);
       }
-      assertThat(renewals)
-          .filteredOn(renewal -> renewal.getLease().getToken() == token)
-          .singleElement()
-          .satisfies(it -> assertThat(it.getRenewedTtlMillis()).isEqualTo(LONG_TTL_MILLIS));
-      assertThat(renewals).filteredOn(dev.stele.proto.v1.Renewal::hasLost).hasSize(1);
-      here.send(1, RawLeases.ref("streamed", token));
-      KeepAliveCall.End end = here.end();
-      assertThat(RawClient.reason(new StatusRuntimeException(end.status(), end.trailers())))
-          .isEqualTo("NOT_LEADER");
-      assertThat(end.trailers().containsKey(details())).isTrue();
-      assertThat(end.trailers().get(details()))
-          .asString(java.nio.charset.StandardCharsets.UTF_8)
-          .contains(STORE.endpoint(leader));
     }
   }
 
@@ -160,10 +150,6 @@ final class LeasesAtEveryNodeTest {
     // Leases of other tests may end meanwhile, which the log tells.
     assertThat(STORE.cluster().node(leader).leadership().standing().commitIndex())
         .isLessThan(before + rounds);
-  }
-
-  private static Metadata.Key<byte[]> details() {
-    return Metadata.Key.of("grpc-status-details-bin", Metadata.BINARY_BYTE_MARSHALLER);
   }
 
   @Test

@@ -12,6 +12,7 @@ import dev.stele.proto.v1.RequestHeader;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.LeaseRequests.Renewal;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.testing.FreePorts;
 import dev.stele.server.wire.parse.LeaseParser;
 import dev.stele.server.wire.service.LeaseKeepAlives;
 import io.grpc.Status;
@@ -30,7 +31,7 @@ import org.junit.jupiter.api.Test;
 /** Renewals over a real stream. */
 final class KeepAliveTest {
   private static final NodeAddress OTHER =
-      new NodeAddress("n2", "127.0.0.1:2222", "127.0.0.1:3333");
+      new NodeAddress("n2", "127.0.0.1:" + FreePorts.find(), "127.0.0.1:3333");
 
   /** Long enough for what must not happen to happen. */
   private static final Duration A_WHILE = Duration.ofMillis(300);
@@ -201,7 +202,7 @@ final class KeepAliveTest {
   }
 
   @Test
-  void theStreamEndsWithTheLeadersAddressWhenThisNodeDoesNotLead() {
+  void theStreamEndsWithTheLeadersAddressWhenThisNodeCannotReachIt() {
     node.standing = TestNode.following(Optional.of("n2"));
     call.send(1, lease("a", 1));
     assertEndedByLeader();
@@ -209,11 +210,11 @@ final class KeepAliveTest {
   }
 
   @Test
-  void theStreamEndsByItselfWhenThisNodeStopsLeading() {
+  void theStreamEndsByItselfWhenThisNodeKnowsNoLeader() {
     call.send(1, lease("a", 1));
     assertThat(call.next().getRenewalsCount()).isEqualTo(1);
-    node.standing = TestNode.following(Optional.of("n2"));
-    assertEndedByLeader();
+    node.standing = TestNode.following(Optional.empty());
+    assertThat(refused().reason()).isEqualTo(Reason.NOT_LEADER);
   }
 
   @Test

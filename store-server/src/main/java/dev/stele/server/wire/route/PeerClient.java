@@ -3,6 +3,9 @@ package dev.stele.server.wire.route;
 
 import com.google.protobuf.Message;
 import dev.stele.proto.peer.v1.PeerGrpc;
+import dev.stele.proto.v1.KeepAliveRequest;
+import dev.stele.proto.v1.KeepAliveResponse;
+import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
@@ -15,6 +18,7 @@ import dev.stele.server.wire.call.CallResult;
 import dev.stele.server.wire.call.Failure;
 import dev.stele.server.wire.call.ServerThreads.EventLoops;
 import dev.stele.server.wire.call.StatusMapping;
+import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.TlsContext;
 import io.grpc.Attributes;
 import io.grpc.CallOptions;
@@ -165,6 +169,22 @@ public final class PeerClient implements AutoCloseable {
     return forwarded.outcome;
   }
 
+  /** Starts a stream of lease renewals to {@code leader}, under this node's identity. */
+  public ClientCall<KeepAliveRequest, KeepAliveResponse> keepAlive(
+      NodeAddress leader, ClientCall.Listener<KeepAliveResponse> listener) {
+    reconnect(leader);
+    ClientCall<KeepAliveRequest, KeepAliveResponse> call =
+        connection(leader).channel().newCall(LeasesGrpc.getKeepAliveMethod(), CallOptions.DEFAULT);
+    call.start(listener, Credentials.of(identity, leader.id()));
+    return call;
+  }
+
+  /** Why a call to another node failed, for people. */
+  public static String describe(Status status) {
+    return CertificateProblem.explain(status.getCause())
+        .orElseGet(() -> status.getCode() + " " + status.getDescription());
+  }
+
   /**
    * Asks {@code node} once, and does not wait long. The future never completes exceptionally.
    *
@@ -206,7 +226,7 @@ public final class PeerClient implements AutoCloseable {
     return switch (status.getCode()) {
       case DEADLINE_EXCEEDED -> "did not answer within " + ASK_TIMEOUT.toMillis() + " ms";
       case UNIMPLEMENTED -> "is of an older release, which can't tell";
-      default -> "did not answer: " + status.getCode() + " " + status.getDescription();
+      default -> "did not answer: " + describe(status);
     };
   }
 

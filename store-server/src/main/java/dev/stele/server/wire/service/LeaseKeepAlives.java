@@ -12,6 +12,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.lease.LeaseRequests.Renewal;
 import dev.stele.server.port.Leadership;
+import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.wire.call.Call.Source;
 import dev.stele.server.wire.call.Failure;
@@ -20,6 +21,7 @@ import dev.stele.server.wire.call.StreamCall.RequestListener;
 import dev.stele.server.wire.call.StreamCall.ResponseStream;
 import dev.stele.server.wire.call.StreamCall.StreamMethod;
 import dev.stele.server.wire.parse.LeaseParser;
+import dev.stele.server.wire.route.PeerClient;
 import dev.stele.server.wire.route.ResponseMessages.ResponseHeaders;
 import dev.stele.server.wire.route.ServerContext;
 import java.time.Duration;
@@ -38,8 +40,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The streams on which clients renew their leases. Only the leader serves them. When this node
- * stops leading, it ends them, so that their callers go to the new leader. Thread-safe.
+ * The streams on which clients renew their leases. The leader renews them itself; any other node
+ * checks the caller's rights and passes them to the {@link RenewalRelay}. A node that cannot reach
+ * a leader ends its streams with NOT_LEADER, so that their callers try another node. Thread-safe.
  */
 public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
   /** Renewals of one stream that are unanswered, or whose answers the caller has not taken. */
@@ -64,27 +67,33 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
   private final ServerContext context;
   private final ResponseHeaders headers;
   private final ScheduledExecutorService timer;
+  private final RenewalRelay relay;
   private final InFlightLimit unanswered = new InFlightLimit(NODE_MAX_RENEWALS, NODE_MAX_BYTES);
 
   public LeaseKeepAlives(
-      ServerContext context, ResponseHeaders headers, ScheduledExecutorService timer) {
+      ServerContext context,
+      ResponseHeaders headers,
+      PeerClient peers,
+      ScheduledExecutorService timer) {
     this.context = context;
     this.headers = headers;
     this.timer = timer;
+    this.relay = new RenewalRelay(context, peers, timer);
   }
 
   @Override
   public RequestListener<KeepAliveRequest> open(ResponseStream responses) {
     responses.limit(STREAM_MAX_RENEWALS, LeaseParser.KEEP_ALIVE_MAX_LEASES);
-    KeepAliveStream stream = new KeepAliveStream(Source.KEY.get().caller().principal(), responses);
+    KeepAliveStream stream = new KeepAliveStream(Source.KEY.get(), responses);
     streams.add(stream);
     return stream;
   }
 
-  /** Ends the streams if this node no longer leads. To be called regularly. */
+  /** Ends the streams if this node knows no leader. To be called regularly. */
   public void sweep() {
-    if (!streams.isEmpty() && !leads()) {
-      end("this node does not lead");
+    relay.sweep();
+    if (!streams.isEmpty() && !leads() && context.leadership().standing().leader().isEmpty()) {
+      end("this node does not know a leader");
     }
   }
 
@@ -118,6 +127,9 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     private final Principal caller;
     private final ResponseStream responses;
 
+    /** Whether the caller is another node's relay. */
+    private final boolean relayed;
+
     /** Batches with answers that were not sent. */
     private final Deque<Batch> answered = new ArrayDeque<>();
 
@@ -132,18 +144,24 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     private boolean sendScheduled;
     private boolean closed;
 
-    KeepAliveStream(Principal caller, ResponseStream responses) {
-      this.caller = caller;
+    KeepAliveStream(Source source, ResponseStream responses) {
+      this.caller = source.caller().principal();
+      this.relayed = source.peer().isPresent();
       this.responses = responses;
     }
 
     /** The renewals of one request. */
     private static final class Batch {
       private final long number;
+
+      /** Whether this node led when the request arrived. */
+      private final boolean local;
+
       private List<Answer> answers = new ArrayList<>();
 
-      Batch(long number) {
+      Batch(long number, boolean local) {
         this.number = number;
+        this.local = local;
       }
     }
 
@@ -162,18 +180,48 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
         headerChecked = true;
       }
       List<LeaseRef> leases = LeaseParser.keepAlive(request);
-      if (!leads()) {
-        end(notLeader("this node does not lead"));
+      boolean leads = leads();
+      if (relayed && !leads) {
+        // Two nodes that take each other for the leader would relay in a circle.
+        end(notLeader("this node does not lead, and a renewal is relayed only once"));
         return;
       }
       responses.begin(leases.size());
-      Batch batch = new Batch(request.getBatch());
       long deadlineNanos = context.ticker().nanos() + RENEWAL_TIME.toNanos();
-      for (int i = 0; i < leases.size(); i++) {
-        long bytes = request.getLeases(i).getSerializedSize();
-        renew(batch, leases.get(i), bytes, deadlineNanos);
+      Runnable renewAll =
+          () -> {
+            Batch batch = new Batch(request.getBatch(), leads);
+            for (int i = 0; i < leases.size(); i++) {
+              long bytes = request.getLeases(i).getSerializedSize();
+              renew(batch, leases.get(i), bytes, deadlineNanos);
+            }
+            responses.requestNext();
+          };
+      if (leads || context.store().meta().authRevision() == 0) {
+        renewAll.run();
+      } else {
+        whenCurrent(deadlineNanos, renewAll);
       }
-      responses.requestNext();
+    }
+
+    /**
+     * Runs {@code step} on the connection's thread once this node has applied everything that is
+     * committed. With older permissions, a follower would serve a caller whose right was revoked,
+     * or report a lease as lost whose holder has just been granted the right.
+     */
+    private void whenCurrent(long deadlineNanos, Runnable step) {
+      CompletableFuture<Void> unused =
+          context
+              .readIndex()
+              .linearizable(deadlineNanos)
+              .thenAccept(
+                  admission -> {
+                    if (admission instanceof ReadIndex.Denied denied) {
+                      end(notLeader("this node cannot check permissions: " + denied.message()));
+                    } else {
+                      responses.connection().execute(step);
+                    }
+                  });
     }
 
     /** Whether the caller may still renew {@code lease}, by all that this node has applied. */
@@ -215,11 +263,10 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
         answer(batch, lease, NOTHING_HELD, refused);
         return;
       }
+      CompletableFuture<Renewal> outcome =
+          batch.local ? context.leases().renew(lease, deadlineNanos) : relay.renew(lease);
       CompletableFuture<Renewal> unused =
-          context
-              .leases()
-              .renew(lease, deadlineNanos)
-              .whenComplete((renewal, thrown) -> done(batch, lease, bytes, renewal, thrown));
+          outcome.whenComplete((renewal, thrown) -> done(batch, lease, bytes, renewal, thrown));
     }
 
     private void done(
