@@ -3,14 +3,19 @@ package dev.stele.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.ForbiddenException;
+import dev.stele.client.informer.Informer;
 import dev.stele.client.kind.DesiredState;
+import dev.stele.client.kind.Kinds;
 import dev.stele.server.testing.StoreExtension;
 import dev.stele.tls.TlsFiles;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -29,6 +34,33 @@ final class SecureExtensionTest {
 
   private static void put(StoreClient store, String name) {
     store.facts().put(Keys.desired(name), DesiredState.replicas(3)).join();
+  }
+
+  @Test
+  void anInformerOfSeveralPrefixesNeedsRightsOnlyOnThem() throws InterruptedException {
+    TlsFiles narrow =
+        STORE.client("reader", "read desired/a/", "read desired/c/", "read config/a/");
+    try (StoreClient admin = open(STORE.admin("root"));
+        StoreClient reader = open(narrow)) {
+      List.of("a/1", "b/1").forEach(name -> put(admin, name));
+      try (Informer informer =
+          reader
+              .informer()
+              .select(Kinds.DESIRED, "a/")
+              .select(Kinds.DESIRED, "c/")
+              .select(Kinds.CONFIG, "a/")
+              .start()) {
+        informer.atLeast(0).orTimeout(30, TimeUnit.SECONDS).join();
+        List.of("b/2", "c/2").forEach(name -> put(admin, name));
+        await()
+            .atMost(Duration.ofSeconds(30))
+            .untilAsserted(
+                () ->
+                    assertThat(informer.view().list(Kinds.DESIRED, ""))
+                        .map(fact -> fact.key().name())
+                        .containsExactly("a/1", "c/2"));
+      }
+    }
   }
 
   @Test

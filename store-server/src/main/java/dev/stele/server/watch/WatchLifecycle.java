@@ -75,14 +75,14 @@ final class WatchLifecycle {
     }
     if (watcher.spec().watcher().isPresent()) {
       NamedWatchers.Opening opening =
-          context.named().open(watcher.spec().watcher().get(), watcher.spec().selector());
+          context.named().open(watcher.spec().watcher().get(), watcher.spec().selector().whole());
       if (opening instanceof NamedWatchers.Turned turned) {
         refuse(watcher, WatchError.of(turned.reason(), "create.watcher", turned.message()));
         return;
       }
       watcher.seat((NamedWatchers.Seat) opening);
     }
-    watcher.send(new WatchMessage.Created(next));
+    watcher.send(new WatchMessage.Created(next, !watcher.spec().selector().prefixes().isEmpty()));
     notifier.add(watcher);
     if (watcher.initial().isPresent() || !synced.join(watcher)) {
       fallBehind(watcher);

@@ -5,6 +5,8 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
@@ -41,8 +43,11 @@ public record WatchSpec(
   /** The most kinds of one selector. */
   public static final int KINDS_MAX = 32;
 
-  /** This many kinds take about as much memory as one watch. */
-  private static final int KINDS_PER_WATCH = 16;
+  /** The most prefixes that narrow one selector. */
+  public static final int PREFIXES_MAX = 256;
+
+  /** This many kinds or prefixes take about as much memory as one watch. */
+  private static final int RANGES_PER_WATCH = 16;
 
   /** The interval of progress notifications if the request says nothing. */
   public static final long PROGRESS_DEFAULT_MILLIS = 10_000;
@@ -71,11 +76,11 @@ public record WatchSpec(
   public record InitialState() implements Start {}
 
   /**
-   * What the watch counts against the limit. A watch of many kinds has a range, and an entry in the
-   * index, for each of them.
+   * What the watch counts against the limit. A watch of many kinds or prefixes has a range, and an
+   * entry in the index, for each of them.
    */
   int weight() {
-    return 1 + kinds.size() / KINDS_PER_WATCH;
+    return 1 + Math.max(kinds.size(), selector.prefixes().size()) / RANGES_PER_WATCH;
   }
 
   /**
@@ -104,34 +109,66 @@ public record WatchSpec(
    *
    * @param kinds sorted, without duplicates; empty if {@code range} decides
    * @param range every key if there are {@code kinds}
+   * @param prefixes narrow the kinds; sorted, and none starts with another. Empty for whole kinds
    */
-  public record Selector(List<String> kinds, KeyRange range) {
+  public record Selector(List<String> kinds, KeyRange range, List<Bytes> prefixes) {
     /** Every key. */
-    public static final Selector ALL = new Selector(List.of(), KeyRange.ALL);
+    public static final Selector ALL = range(KeyRange.ALL);
 
     public Selector {
       kinds = List.copyOf(new TreeSet<>(kinds));
       if (!kinds.isEmpty() && !range.equals(KeyRange.ALL)) {
         throw new IllegalArgumentException("kinds go without a range");
       }
+      prefixes = outermost(prefixes);
+    }
+
+    private static List<Bytes> outermost(List<Bytes> prefixes) {
+      List<Bytes> kept = new ArrayList<>();
+      for (Bytes prefix : new TreeSet<>(prefixes)) {
+        if (kept.isEmpty() || !prefix.startsWith(kept.get(kept.size() - 1))) {
+          kept.add(prefix);
+        }
+      }
+      return List.copyOf(kept);
     }
 
     public static Selector kinds(List<String> kinds) {
-      return new Selector(kinds, KeyRange.ALL);
+      return new Selector(kinds, KeyRange.ALL, List.of());
     }
 
     public static Selector range(KeyRange range) {
-      return new Selector(List.of(), range);
+      return new Selector(List.of(), range, List.of());
+    }
+
+    /** The keys of this selector's kinds that start with one of {@code keyPrefixes}. */
+    public Selector narrowedTo(List<Bytes> keyPrefixes) {
+      return new Selector(kinds, range, keyPrefixes);
+    }
+
+    /**
+     * This selector without its prefixes. It identifies a named watcher on nodes of any release.
+     */
+    Selector whole() {
+      return narrowedTo(List.of());
     }
 
     /** The selected ranges of keys, which don't overlap. */
     public List<KeyRange> ranges() {
+      if (!prefixes.isEmpty()) {
+        return prefixes.stream().map(KeyRange::prefix).toList();
+      }
       return kinds.isEmpty()
           ? List.of(range)
           : kinds.stream().map(kind -> KeyRange.prefix(Bytes.utf8(kind + "/"))).toList();
     }
 
     public boolean selects(Key key) {
+      if (!prefixes.isEmpty()) {
+        // Only the last prefix that sorts before the key can match.
+        int found = Collections.binarySearch(prefixes, key.bytes());
+        return found >= 0 || (found < -1 && key.bytes().startsWith(prefixes.get(-found - 2)));
+      }
       return kinds.isEmpty() ? range.contains(key) : kinds.contains(key.kind());
     }
   }

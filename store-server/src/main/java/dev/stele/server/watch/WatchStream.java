@@ -369,8 +369,9 @@ public final class WatchStream {
      * The watch was created.
      *
      * @param nextRevision the first revision whose changes it delivers
+     * @param narrowed whether it delivers only some prefixes of its kinds
      */
-    record Created(long nextRevision) implements WatchMessage {}
+    record Created(long nextRevision, boolean narrowed) implements WatchMessage {}
 
     /**
      * A page of an initial state, in the order of the keys.

@@ -63,7 +63,7 @@ enum Mutant {
    */
   List<WatchMessage> spoil(WatchMessage message, WatchSpec asked, int count) {
     if (message instanceof WatchMessage.Created && asked.start() instanceof WatchSpec.From from) {
-      return List.of(new WatchMessage.Created(from.revision()));
+      return List.of(new WatchMessage.Created(from.revision(), false));
     }
     if (this == LOSES_A_FACT
         && message instanceof WatchMessage.Initial page

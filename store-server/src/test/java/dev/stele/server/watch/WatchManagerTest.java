@@ -148,7 +148,7 @@ final class WatchManagerTest {
     run();
     stream.create(spec(1, new WatchSpec.Now(), "desired/"));
     run();
-    assertThat(sink.took()).containsExactly("1 Created[nextRevision=10]");
+    assertThat(sink.took()).containsExactly("1 Created[nextRevision=10, narrowed=false]");
     stream.create(spec(2, new WatchSpec.From(11), "desired/"));
     stream.create(spec(3, new WatchSpec.From(4), "desired/"));
     List<String> kinds = List.of("desired", "nosuch");
@@ -186,7 +186,9 @@ final class WatchManagerTest {
     run();
     assertThat(sink.took())
         .containsExactly(
-            "1 Created[nextRevision=10]", "2 Created[nextRevision=5]", "2 [5, 6, 7, 8, 9]");
+            "1 Created[nextRevision=10, narrowed=false]",
+            "2 Created[nextRevision=5, narrowed=false]",
+            "2 [5, 6, 7, 8, 9]");
   }
 
   @Test
@@ -209,7 +211,7 @@ final class WatchManagerTest {
     stream.cancel(1);
     other.create(spec(1, new WatchSpec.Now(), "desired/"));
     run();
-    assertThat(late.took()).containsExactly("1 Created[nextRevision=1]");
+    assertThat(late.took()).containsExactly("1 Created[nextRevision=1, narrowed=false]");
   }
 
   @Test
@@ -222,7 +224,8 @@ final class WatchManagerTest {
     stream.create(spec(1, new WatchSpec.Now(), Selector.kinds(kinds), kinds, Optional.empty()));
     stream.create(spec(2, new WatchSpec.Now(), "desired/"));
     run();
-    assertThat(sink.took()).containsExactly("1 no LIMIT_REACHED  0", "2 Created[nextRevision=1]");
+    assertThat(sink.took())
+        .containsExactly("1 no LIMIT_REACHED  0", "2 Created[nextRevision=1, narrowed=false]");
   }
 
   /**
@@ -401,7 +404,8 @@ final class WatchManagerTest {
             Optional.of(new WatcherName("edge", 4))));
     run();
     assertThat(sink.took())
-        .containsExactly("1 Created[nextRevision=1]", "1 [1]", "2 no FENCED create.watcher 0");
+        .containsExactly(
+            "1 Created[nextRevision=1, narrowed=false]", "1 [1]", "2 no FENCED create.watcher 0");
     stream.report(1, 1, "");
     stream.report(1, 2, "");
     run();

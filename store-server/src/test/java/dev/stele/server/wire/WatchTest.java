@@ -157,6 +157,36 @@ final class WatchTest {
     return WatchRequest.newBuilder().setCreate(create);
   }
 
+  private static CreateWatch.Builder narrowed(CreateWatch.Builder create, String... prefixes) {
+    return create.addAllKeyPrefixes(Stream.of(prefixes).map(Requests::utf8).toList());
+  }
+
+  @Test
+  void keyPrefixesNarrowTheInitialStateTheHistoryAndLiveEvents() {
+    List<String> names = List.of("a", "b", "b/1", "b/2", "c", "d", "d1", "e");
+    String[] prefixes = {"desired/d", "desired/b/1", "desired/b/"};
+    List<ByteString> selected =
+        Stream.of("b/1", "b/2", "d", "d1").map(name -> utf8("desired/" + name)).toList();
+    call.send(narrowed(kinds("desired").setWatchId(1), prefixes));
+    assertThat(call.next(1, CREATED).getCreated().getNarrowed()).isTrue();
+    names.forEach(name -> write("desired/" + name));
+    assertThat(call.events(1, 4)).map(event -> event.getFact().getKey()).isEqualTo(selected);
+
+    call.send(narrowed(kinds("desired").setWatchId(2).setFromRevision(1), prefixes));
+    call.next(2, CREATED);
+    assertThat(call.events(2, 4)).map(event -> event.getFact().getKey()).isEqualTo(selected);
+
+    call.send(narrowed(kinds("desired").setWatchId(3).setInitialState(true), prefixes));
+    call.next(3, CREATED);
+    List<ByteString> listed = new ArrayList<>();
+    InitialFacts page;
+    do {
+      page = call.next(3, INITIAL).getInitial();
+      page.getFactsList().forEach(fact -> listed.add(fact.getKey()));
+    } while (!page.getLast());
+    assertThat(listed).isEqualTo(selected);
+  }
+
   private static CreateWatch.Builder kinds(String... kinds) {
     return CreateWatch.newBuilder()
         .setWatchId(7)
@@ -180,6 +210,15 @@ final class WatchTest {
         arguments(create(kinds("desired").setFromRevision(3)), "create.from_revision"),
         arguments(create(kinds("desired").setNow(false)), "create.now"),
         arguments(create(kinds("desired").setInitialState(false)), "create.initial_state"),
+        arguments(create(narrowed(kinds(), "desired/a")), "create.key_prefixes[0]"),
+        arguments(create(narrowed(kinds("desired"), "")), "create.key_prefixes[0]"),
+        arguments(create(narrowed(kinds("desired"), "desired")), "create.key_prefixes[0]"),
+        arguments(
+            create(narrowed(kinds("desired"), "desired/a", "config/")), "create.key_prefixes[1]"),
+        arguments(create(narrowed(kinds("desired", "config"), "desired/a")), "create.key_prefixes"),
+        arguments(
+            create(kinds("desired").addAllKeyPrefixes(Collections.nCopies(257, utf8("desired/")))),
+            "create.key_prefixes"),
         arguments(create(kinds("desired", "No")), "create.selector.kinds[1]"),
         arguments(
             create(kinds(Collections.nCopies(33, "desired").toArray(String[]::new))),

@@ -197,12 +197,7 @@ final class ReplicaSync {
       return;
     }
     DefaultReplicaView behind = base;
-    Selection selection = context.selection();
-    WatchBuilder plan =
-        watches
-            .draft(selection.selector())
-            .kinds(selection.watchedKinds().toArray(String[]::new))
-            .progressEvery(progress);
+    WatchBuilder plan = context.selection().watch(watches).progressEvery(progress);
     if (behind == null) {
       plan.fromInitialState();
     } else {

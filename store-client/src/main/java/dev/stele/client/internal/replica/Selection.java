@@ -2,6 +2,8 @@
 package dev.stele.client.internal.replica;
 
 import dev.stele.client.Selector;
+import dev.stele.client.WatchBuilder;
+import dev.stele.client.internal.watch.Watches;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
 import java.io.ByteArrayOutputStream;
@@ -20,22 +22,22 @@ final class Selection {
   private static final String PERMISSIONS = "stele-auth";
 
   private final Selector selector;
-  private final List<String> watchedKinds;
+  private final List<String> prefixes;
   private final List<Span> spans;
 
   Selection(Selector selector) {
     this(selector, List.of(), List.of(Span.of(selector)));
   }
 
-  private Selection(Selector selector, List<String> watchedKinds, List<Span> spans) {
+  private Selection(Selector selector, List<String> prefixes, List<Span> spans) {
     this.selector = selector;
-    this.watchedKinds = watchedKinds;
+    this.prefixes = prefixes;
     this.spans = spans;
   }
 
   /**
-   * Facts of several kinds. A watch selects several kinds or one prefix: where both are asked for,
-   * it brings whole kinds, and what {@link #has} says no to is dropped.
+   * The facts under several prefixes. An older node sends their whole kinds, so the replica drops
+   * every key for which {@link #has} is false.
    *
    * @param prefixes each {@code kind/} and the beginning of names
    */
@@ -44,20 +46,13 @@ final class Selection {
     if (sorted.size() == 1) {
       return new Selection(Selector.prefix(sorted.first()));
     }
-    List<String> kinds =
-        sorted.stream().map(prefix -> prefix.substring(0, prefix.indexOf('/'))).distinct().toList();
     List<Span> spans = sorted.stream().map(prefix -> Span.of(Selector.prefix(prefix))).toList();
-    return new Selection(Selector.all(), kinds, spans);
+    return new Selection(Selector.all(), List.copyOf(sorted), spans);
   }
 
-  /** What a watch asks for, together with {@link #watchedKinds}. */
-  Selector selector() {
-    return selector;
-  }
-
-  /** Kinds that a watch is limited to; empty for no such limit. */
-  List<String> watchedKinds() {
-    return watchedKinds;
+  /** Prepares a watch of the selected facts. */
+  WatchBuilder watch(Watches watches) {
+    return prefixes.isEmpty() ? watches.draft(selector) : watches.draft(prefixes);
   }
 
   /** Whether this key is selected. */

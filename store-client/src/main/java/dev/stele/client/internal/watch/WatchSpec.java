@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * What a watch asks for.
  *
+ * @param keyPrefixes narrow {@code kinds}; empty for whole kinds
  * @param restart whether it begins again with all facts if what it needs is compacted
  * @param stay whether a node without a leader will do
  * @param name of a named watcher; otherwise null
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 record WatchSpec(
     Selector selector,
     List<String> kinds,
+    List<String> keyPrefixes,
     WatchSpec.Start start,
     boolean restart,
     boolean puts,
@@ -51,6 +53,7 @@ record WatchSpec(
             .setProgressIntervalMillis(progress.toMillis())
             .setStayWithoutLeader(stay)
             .setSharedEvents(true);
+    keyPrefixes.forEach(prefix -> create.addKeyPrefixes(ByteString.copyFromUtf8(prefix)));
     if (at instanceof Start.From from) {
       create.setFromRevision(from.revision());
     } else if (at == Start.Now.INSTANCE) {
@@ -97,6 +100,7 @@ record WatchSpec(
     private final Watches watches;
     private final Selector selector;
     private List<String> kinds = List.of();
+    private List<String> keyPrefixes = List.of();
     private Start start = Start.Now.INSTANCE;
     private boolean restart;
     private boolean puts = true;
@@ -143,6 +147,13 @@ record WatchSpec(
     @Override
     public WatchBuilder kinds(String... only) {
       kinds = List.of(only);
+      return this;
+    }
+
+    /** See {@link Watches#draft(List)}. */
+    WatchBuilder keyPrefixes(List<String> prefixes) {
+      kinds = prefixes.stream().map(it -> it.substring(0, it.indexOf('/'))).distinct().toList();
+      keyPrefixes = List.copyOf(prefixes);
       return this;
     }
 
@@ -230,6 +241,7 @@ record WatchSpec(
           new WatchSpec(
               selector,
               kinds,
+              keyPrefixes,
               start,
               restart,
               puts,

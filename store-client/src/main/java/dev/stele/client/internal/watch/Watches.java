@@ -18,6 +18,7 @@ import dev.stele.client.internal.transport.RetryPolicy;
 import dev.stele.client.internal.transport.RetryPolicy.Rules;
 import dev.stele.client.internal.watch.WatchSpec.DefaultWatchBuilder;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -110,6 +111,16 @@ public final class Watches implements AutoCloseable {
   /** Prepares a watch. */
   public WatchBuilder draft(Selector selector) {
     return new DefaultWatchBuilder(this, selector);
+  }
+
+  /**
+   * Prepares a watch of several prefixes. An older node sends their whole kinds, so the listener
+   * must filter what it receives.
+   *
+   * @param prefixes each {@code kind/} and the start of names
+   */
+  public WatchBuilder draft(List<String> prefixes) {
+    return new DefaultWatchBuilder(this, Selector.all()).keyPrefixes(prefixes);
   }
 
   Watch start(WatchSpec spec, WatchListener listener) {

@@ -91,10 +91,8 @@ final class SelectionTest {
   }
 
   @Test
-  void severalKindsAreWatchedWholeAndCutToWhatWasSelected() {
+  void severalPrefixesSelectOnlyTheirKeys() {
     Selection both = Selection.ofPrefixes(List.of("member/", "desired/prod/"));
-    assertThat(both.selector()).isEqualTo(Selector.all());
-    assertThat(both.watchedKinds()).containsExactly("desired", "member");
     assertThat(both.has(Keys.raw("desired/prod/web").utf8())).isTrue();
     assertThat(both.has(Keys.raw("desired/test/web").utf8())).isFalse();
     assertThat(both.has(Keys.raw("member/n1").utf8())).isTrue();

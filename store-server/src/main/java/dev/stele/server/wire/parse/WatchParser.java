@@ -8,6 +8,7 @@ import dev.stele.proto.v1.CreateWatch;
 import dev.stele.proto.v1.ReportApplied;
 import dev.stele.proto.v1.WatchSelector;
 import dev.stele.server.admission.WriteAdmission;
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Reason;
@@ -20,6 +21,7 @@ import dev.stele.server.watch.WatchSpec.Selector;
 import dev.stele.server.watch.WatchSpec.WatcherName;
 import dev.stele.server.wire.call.Failure.RefusedException;
 import dev.stele.server.wire.parse.RequestFields.Targets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -44,7 +46,7 @@ public final class WatchParser {
     }
     return new WatchSpec(
         id,
-        selector(request.getSelector(), field + "selector"),
+        selector(request.getSelector(), field + "selector").narrowedTo(keyPrefixes(request)),
         request.getSelector().getKindsList(),
         start(request),
         !request.getWithoutPuts(),
@@ -86,6 +88,34 @@ public final class WatchParser {
               });
     }
     return Selector.kinds(kinds);
+  }
+
+  private static List<Bytes> keyPrefixes(CreateWatch request) {
+    String field = "create.key_prefixes";
+    int count = request.getKeyPrefixesCount();
+    if (count > WatchSpec.PREFIXES_MAX) {
+      throw invalid(
+          field, "has " + count + " prefixes, at most " + WatchSpec.PREFIXES_MAX + " are allowed");
+    }
+    List<String> kinds = request.getSelector().getKindsList();
+    SortedSet<String> withoutPrefix = new TreeSet<>(kinds);
+    List<Bytes> prefixes = new ArrayList<>();
+    for (int i = 0; i < count; i++) {
+      String place = field + "[" + i + "]";
+      prefixes.add(Targets.prefixToRead(request.getKeyPrefixes(i), place).from());
+      withoutPrefix.remove(
+          Targets.kindOfPrefix(request.getKeyPrefixes(i))
+              .filter(kinds::contains)
+              .orElseThrow(
+                  () ->
+                      invalid(place, "must start with one of selector.kinds " + kinds + " and /")));
+    }
+    if (count > 0 && !withoutPrefix.isEmpty()) {
+      String kind = withoutPrefix.first();
+      throw invalid(
+          field, "has no prefix for kind " + kind + "; add '" + kind + "/' for all of it");
+    }
+    return prefixes;
   }
 
   private static WatchSpec.Start start(CreateWatch request) {

@@ -303,7 +303,10 @@ public final class WatchService implements StreamMethod<WatchRequest> {
     private static WatchResponse response(long watchId, WatchMessage message) {
       WatchResponse.Builder response = WatchResponse.newBuilder().setWatchId(watchId);
       if (message instanceof WatchMessage.Created created) {
-        response.setCreated(WatchCreated.newBuilder().setNextRevision(created.nextRevision()));
+        response.setCreated(
+            WatchCreated.newBuilder()
+                .setNextRevision(created.nextRevision())
+                .setNarrowed(created.narrowed()));
       } else if (message instanceof WatchMessage.Initial page) {
         response.setInitial(initial(page));
       } else if (message instanceof WatchMessage.Progress progress) {
