@@ -83,15 +83,16 @@ final class Inventory {
     }
   }
 
-  private static String text(Fact<byte[]> fact) {
+  static String text(Fact<byte[]> fact) {
     return String.format(
         Locale.ROOT,
-        "%s since %d, version %d of %d%s: %s",
+        "%s since %d, version %d of %d%s%s: %s",
         fact.key(),
         fact.createRevision(),
         fact.version(),
         fact.modRevision(),
         fact.lease().map(it -> ", bound to " + it.name() + ":" + it.token()).orElse(""),
+        fact.by().isEmpty() ? "" : ", by " + fact.by(),
         HexFormat.of().formatHex(fact.body()));
   }
 

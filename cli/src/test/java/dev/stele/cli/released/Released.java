@@ -13,6 +13,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
 
 /**
  * What earlier releases promised to their users: a folder each in {@code cli/src/test/released},
@@ -83,7 +85,30 @@ public final class Released {
     return whole;
   }
 
-  static List<String> read(Path file) {
+  /** Checks that {@code now} has exactly the lines of a release's file. */
+  static void assertSame(Path file, List<String> now) {
+    // Every release has a file of this name, and only a new release still lacks it.
+    if (!Files.exists(file)) {
+      write(file.getFileName().toString(), now);
+    }
+    assertThat(now).as("%s", file).containsExactlyElementsOf(read(file));
+  }
+
+  static void unpack(Path archive, Path target) throws IOException {
+    try (ZipInputStream zip = new ZipInputStream(Files.newInputStream(archive))) {
+      for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
+        Path file = target.resolve(entry.getName());
+        if (entry.isDirectory()) {
+          Files.createDirectories(file);
+        } else {
+          Files.createDirectories(file.getParent());
+          Files.copy(zip, file);
+        }
+      }
+    }
+  }
+
+  private static List<String> read(Path file) {
     try {
       return Files.readAllLines(file);
     } catch (IOException e) {
@@ -91,7 +116,7 @@ public final class Released {
     }
   }
 
-  static void write(String file, List<String> lines) {
+  private static void write(String file, List<String> lines) {
     try {
       Files.write(Files.createDirectories(NOW).resolve(file), lines);
     } catch (IOException e) {

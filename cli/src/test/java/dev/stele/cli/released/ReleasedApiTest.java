@@ -20,6 +20,7 @@ import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.tls.TlsFiles;
 import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
 import java.lang.reflect.Member;
@@ -42,7 +43,8 @@ final class ReleasedApiTest {
     "dev.stele.snapshot",
     "dev.stele.server.boot",
     "dev.stele.server.port",
-    "dev.stele.server.testing"
+    "dev.stele.server.testing",
+    "dev.stele.tls"
   };
 
   /** What the README's embedding lines lead to. Types nested in these count too. */
@@ -61,7 +63,8 @@ final class ReleasedApiTest {
           LogLevel.class,
           Leadership.class,
           Membership.class,
-          NodeAddress.class);
+          NodeAddress.class,
+          TlsFiles.class);
 
   @Test
   void everyPublicTypeAndMemberIsStillThere() {
@@ -81,7 +84,7 @@ final class ReleasedApiTest {
   private static boolean isPromised(JavaClass type) {
     String home = type.getPackageName();
     boolean isHome =
-        home.startsWith("dev.stele.server")
+        (home.startsWith("dev.stele.server") || home.equals("dev.stele.tls"))
             ? home.equals("dev.stele.server.testing")
                 || EMBEDDING.stream().anyMatch(it -> isIn(type.getName(), it.getName()))
             : !home.contains(".internal") && !home.endsWith(".s3");

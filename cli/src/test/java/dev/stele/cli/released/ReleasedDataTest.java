@@ -9,14 +9,9 @@ import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.testing.FreePorts;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.OptionalLong;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -28,7 +23,7 @@ final class ReleasedDataTest {
   @ParameterizedTest
   @MethodSource("dev.stele.cli.released.Released#all")
   void theDataOfAKilledNodeAreReadAsTheyWere(Path release) throws Exception {
-    unpack(release.resolve("data.zip"), folder.resolve("data"));
+    Released.unpack(release.resolve("data.zip"), folder.resolve("data"));
     assertRead(release.resolve("data.txt"));
   }
 
@@ -46,9 +41,7 @@ final class ReleasedDataTest {
     try (StoreServer server = StoreServer.start(config())) {
       assertThat(server.awaitReady(Duration.ofSeconds(30))).isTrue();
       try (StoreClient store = StoreClient.connect(server.apiAddress().toString())) {
-        List<String> read = Inventory.of(store);
-        Released.write(expected.getFileName().toString(), read);
-        assertThat(read).isEqualTo(Released.read(expected));
+        Released.assertSame(expected, Inventory.of(store));
       }
     }
   }
@@ -61,19 +54,5 @@ final class ReleasedDataTest {
         .set("raft.min-free-space", "0B")
         .set("storage.reserve", "0B")
         .build();
-  }
-
-  private static void unpack(Path archive, Path target) throws IOException {
-    try (ZipInputStream zip = new ZipInputStream(Files.newInputStream(archive))) {
-      for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-        Path file = target.resolve(entry.getName());
-        if (entry.isDirectory()) {
-          Files.createDirectories(file);
-        } else {
-          Files.createDirectories(file.getParent());
-          Files.copy(zip, file);
-        }
-      }
-    }
   }
 }
