@@ -77,6 +77,14 @@ public interface LeaseHandle extends AutoCloseable {
   CompletableFuture<LeaseChange> release();
 
   /**
+   * Stops renewing the lease without releasing it. The handle is LOST at once, and the store ends
+   * the lease when its TTL expires. Use it when work under the lease may still be running.
+   */
+  default void stopRenewing() {
+    throw new UnsupportedOperationException("this lease can only be released");
+  }
+
+  /**
    * Hands the lease over to another holder, under a new token. Facts that are bound to the lease
    * stay bound. The handle is LOST at once, so stop acting first. The new holder takes the lease
    * over with {@link Leases#adopt}. If the request fails and nothing happened, this process can do

@@ -2,6 +2,8 @@
 package dev.stele.client.controller;
 
 import dev.stele.client.controller.Elector.ElectorStatus;
+import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.controller.Readiness;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -33,6 +35,17 @@ public interface Controller extends AutoCloseable {
   ControllerStatus status();
 
   /**
+   * Waits until the controller is {@linkplain ControllerStatus#ready ready}: its cache is loaded
+   * and up to date, and it leads or can take over at once. It does not wait for reconciliations.
+   *
+   * @throws UnavailableException if it is not ready within {@code atMost}, is closed, or the thread
+   *     is interrupted, which stays set; the message says why it is not ready
+   */
+  default void awaitReady(Duration atMost) {
+    Readiness.await(this, atMost);
+  }
+
+  /**
    * Wakes a key from outside, for instance when another system has called.
    *
    * @param name without the kind
@@ -54,7 +67,8 @@ public interface Controller extends AutoCloseable {
 
   /**
    * Begins no more passes and waits up to 30 s for those that run, then interrupts them. The lease
-   * is released once all have returned; if one does not, the lease's TTL ends it.
+   * is released once all have returned; if one does not, the lease is no longer renewed and
+   * expires.
    */
   @Override
   void close();
@@ -71,6 +85,9 @@ public interface Controller extends AutoCloseable {
    *     #MAX_LISTED}
    * @param stuck keys that wait for a change because a pass said so, or because their fact can't be
    *     read; at most {@link #MAX_LISTED}
+   * @param ready whether the cache is loaded and up to date, and the controller leads or can take
+   *     over at once
+   * @param problems background steps that are failing now, and application code that hangs
    */
   record ControllerStatus(
       ElectorStatus election,
@@ -79,7 +96,9 @@ public interface Controller extends AutoCloseable {
       int bulk,
       int running,
       List<Trouble> failing,
-      List<Trouble> stuck) {
+      List<Trouble> stuck,
+      boolean ready,
+      List<Problem> problems) {
     /** Failures in a row that make a key one that is failing. */
     public static final int FAILING = 10;
 
@@ -89,6 +108,28 @@ public interface Controller extends AutoCloseable {
     public ControllerStatus {
       failing = List.copyOf(failing);
       stuck = List.copyOf(stuck);
+      problems = List.copyOf(problems);
+    }
+
+    /** A status without problems, which is ready if there is a cache. */
+    public ControllerStatus(
+        ElectorStatus election,
+        Optional<Duration> cacheAge,
+        int changes,
+        int bulk,
+        int running,
+        List<Trouble> failing,
+        List<Trouble> stuck) {
+      this(
+          election,
+          cacheAge,
+          changes,
+          bulk,
+          running,
+          failing,
+          stuck,
+          cacheAge.isPresent(),
+          List.of());
     }
   }
 

@@ -40,8 +40,8 @@ public interface ControllerBuilder<T> {
    * Facts that others write and this controller reads. A change wakes the keys that {@code names}
    * finds for the fact as it was and as it is.
    *
-   * @param names the names of keys, without their kind. It must not block; what it throws is
-   *     logged, and the change wakes nothing
+   * @param names the names of keys, without their kind; null counts as none. It should be fast. If
+   *     it throws or blocks, the status lists a problem and only this fact's keys are not woken
    */
   <S> ControllerBuilder<T> wakes(
       FactKind<S> kind, String namePrefix, Function<? super Fact<S>, Set<String>> names);
@@ -50,7 +50,8 @@ public interface ControllerBuilder<T> {
    * Wakes what exists outside the store, now and then, so that what has no fact any more is found.
    *
    * @param every at least a second
-   * @param names the names of keys. It may block; what it throws is logged
+   * @param names the names of keys. It may block. If it throws, the status lists a problem and it
+   *     is retried with backoff
    */
   ControllerBuilder<T> sweep(Duration every, Supplier<Set<String>> names);
 

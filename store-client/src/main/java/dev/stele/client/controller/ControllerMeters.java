@@ -2,6 +2,7 @@
 package dev.stele.client.controller;
 
 import dev.stele.client.controller.Controller.ControllerStatus;
+import dev.stele.client.controller.Elector.ElectorState;
 import dev.stele.client.controller.WorkQueue.Lane;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -57,6 +58,21 @@ public record ControllerMeters(String name, Controller controller) implements Me
     Gauge.builder("stele.controller.stuck", controller, of(status -> status.stuck().size()))
         .tag("controller", name)
         .description("Keys that wait for a change, up to " + ControllerStatus.MAX_LISTED)
+        .register(registry);
+    Gauge.builder("stele.controller.problems", controller, of(status -> status.problems().size()))
+        .tag("controller", name)
+        .description("Background steps that are failing")
+        .register(registry);
+    Gauge.builder("stele.controller.ready", controller, of(status -> status.ready() ? 1 : 0))
+        .tag("controller", name)
+        .description("1 if the controller leads or can take over at once")
+        .register(registry);
+    Gauge.builder(
+            "stele.controller.leading",
+            controller,
+            of(status -> status.election().state() == ElectorState.LEADING ? 1 : 0))
+        .tag("controller", name)
+        .description("1 if this process leads")
         .register(registry);
   }
 

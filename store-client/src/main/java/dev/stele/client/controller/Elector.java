@@ -24,9 +24,9 @@ public interface Elector extends AutoCloseable {
   ElectorStatus status();
 
   /**
-   * Ends the term, if there is one, by an interrupt, and takes part no more. It waits up to 30 s
-   * for the leader to return and then releases the lease; if he does not return, the lease's TTL
-   * ends it.
+   * Ends the term, if there is one, by an interrupt, and takes part no more. It waits about 30 s
+   * for the leader to return and then releases the lease. If the leader does not return, the lease
+   * is no longer renewed and expires.
    */
   @Override
   void close();
@@ -42,7 +42,9 @@ public interface Elector extends AutoCloseable {
      * does not campaign before.
      */
     ENDING,
-    /** Waits before it campaigns again: see {@link ElectorStatus#trouble}. */
+    /**
+     * Does not campaign, because it backs off or cannot work: see {@link ElectorStatus#trouble}.
+     */
     PAUSING,
     /** Takes part no more. */
     CLOSED

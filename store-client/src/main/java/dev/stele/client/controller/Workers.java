@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.controller;
 
+import dev.stele.client.controller.Elector.ElectorState;
+import dev.stele.client.controller.Elector.ElectorStatus;
+import java.util.List;
+
 /**
  * Takes the items of a pool one after the other and works on them, beside any number of other
  * processes that do the same. An item that is done is retired; one whose process dies goes to
@@ -19,10 +23,35 @@ public interface Workers extends AutoCloseable {
   /** Items that this process has now. */
   int running();
 
+  /** Whether the workers can take items, and what is failing. */
+  default WorkersStatus status() {
+    throw new UnsupportedOperationException("these workers have no status");
+  }
+
   /**
    * Takes no more items, waits up to 30 s for those that are worked on, then interrupts them and
-   * gives them back.
+   * gives them back. If a job ignores its interrupt, the lease is no longer renewed, and the item
+   * goes to another process when the lease expires.
    */
   @Override
   void close();
+
+  /**
+   * The status of workers.
+   *
+   * @param lease LEADING while this process has the lease under which it takes items
+   * @param running items that this process owns, including finished ones that are not retired yet
+   * @param givenUp items that this process has given up since it started
+   * @param problems background steps that are failing now
+   */
+  record WorkersStatus(ElectorStatus lease, int running, long givenUp, List<Problem> problems) {
+    public WorkersStatus {
+      problems = List.copyOf(problems);
+    }
+
+    /** Whether the workers have their lease and nothing is failing. */
+    public boolean healthy() {
+      return lease.state() == ElectorState.LEADING && problems.isEmpty();
+    }
+  }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal;
 
+import dev.stele.client.error.Reason;
 import dev.stele.proto.v1.ClaimsGrpc;
 import dev.stele.proto.v1.DrainClaimRequest;
 import dev.stele.proto.v1.DrainClaimResponse;
@@ -11,6 +12,7 @@ import dev.stele.proto.v1.ReleaseClaimRequest;
 import dev.stele.proto.v1.ReleaseClaimResponse;
 import dev.stele.proto.v1.TakeoverClaimRequest;
 import dev.stele.proto.v1.TakeoverClaimResponse;
+import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -22,6 +24,7 @@ final class FakeClaims extends ClaimsGrpc.ClaimsImplBase {
   static final String OWNER = "w";
   private final AtomicLong taken = new AtomicLong();
   private final FakeNode node;
+  volatile boolean exhausted;
 
   FakeClaims(FakeNode node) {
     this.node = node;
@@ -38,6 +41,10 @@ final class FakeClaims extends ClaimsGrpc.ClaimsImplBase {
 
   @Override
   public void next(NextClaimRequest request, StreamObserver<NextClaimResponse> observer) {
+    if (exhausted) {
+      observer.onError(Errors.of(Status.Code.RESOURCE_EXHAUSTED, Reason.POOL_EXHAUSTED));
+      return;
+    }
     long number = taken.incrementAndGet();
     node.reply(
         request,

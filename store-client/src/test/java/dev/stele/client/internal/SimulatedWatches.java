@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal;
 
+import dev.stele.client.internal.watch.Watches;
 import dev.stele.proto.v1.AwaitAppliedRequest;
 import dev.stele.proto.v1.AwaitAppliedResponse;
 import dev.stele.proto.v1.CreateWatch;
@@ -25,6 +26,8 @@ import java.util.List;
  * The watches of one node of a {@link SimulatedStore}, which lags and is cut off from its clients.
  */
 final class SimulatedWatches extends WatchGrpc.WatchImplBase {
+  private static final long PROGRESS_NANOS = Watches.DEFAULT_PROGRESS.toNanos();
+
   private final String name;
   private final SimulatedStore store;
   private final List<Cursor> cursors = new ArrayList<>();
@@ -49,6 +52,7 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
   private static final class Cursor {
     private final Watching watch;
     private long next;
+    private long progressNanos;
 
     Cursor(Watching watch, long next) {
       this.watch = watch;
@@ -68,7 +72,13 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
       applied = 0;
     }
     applied = Math.max(applied, store.revision() - behind);
-    List.copyOf(cursors).forEach(this::send);
+    for (Cursor cursor : List.copyOf(cursors)) {
+      if (store.time.nanoTime() - cursor.progressNanos >= PROGRESS_NANOS) {
+        progress(cursor);
+      } else {
+        send(cursor);
+      }
+    }
   }
 
   void cutAll() {
@@ -136,10 +146,13 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
       store.state(applied).values().stream().filter(watch::selects).forEach(page::addFacts);
       say(watch, WatchResponse.newBuilder().setInitial(page));
     }
-    cursors.add(new Cursor(watch, next));
+    Cursor cursor = new Cursor(watch, next);
+    cursor.progressNanos = store.time.nanoTime();
+    cursors.add(cursor);
   }
 
   private void progress(Cursor cursor) {
+    cursor.progressNanos = store.time.nanoTime();
     send(cursor);
     if (cursors.contains(cursor) && cursor.next == applied + 1) {
       say(

@@ -6,10 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.Message;
 import dev.stele.client.controller.Workers;
 import dev.stele.client.controller.WorkersBuilder;
-import dev.stele.client.error.Reason;
 import dev.stele.proto.v1.PutRequest;
 import dev.stele.proto.v1.ReleaseClaimRequest;
-import io.grpc.Status;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,7 +29,7 @@ final class WorkersTest {
   }
 
   private void nothingIsLeft() {
-    cluster.a.failsAlways(Errors.of(Status.Code.RESOURCE_EXHAUSTED, Reason.POOL_EXHAUSTED));
+    cluster.a.claims.exhausted = true;
   }
 
   private <M extends Message> List<M> received(Class<M> type) {

@@ -4,6 +4,7 @@ package dev.stele.client.internal.controller;
 import dev.stele.client.controller.WorkQueue;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
+import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.Scheduler.SystemScheduler;
 import java.time.Duration;
@@ -12,9 +13,6 @@ import java.util.concurrent.TimeUnit;
 
 /** A {@link KeyQueue} for threads that wait. */
 public final class BlockingWorkQueue<K> implements WorkQueue<K> {
-  /** So long a time can't be counted in nanoseconds beyond it, and nobody waits for it. */
-  private static final Duration LONGEST = Duration.ofDays(36_500);
-
   private final KeyQueue<K> keys = new KeyQueue<>();
   private final Scheduler time;
   private final long origin;
@@ -43,7 +41,7 @@ public final class BlockingWorkQueue<K> implements WorkQueue<K> {
           Reason.LIMIT_REACHED, MAX_KEYS + " keys are in this queue already", null, null);
     }
     long now = now();
-    long delay = in.compareTo(LONGEST) > 0 ? LONGEST.toNanos() : Math.max(0, in.toNanos());
+    long delay = ApplicationCode.nanos(in);
     keys.add(key, lane, now + delay, now);
     notifyAll();
   }

@@ -9,38 +9,64 @@ import dev.stele.client.Leases;
 import dev.stele.client.controller.Elector.ElectorState;
 import dev.stele.client.controller.Elector.ElectorStatus;
 import dev.stele.client.controller.ElectorBuilder;
+import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.Term;
+import dev.stele.client.error.FencedException;
+import dev.stele.client.error.NotFoundException;
+import dev.stele.client.error.WrongEpochException;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acquires a lease, has an {@link Office} use it, and begins again when that is over, for ever.
+ * Acquires a lease, lets an {@link Office} use it, and starts again when the term is over.
  *
- * <p>The order is what it is about. All work of a term returns first, then the lease is released,
- * and only then is the next one asked for: so neither another process nor this one ever begins
- * beside work that goes on. Thread-safe; no lock is held while others are called.
+ * <p>A process leads only while it can work. It does not campaign while its office has an obstacle,
+ * steps down when an obstacle lasts for a TTL, and stops renewing the lease when the work of an
+ * ending term does not return.
+ *
+ * <p>All work of a term returns first, then the lease is released, and only then is the next one
+ * requested. So this process never starts a term beside work that continues. Thread-safe; no lock
+ * is held while others are called.
  */
 final class Campaign {
   /** After a term that its leader ended, so that another process may have its turn. */
   static final long TURN_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** After what failed for the first time. It doubles with each failure in a row. */
+  /** The backoff after a first failure. */
   static final long FIRST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** The longest pause of who can't acquire the lease: the store may be back, and nobody lead. */
+  /** The longest backoff between acquisitions: the store may be back, and nobody lead. */
   static final long CAMPAIGN_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /** The longest pause of whose work throws. */
+  /** The longest backoff after terms whose work threw. */
   static final long WORK_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  private static final int MAX_DOUBLINGS = 6;
+  /** How long work may continue after {@link #stop} before it is interrupted. */
+  static final long DRAIN_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  /** How long interrupted work has to return before the lease is no longer renewed. */
+  static final long HEED_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** How often the office is asked for obstacles. */
+  private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** An acquisition that has not failed after this time is queued behind another holder. */
+  private static final long QUEUED_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  private static final String ACQUIRE = "acquire its lease";
+  private static final String END = "end its term";
   private static final Duration SHORTEST_TTL = Duration.ofMillis(500);
   private static final Duration LONGEST_TTL = Duration.ofHours(24);
   private static final Log LOG = Log.of(Campaign.class);
@@ -48,15 +74,20 @@ final class Campaign {
   private final Leases leases;
   private final Facts facts;
   private final Scheduler time;
+  private final BackgroundSteps steps;
   private final String name;
   private final LeaseOptions options;
+  private final long graceNanos;
   private final Office office;
   private final CompletableFuture<@Nullable Void> stopped = new ClientFuture<>();
   private ElectorState state = ElectorState.PAUSING;
   private @Nullable String trouble;
   private @Nullable LeaseHandle lease;
   private @Nullable CompletableFuture<LeaseHandle> acquisition;
-  private int failures;
+  private long askedNanos;
+  private long ableNanos;
+  private int failedTerms;
+  private boolean blocked;
   private boolean closing;
 
   /** What is done with the lease. */
@@ -69,16 +100,35 @@ final class Campaign {
      */
     CompletableFuture<?> begin(Term term);
 
-    /** The term is to end, or is over. May be called several times, also when none goes on. */
-    void end();
+    /**
+     * Starts no more work in this term. May be called several times.
+     *
+     * @param interrupt whether work in flight must stop too
+     */
+    void end(boolean interrupt);
+
+    /** Why this process cannot work now; empty if it can. Must not block. */
+    default Optional<String> obstacle() {
+      return Optional.empty();
+    }
   }
 
-  Campaign(Leases leases, Facts facts, Scheduler time, String name, Duration ttl, Office office) {
+  /**
+   * Which lease a campaign is for.
+   *
+   * @param owner the subject of log lines
+   * @param name of the lease; empty for one that the store names
+   */
+  record Seat(String owner, String name, Duration ttl) {}
+
+  Campaign(Leases leases, Facts facts, Scheduler time, Seat seat, Office office) {
     this.leases = leases;
     this.facts = facts;
     this.time = time;
-    this.name = name;
-    this.options = LeaseOptions.ttl(ttl).waitingUpTo(LeaseOptions.MAX_DURATION);
+    this.steps = new BackgroundSteps(seat.owner(), time);
+    this.name = seat.name();
+    this.options = LeaseOptions.ttl(seat.ttl()).waitingUpTo(LeaseOptions.MAX_DURATION);
+    this.graceNanos = Math.min(seat.ttl().toNanos(), CacheHealth.MAX_AGE.toNanos());
     this.office = office;
   }
 
@@ -103,19 +153,79 @@ final class Campaign {
     return ttl;
   }
 
-  /** Asks for the lease. */
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next step
+  /** Whether a failure means that the store no longer has the lease, or what was held under it. */
+  static boolean isGone(Throwable failure) {
+    return failure instanceof FencedException
+        || failure instanceof NotFoundException
+        || failure instanceof WrongEpochException;
+  }
+
+  /** Starts to take part. */
   void begin() {
+    campaign();
+    checkRegularly();
+  }
+
+  private void checkRegularly() {
+    if (!isClosing()) {
+      time.schedule(CHECK_NANOS, this::checkRegularly);
+      check();
+    }
+  }
+
+  private synchronized boolean isClosing() {
+    return closing;
+  }
+
+  /** Campaigns if an obstacle has gone, and withdraws if one has lasted too long. */
+  void check() {
+    Optional<String> obstacle = office.obstacle();
+    long now = time.nanoTime();
+    boolean resumes;
+    boolean withdraws;
+    boolean queued;
+    LeaseHandle held;
+    CompletableFuture<LeaseHandle> asked;
+    synchronized (this) {
+      ableNanos = obstacle.isEmpty() ? now : ableNanos;
+      resumes = blocked && obstacle.isEmpty();
+      blocked &= !resumes;
+      withdraws = now - ableNanos >= graceNanos;
+      held = state == ElectorState.LEADING ? lease : null;
+      asked = acquisition;
+      queued = asked != null && now - askedNanos >= QUEUED_NANOS;
+    }
+    if (queued) {
+      steps.succeeded(ACQUIRE);
+    }
+    if (resumes) {
+      campaign();
+    } else if (withdraws && held != null) {
+      LOG.atWarn().log(steps.owner() + " steps down as leader: " + obstacle.orElse(""));
+      endTerm(held, true);
+    } else if (withdraws && asked != null) {
+      asked.cancel(true);
+    }
+  }
+
+  @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
+  private void campaign() {
+    boolean able = office.obstacle().isEmpty();
     boolean over;
     synchronized (this) {
       over = closing;
-      state = over ? ElectorState.CLOSED : ElectorState.CAMPAIGNING;
+      blocked = !over && !able;
+      state = over ? ElectorState.CLOSED : able ? ElectorState.CAMPAIGNING : ElectorState.PAUSING;
+      askedNanos = time.nanoTime();
+      ableNanos = able ? askedNanos : ableNanos;
     }
     if (over) {
       stopped.complete(null);
+    }
+    if (over || !able) {
       return;
     }
-    CompletableFuture<LeaseHandle> asked = leases.acquire(name, options);
+    CompletableFuture<LeaseHandle> asked = acquire();
     synchronized (this) {
       acquisition = asked;
       over = closing;
@@ -126,163 +236,218 @@ final class Campaign {
     }
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next step
+  private CompletableFuture<LeaseHandle> acquire() {
+    try {
+      return leases.acquire(name, options);
+    } catch (RuntimeException e) {
+      return ClientFuture.failed(e);
+    }
+  }
+
   private void acquired(@Nullable LeaseHandle held, @Nullable Throwable failure) {
+    boolean able = office.obstacle().isEmpty();
     boolean leads;
     boolean over;
     synchronized (this) {
       acquisition = null;
       over = closing;
-      leads = held != null && !over;
-      lease = held;
-      state = leads ? ElectorState.LEADING : state;
-    }
-    if (held == null) {
-      if (over) {
-        begin();
-      } else {
-        failed(failure);
+      leads = held != null && !over && able;
+      if (leads) {
+        lease = held;
+        state = ElectorState.LEADING;
+        trouble = null;
+        ableNanos = time.nanoTime();
       }
-      return;
     }
-    if (!leads) {
-      release(held);
-      return;
+    if (held != null) {
+      steps.succeeded(ACQUIRE);
+      if (leads) {
+        lead(held);
+      } else {
+        release(held, TURN_NANOS);
+      }
+    } else if (over || failure == null || isCancellation(failure)) {
+      campaign();
+    } else {
+      int failures = steps.failed(ACQUIRE, ApplicationCode.unwrap(failure));
+      pause(steps.backoffNanos(failures, FIRST_PAUSE_NANOS, CAMPAIGN_PAUSE_NANOS));
     }
+  }
+
+  private static boolean isCancellation(Throwable failure) {
+    return ApplicationCode.unwrap(failure) instanceof CancellationException;
+  }
+
+  @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
+  private void lead(LeaseHandle held) {
     CompletableFuture<?> work;
     try {
       work = office.begin(new Term(held, facts.guardedBy(held)));
     } catch (RuntimeException | Error e) {
       work = ClientFuture.failed(e);
     }
+    boolean ended;
+    boolean drains;
     synchronized (this) {
-      // It may have been stopped before there was anything to end.
-      over = state != ElectorState.LEADING;
+      // It may have been told to end before there was anything to end.
+      ended = state != ElectorState.LEADING;
+      drains = closing;
     }
-    if (over) {
-      office.end();
+    if (ended) {
+      office.end(!drains);
     }
-    held.lost().thenRun(this::endTerm);
+    held.lost().thenRun(() -> endTerm(held, true));
     work.whenComplete((done, thrown) -> returned(held, thrown));
   }
 
-  /** It is lost, or to be given up. */
-  private void endTerm() {
+  /** Ends the term of this lease, unless it is over already. */
+  private void endTerm(LeaseHandle held, boolean interrupt) {
     synchronized (this) {
-      if (state == ElectorState.LEADING) {
-        state = ElectorState.ENDING;
+      if (lease != held) {
+        return;
+      }
+      state = ElectorState.ENDING;
+    }
+    office.end(interrupt);
+    if (interrupt) {
+      time.schedule(HEED_NANOS, () -> abandon(held));
+    } else {
+      time.schedule(DRAIN_NANOS, () -> endTerm(held, true));
+    }
+  }
+
+  /** Releasing would let the next leader start at once, so the lease is left to expire. */
+  private void abandon(LeaseHandle held) {
+    synchronized (this) {
+      if (lease != held) {
+        return;
       }
     }
-    office.end();
+    steps.failed(
+        END,
+        "work has not returned after its interrupt; the lease is no longer renewed, and this"
+            + " process does not campaign until the work returns");
+    held.stopRenewing();
+    synchronized (this) {
+      if (lease != held) {
+        steps.forget(END);
+      }
+    }
   }
 
   /** All work of the term has returned. */
   private void returned(LeaseHandle held, @Nullable Throwable thrown) {
     boolean lost = held.state() == LeaseState.LOST;
+    Throwable cause = thrown == null || lost ? null : ApplicationCode.unwrap(thrown);
+    String why = lost ? "the lease was lost: " + held.status() : null;
+    why = cause == null ? why : ApplicationCode.text(cause);
+    int failures;
+    boolean expected;
     synchronized (this) {
+      expected = closing;
       state = ElectorState.ENDING;
-      if (thrown == null || lost) {
-        failures = 0;
-        trouble = lost ? "the lease was lost: " + held.status() : null;
-      } else {
-        failures++;
-        trouble = String.valueOf(thrown);
-      }
-    }
-    if (thrown != null && !lost) {
-      LOG.atWarn()
-          .setCause(thrown)
-          .addKeyValue("lease", name)
-          .addKeyValue("token", held.token())
-          .log("a leader threw, its term ends");
-    }
-    release(held);
-  }
-
-  /** If the request fails, the TTL ends the lease. */
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next step
-  private void release(LeaseHandle held) {
-    boolean lost = held.state() == LeaseState.LOST;
-    int failed;
-    synchronized (this) {
       lease = null;
-      failed = failures;
+      trouble = why;
+      failedTerms = cause == null ? 0 : failedTerms + 1;
+      failures = failedTerms;
     }
-    // The store may not know of a loss by this process's clock, so it is told of that too.
-    CompletableFuture<?> released = held.release();
-    if (lost) {
-      begin();
-    } else {
-      released.whenComplete(
-          (change, failure) ->
-              next(failed == 0 ? TURN_NANOS : pauseNanos(failed, WORK_PAUSE_NANOS)));
-    }
-  }
-
-  /** The lease can't be asked for now. */
-  private void failed(@Nullable Throwable failure) {
-    int failed;
-    synchronized (this) {
-      failures++;
-      failed = failures;
-      trouble = "can't acquire the lease: " + failure;
-    }
-    if (failed == 1) {
+    steps.forget(END);
+    if (why != null && !expected) {
       LOG.atWarn()
-          .setCause(failure)
-          .addKeyValue("lease", name)
-          .log("a campaign fails, and goes on");
+          .setCause(cause)
+          .addKeyValue("lease", held.name())
+          .addKeyValue("token", held.token())
+          .log(steps.owner() + " ends its term and will campaign again: " + why);
     }
-    next(pauseNanos(failed, CAMPAIGN_PAUSE_NANOS));
+    release(
+        held,
+        cause == null
+            ? TURN_NANOS
+            : steps.backoffNanos(failures, FIRST_PAUSE_NANOS, WORK_PAUSE_NANOS));
   }
 
-  private long pauseNanos(int failed, long longestNanos) {
-    long pause = FIRST_PAUSE_NANOS << Math.min(MAX_DOUBLINGS, failed - 1);
-    return (long) (Math.min(longestNanos, pause) * (1 - KeyQueue.LOT * time.random()));
+  /**
+   * The store may not know of a loss by this process's clock, and a new store leader restarts the
+   * TTL. So even a lost lease is released, and a failed release is retried.
+   */
+  @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
+  private void release(LeaseHandle held, long pauseNanos) {
+    boolean lost = held.state() == LeaseState.LOST;
+    AtomicBoolean first = new AtomicBoolean(true);
+    CompletableFuture<?> answered = held.release();
+    steps.retry(
+        "release the lease " + held.name(),
+        () -> first.getAndSet(false) ? held.release() : leases.release(held.ref()),
+        failure -> isGone(failure) || isClosing());
+    if (lost) {
+      campaign();
+    } else {
+      answered.whenComplete((change, failure) -> pause(pauseNanos));
+    }
   }
 
-  private void next(long delayNanos) {
+  private void pause(long delayNanos) {
     boolean over;
     synchronized (this) {
       over = closing;
       state = ElectorState.PAUSING;
     }
     if (over) {
-      begin();
+      campaign();
     } else {
-      time.schedule(delayNanos, this::begin);
+      time.schedule(delayNanos, this::campaign);
     }
   }
 
   ElectorStatus status() {
+    Optional<String> current =
+        office.obstacle().or(() -> problems().stream().findFirst().map(Problem::toString));
     synchronized (this) {
       LeaseHandle held = lease;
       return new ElectorStatus(
           state,
           held == null ? OptionalLong.empty() : OptionalLong.of(held.token()),
-          Optional.ofNullable(trouble));
+          (state == ElectorState.CLOSED ? Optional.<String>empty() : current)
+              .or(() -> Optional.ofNullable(trouble)));
+    }
+  }
+
+  List<Problem> problems() {
+    return steps.problems();
+  }
+
+  /** Whether this process leads, or waits for the lease and could lead at once. */
+  boolean isReady() {
+    if (office.obstacle().isPresent() || steps.isFailing(ACQUIRE)) {
+      return false;
+    }
+    synchronized (this) {
+      return !closing && (state == ElectorState.LEADING || state == ElectorState.CAMPAIGNING);
     }
   }
 
   /**
-   * Takes part no more.
+   * Stops taking part.
    *
    * @return completes once all work has returned and the lease is released
    */
   CompletableFuture<@Nullable Void> stop() {
     CompletableFuture<LeaseHandle> asked;
+    LeaseHandle held;
     boolean idle;
     synchronized (this) {
       closing = true;
       asked = acquisition;
+      held = lease;
       idle = state == ElectorState.PAUSING;
     }
+    steps.forget(ACQUIRE);
     if (asked != null) {
       asked.cancel(true);
     } else if (idle) {
-      begin();
-    } else {
-      endTerm();
+      campaign();
+    } else if (held != null) {
+      endTerm(held, false);
     }
     return stopped.copy();
   }

@@ -4,6 +4,9 @@ package dev.stele.client.internal.controller;
 import dev.stele.client.Expect;
 import dev.stele.client.Facts;
 import dev.stele.client.Keys;
+import dev.stele.client.error.AlreadyExistsException;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.Kinds;
@@ -14,18 +17,31 @@ public final class ControlKind {
   /** The kind, with bodies as they are stored. */
   public static final FactKind<String> KIND = Kinds.json("control");
 
+  /** The background step that creates it. */
+  static final String STEP = "create the kind control";
+
   /** Bodies of rollouts are kept here, so this is the most that a kind can allow. */
   private static final int MAX_BODY_BYTES = 256 * 1024;
 
   private ControlKind() {}
 
-  /** Makes the kind, if it is missing. If that fails, whoever uses it is told. */
+  /** Tries once to create the kind. Never fails: who needs the kind notices that it is missing. */
   public static CompletableFuture<?> make(Facts facts) {
+    return ensure(facts).exceptionally(failure -> false);
+  }
+
+  /** Creates the kind unless it exists, and returns whether it did. */
+  static CompletableFuture<Boolean> ensure(Facts facts) {
     return facts
         .put(
             Keys.kind(KIND.name()),
             KindPolicy.json().withMaxBodyBytes(MAX_BODY_BYTES),
             Expect.absent())
-        .handle((made, failure) -> failure == null);
+        .thenApply(made -> true)
+        .exceptionallyCompose(
+            failure ->
+                ApplicationCode.unwrap(failure) instanceof AlreadyExistsException
+                    ? ClientFuture.completed(false)
+                    : ClientFuture.failed(failure));
   }
 }

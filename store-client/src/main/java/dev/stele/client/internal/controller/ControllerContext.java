@@ -19,7 +19,7 @@ import java.util.function.Supplier;
  * @param facts without a guard
  * @param queues makes the queue of a term
  * @param lastRevision the highest that any answer to this client has told
- * @param reports tell the store what a term has reconciled
+ * @param watcher makes the named watch that reports what is reconciled; empty without a name
  */
 record ControllerContext<T>(
     Spec<T> spec,
@@ -30,7 +30,7 @@ record ControllerContext<T>(
     WorkThreads threads,
     Supplier<KeyQueue<String>> queues,
     LongSupplier lastRevision,
-    ReportsFactory reports,
+    Optional<ReconcileReports.Watches> watcher,
     ObservationRegistry observations) {
   /**
    * What the application has said.
@@ -50,9 +50,9 @@ record ControllerContext<T>(
       Optional<Sweep> sweep,
       Optional<EffectLog> effects) {}
 
-  /** Makes the reports of a term that begins with these keys; none for a controller without. */
-  interface ReportsFactory {
-    Optional<ReconcileReports> of(Supplier<Set<String>> keys);
+  /** The subject of log lines. */
+  String owner() {
+    return "controller " + spec.name();
   }
 
   /** Names of what exists outside, looked for now and then. */

@@ -3,23 +3,26 @@ package dev.stele.client.internal.controller;
 
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
+import dev.stele.client.Keys;
 import dev.stele.client.ReadMode;
-import dev.stele.client.controller.Controller.ControllerStatus;
 import dev.stele.client.controller.Controller.Trouble;
 import dev.stele.client.controller.Next;
+import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.WorkQueue.Lane;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.informer.Change;
 import dev.stele.client.informer.InformerView;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.ApplicationCode.Outcome;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
-import dev.stele.client.internal.controller.ControllerContext.Sweep;
 import dev.stele.client.internal.controller.EffectLog.ParkedException;
-import dev.stele.client.internal.log.Log;
+import dev.stele.client.internal.controller.KeyStates.Result;
+import dev.stele.client.internal.controller.KeyStates.Start;
 import io.micrometer.observation.Observation;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -29,8 +32,11 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,13 +46,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe. No lock is held while the application's code runs, or while others are called.
  */
 final class ControllerTerm<T> {
-  /** A pass that takes longer is interrupted. */
-  static final long HUNG_NANOS = TimeUnit.MINUTES.toNanos(1);
+  /** So many hung passes give their places to other keys. With more, the term cannot work. */
+  static final int MAX_HUNG = 1_000;
 
-  /** So many conflicts in a row are met without a pause. */
-  static final int QUICK_CONFLICTS = 10;
-
-  /** How often it is looked whether a pass hangs. */
+  /** How often the term looks for hung code, and forgets what it no longer needs. */
   private static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   /** How often it is looked whether passes may begin again. */
@@ -56,15 +59,26 @@ final class ControllerTerm<T> {
   private static final int FIRST_KEYS = 1_000;
 
   private static final long NEVER = Long.MAX_VALUE;
-  private static final Log LOG = Log.of(ControllerTerm.class);
+  private static final String OBSERVE = "record the observation stele.reconcile";
 
   private final ControllerContext<T> context;
   private final Mandate mandate;
+  private final LongSupplier heard;
   private final KeyQueue<String> queue;
+  private final KeyStates states;
+  private final BackgroundSteps steps;
+  private final WakeFunctions wakes;
+  private final Optional<Sweeper> sweeper;
   private final long origin;
   private final CompletableFuture<@Nullable Void> over = new ClientFuture<>();
-  private final Map<String, KeyState> states = new HashMap<>();
   private final Set<Run> runs = new LinkedHashSet<>();
+
+  /**
+   * Keys whose pass saw a fact before the informer's listener did, with its create revision. If the
+   * fact is deleted quickly, the listener never hears of it.
+   */
+  private final Map<String, Long> unheard = new HashMap<>();
+
   private int places;
   private int lent;
   private long epoch;
@@ -72,64 +86,45 @@ final class ControllerTerm<T> {
   private boolean ending;
   private @Nullable Throwable cause;
   private long wakeNanos = NEVER;
-  private boolean looking;
   private volatile @Nullable ReconcileReports reports;
-
-  /** What is to be remembered of a key beyond its place in the queue. */
-  private static final class KeyState {
-    private long needs;
-    private int conflicts;
-    private int refusals;
-    private int failures;
-    private @Nullable String failure;
-    private @Nullable String stuck;
-
-    private boolean isEmpty() {
-      return needs == 0 && conflicts + refusals + failures == 0 && stuck == null;
-    }
-  }
 
   /** A pass that runs, or is about to. */
   private static final class Run {
     private final String name;
-    private final long needs;
-    private final int attempt;
-    private final long sinceNanos;
-    private boolean hung;
+    private final Start start;
+    private final Task task;
+    private volatile boolean hung;
     private boolean lent;
-    private boolean interrupted;
-    private WorkThreads.@Nullable Running thread;
 
-    private Run(String name, long needs, int attempt, long sinceNanos) {
+    private Run(String name, Start start, long nowNanos) {
       this.name = name;
-      this.needs = needs;
-      this.attempt = attempt;
-      this.sinceNanos = sinceNanos;
+      this.start = start;
+      this.task = new Task(nowNanos);
     }
 
-    private synchronized void startedOn(WorkThreads.Running started) {
-      thread = started;
-      if (interrupted) {
-        started.interrupt();
-      }
-    }
-
-    private synchronized void interrupt() {
-      interrupted = true;
-      if (thread != null) {
-        thread.interrupt();
-      }
-    }
-
-    private synchronized String stack() {
-      return thread == null ? "" : thread.stack();
+    private String step() {
+      return "finish reconciling the key " + name;
     }
   }
 
-  ControllerTerm(ControllerContext<T> context, Mandate mandate) {
+  /**
+   * A term that has not begun.
+   *
+   * @param heard the highest revision of a fact that the informer's listener has received
+   */
+  ControllerTerm(ControllerContext<T> context, Mandate mandate, LongSupplier heard) {
     this.context = context;
     this.mandate = mandate;
+    this.heard = heard;
     this.queue = context.queues().get();
+    this.states = new KeyStates(context.spec().name(), context.time());
+    this.steps = new BackgroundSteps(context.owner(), context.time());
+    this.wakes = new WakeFunctions(context, steps);
+    this.sweeper =
+        context
+            .spec()
+            .sweep()
+            .map(sweep -> new Sweeper(context, sweep, steps, names -> add(names, Lane.BULK)));
     this.origin = context.time().nanoTime();
     this.places = context.spec().workers();
   }
@@ -143,16 +138,15 @@ final class ControllerTerm<T> {
    *
    * @return ends when the term is over and all of its passes have returned
    */
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next step
+  @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   CompletableFuture<@Nullable Void> begin() {
     context
         .informer()
         .atLeast(mandate.token())
+        .thenAccept(this::open)
         .whenComplete(
-            (view, failure) -> {
-              if (failure == null) {
-                open(view);
-              } else {
+            (opened, failure) -> {
+              if (failure != null) {
                 end(failure, false);
               }
             });
@@ -161,64 +155,50 @@ final class ControllerTerm<T> {
 
   private void open(InformerView view) {
     synchronized (this) {
+      if (ending) {
+        return;
+      }
       epoch = view.epoch();
+    }
+    context.time().schedule(LOOK_NANOS, this::lookAround);
+    // The reports must exist before the first pass ends.
+    context.watcher().ifPresent(watches -> report(watches, context.informer().view()));
+    synchronized (this) {
       open = true;
     }
     // Changes are heeded from now on. Those that were told before are in the newest state.
-    InformerView now = context.informer().view();
-    context
-        .reports()
-        .of(() -> context.spec().sources().all(now))
-        .ifPresent(made -> report(made, now.revision() + 1));
-    addAll(now);
-    context.spec().sweep().ifPresent(this::sweep);
+    addAll(context.informer().view());
+    sweeper.ifPresent(Sweeper::sweep);
   }
 
-  /** Adds each key once, some at a time: the first passes need not wait for the last key. */
-  private void addAll(InformerView view) {
-    Set<String> added = new HashSet<>();
-    List<Fact<byte[]>> some = new ArrayList<>();
-    for (Iterator<Fact<byte[]>> facts = view.iterator(); facts.hasNext(); ) {
-      some.add(facts.next());
-      if (some.size() == FIRST_KEYS || !facts.hasNext()) {
-        add(context.spec().sources().all(some).stream().filter(added::add).toList(), Lane.BULK);
-        some.clear();
+  private void report(ReconcileReports.Watches watches, InformerView view) {
+    List<String> keys = new ArrayList<>();
+    for (Fact<byte[]> fact : view) {
+      if (context.spec().sources().isOwned(fact.key())) {
+        keys.add(fact.key().name());
       }
     }
-  }
-
-  private void report(ReconcileReports made, long from) {
+    ReconcileReports made = new ReconcileReports(watches, context.time(), steps, keys, this::wake);
     reports = made;
-    made.begin(from);
+    made.begin(view.revision() + 1);
     if (isEnding()) {
       made.close();
     }
   }
 
-  private void sweep(Sweep sweep) {
-    synchronized (this) {
-      if (ending) {
-        return;
+  /** Adds each key once, some at a time: the first passes need not wait for the last key. */
+  private void addAll(InformerView view) {
+    Set<String> added = ConcurrentHashMap.newKeySet();
+    Consumer<Set<String>> once =
+        names -> add(names.stream().filter(added::add).toList(), Lane.BULK);
+    List<Change> some = new ArrayList<>();
+    for (Iterator<Fact<byte[]>> facts = view.iterator(); facts.hasNext(); ) {
+      Fact<byte[]> fact = facts.next();
+      some.add(new Change(fact.key(), Optional.empty(), Optional.of(fact)));
+      if (some.size() == FIRST_KEYS || !facts.hasNext()) {
+        wakeKeysOf(some, once);
+        some.clear();
       }
-    }
-    context.time().schedule(sweep.every().toNanos(), () -> sweep(sweep));
-    try {
-      context.threads().start(() -> lookOutside(sweep));
-    } catch (RuntimeException | Error e) {
-      LOG.atWarn().setCause(e).addKeyValue("controller", context.spec().name()).log("no sweep");
-    }
-  }
-
-  private void lookOutside(Sweep sweep) {
-    try {
-      add(
-          sweep.names().get().stream().filter(context.spec().sources()::isOurs).toList(),
-          Lane.BULK);
-    } catch (RuntimeException | Error e) {
-      LOG.atWarn()
-          .setCause(e)
-          .addKeyValue("controller", context.spec().name())
-          .log("the sweep of a controller threw, and will be tried again");
     }
   }
 
@@ -229,34 +209,40 @@ final class ControllerTerm<T> {
         return;
       }
     }
-    add(context.spec().sources().woken(changes), Lane.CHANGE);
+    wakeKeysOf(changes, names -> add(names, Lane.CHANGE));
+  }
+
+  private void wakeKeysOf(List<Change> changes, Consumer<Set<String>> wake) {
+    Set<String> owned = new LinkedHashSet<>();
+    for (Change change : changes) {
+      if (context.spec().sources().isOwned(change.key())) {
+        owned.add(change.key().name());
+      }
+    }
+    wake.accept(owned);
+    wakes.add(changes, wake);
   }
 
   /** Has a key reconciled with a state of this revision or a later one. */
   void wake(String name, long atLeast) {
     synchronized (this) {
-      if (!open || ending) {
+      if (ending) {
         return;
       }
-      KeyState state = state(name);
-      state.needs = Math.max(state.needs, atLeast);
+      states.needs(name, atLeast);
     }
     add(List.of(name), Lane.CHANGE);
   }
 
   private void add(Collection<String> names, Lane lane) {
     synchronized (this) {
-      if (ending) {
+      if (ending || names.isEmpty()) {
         return;
       }
       long now = now();
       names.forEach(name -> queue.add(name, lane, now, now));
     }
     work();
-  }
-
-  private KeyState state(String name) {
-    return states.computeIfAbsent(name, first -> new KeyState());
   }
 
   /** Begins as many passes as there are keys and places for. */
@@ -275,7 +261,7 @@ final class ControllerTerm<T> {
       return null;
     }
     long now = now();
-    if (!mandate.allows(context.informer().view())) {
+    if (!mandate.allows()) {
       wakeAt(now + ALLOWED_NANOS);
       return null;
     }
@@ -284,26 +270,21 @@ final class ControllerTerm<T> {
       queue.nextNanos().ifPresent(this::wakeAt);
       return null;
     }
-    KeyState state = states.get(name);
-    Run run =
-        new Run(name, state == null ? 0 : state.needs, state == null ? 1 : state.failures + 1, now);
+    Run run = new Run(name, states.start(name), now);
     places--;
     runs.add(run);
-    if (!looking) {
-      looking = true;
-      context.time().schedule(LOOK_NANOS, this::lookForHung);
-    }
     return run;
   }
 
-  /** Under the lock. */
+  /** Under the lock. A later time gets its timer from {@link #lookAround}, so none pile up. */
   private void wakeAt(long nanos) {
-    if (nanos < wakeNanos) {
+    long delay = Math.max(0, nanos - now());
+    if (nanos < wakeNanos && delay <= LOOK_NANOS) {
       wakeNanos = nanos;
       context
           .time()
           .schedule(
-              Math.max(0, nanos - now()),
+              delay,
               () -> {
                 synchronized (this) {
                   wakeNanos = wakeNanos == nanos ? NEVER : wakeNanos;
@@ -313,196 +294,155 @@ final class ControllerTerm<T> {
     }
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next step
+  @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void begin(Run run, Function<Runnable, WorkThreads.Running> threads) {
     InformerView view = context.informer().view();
     if (view.epoch() != epoch) {
       leave(run);
-      end(new WrongEpochException("the store was restored: all is decided anew", null), false);
-    } else if (view.revision() < run.needs) {
+      endAsRestored();
+    } else if (run.start.readsFirst()) {
+      leave(run);
+      readRevision(run.name);
+    } else if (view.revision() < run.start.needs()) {
       leave(run);
       context
           .informer()
-          .atLeast(run.needs)
+          .atLeast(run.start.needs())
           .whenComplete((reached, failure) -> again(run.name, failure));
     } else {
-      try {
-        run.startedOn(threads.apply(() -> reconcile(run, view)));
-      } catch (RuntimeException | Error noThread) {
-        ended(run, view, null, null, noThread);
+      Throwable noThread = run.task.start(threads, () -> ended(run, reconcile(run, view)));
+      if (noThread != null) {
+        ended(run, new Result(PassEnd.FAILED, view.revision(), 0, null, noThread));
       }
     }
   }
 
+  private void endAsRestored() {
+    end(
+        new WrongEpochException("the store was restored, so all keys are reconciled again", null),
+        false);
+  }
+
+  /**
+   * The next pass sees a state from after now. If a write of unknown outcome is still in flight,
+   * either it or the next pass's write fails on its condition.
+   */
+  @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
+  private void readRevision(String name) {
+    steps
+        .retry(
+            "read the key " + name,
+            () -> mandate.facts().raw().get(key(name), ReadMode.linearizable()),
+            failure -> failure instanceof WrongEpochException || isEnding())
+        .whenComplete(
+            (got, failure) -> {
+              if (failure == null) {
+                synchronized (this) {
+                  states.read(name, got.info().revision());
+                }
+              }
+              again(name, failure);
+            });
+  }
+
+  private FactKey<T> key(String name) {
+    return FactKey.of(context.spec().kind(), name);
+  }
+
   /** The key was kept from others until something was known. */
   private void again(String name, @Nullable Throwable failure) {
-    if (failure instanceof WrongEpochException) {
+    if (failure != null && ApplicationCode.unwrap(failure) instanceof WrongEpochException) {
       end(failure, false);
       return;
     }
     synchronized (this) {
+      if (ending) {
+        return;
+      }
       long now = now();
-      // Who can't wait any more tries again, and a little later.
       queue.add(name, Lane.CHANGE, failure == null ? now : now + KeyQueue.FIRST_PAUSE_NANOS, now);
       queue.done(name, now);
     }
     work();
   }
 
-  private void reconcile(Run run, InformerView view) {
-    FactKey<T> key = FactKey.of(context.spec().kind(), run.name);
+  /** Never throws: the codec, the reconciler and observation handlers are application code. */
+  private Result reconcile(Run run, InformerView view) {
+    Outcome<Optional<Fact<T>>> read = ApplicationCode.call(() -> view.get(key(run.name)));
+    Optional<Fact<T>> fact = read.value();
+    if (read.failure() != null) {
+      // Neither absent nor deleted: nothing is done about it before it changes.
+      Next stuck = Next.stuck("the fact can't be read: " + read.failure());
+      return new Result(PassEnd.DONE, view.revision(), 0, stuck, null);
+    }
+    long created = Objects.requireNonNull(fact).map(Fact::createRevision).orElse(0L);
+    if (created > heard.getAsLong()) {
+      synchronized (this) {
+        unheard.put(run.name, created);
+      }
+    }
+    DefaultPass<T> pass =
+        new DefaultPass<>(
+            key(run.name),
+            fact,
+            view,
+            mandate,
+            run.start.attempt(),
+            context.threads(),
+            context.spec().effects());
     Observation observation =
         Observation.createNotStarted("stele.reconcile", context.observations())
-            .lowCardinalityKeyValue("controller", context.spec().name())
-            .start();
-    DefaultPass<T> pass = null;
-    Next next = null;
-    Throwable thrown = null;
-    try {
-      Optional<Fact<T>> fact;
-      try {
-        fact = view.get(key);
-      } catch (RuntimeException unreadable) {
-        // Neither absent nor deleted: nothing is done about it before it changes.
-        ended(run, view, null, Next.stuck("the fact can't be read: " + unreadable), null);
-        return;
-      }
-      pass =
-          new DefaultPass<>(
-              key, fact, view, mandate, run.attempt, context.threads(), context.spec().effects());
-      next = Objects.requireNonNull(context.reconciler().reconcile(pass), "reconcile gave null");
-      pass.forgetEffects();
-    } catch (ParkedException parked) {
-      next = Next.stuck(parked.getMessage());
-    } catch (Throwable e) {
-      // Whatever it is, it costs this key only.
-      thrown = PassEnd.cause(e);
-    } finally {
-      String outcome = thrown == null ? "ok" : PassEnd.of(thrown, false).name();
-      observation.lowCardinalityKeyValue("outcome", outcome.toLowerCase(Locale.ROOT)).stop();
+            .lowCardinalityKeyValue("controller", context.spec().name());
+    Throwable unobserved = ApplicationCode.run(observation::start);
+    Outcome<Next> outcome = ApplicationCode.call(() -> reconcile(pass));
+    pass.end();
+    Throwable thrown = outcome.failure();
+    String tag = thrown == null ? "ok" : PassEnd.of(thrown, false).name().toLowerCase(Locale.ROOT);
+    if (unobserved == null) {
+      unobserved = ApplicationCode.run(observation.lowCardinalityKeyValue("outcome", tag)::stop);
     }
-    if (pass != null) {
-      pass.end();
+    if (unobserved == null) {
+      steps.succeeded(OBSERVE);
+    } else {
+      steps.failed(OBSERVE, unobserved);
     }
-    ended(run, view, pass, next, thrown);
+    long written = pass.hasUsedFacts() ? context.lastRevision().getAsLong() : pass.written();
+    return new Result(
+        PassEnd.of(thrown, pass.isUnknown()), view.revision(), written, outcome.value(), thrown);
   }
 
-  private void ended(
-      Run run,
-      InformerView view,
-      @Nullable DefaultPass<T> pass,
-      @Nullable Next next,
-      @Nullable Throwable thrown) {
-    PassEnd end = PassEnd.of(thrown, pass != null && pass.isUnknown());
+  private Next reconcile(DefaultPass<T> pass) throws Exception {
+    try {
+      Next next =
+          Objects.requireNonNull(
+              context.reconciler().reconcile(pass), "the reconciler returned null");
+      pass.forgetEffects();
+      return next;
+    } catch (ParkedException parked) {
+      return Next.stuck(String.valueOf(parked.getMessage()));
+    }
+  }
+
+  private void ended(Run run, Result result) {
+    long known = Math.max(result.seen(), context.lastRevision().getAsLong());
     synchronized (this) {
-      KeyState state = state(run.name);
-      state.needs = state.needs <= view.revision() ? 0 : state.needs;
-      if (pass != null) {
-        long written = pass.hasUsedFacts() ? context.lastRevision().getAsLong() : pass.written();
-        state.needs = Math.max(state.needs, written);
-      }
       if (!ending) {
-        settle(run, view, state, end, next, thrown);
-      }
-      if (state.isEmpty()) {
-        states.remove(run.name);
+        long now = now();
+        states
+            .ended(run.name, result, known)
+            .ifPresent(again -> queue.add(run.name, again.lane(), now + again.delayNanos(), now));
       }
     }
     ReconcileReports told = reports;
-    if (told != null && next != null && end == PassEnd.DONE) {
-      told.reconciled(run.name, view.revision(), next.stuck().orElse(null));
+    Next next = result.next();
+    if (told != null && next != null && result.end() == PassEnd.DONE) {
+      told.reconciled(run.name, result.seen(), next.stuck().orElse(null));
     }
     leave(run);
-    if (end == PassEnd.RESTORED) {
-      end(thrown, false);
-    } else if (end == PassEnd.UNKNOWN) {
-      findOut(run.name);
-    } else {
-      if (end == PassEnd.FENCED) {
-        lookWhoLeads(thrown);
-      }
-      free(run.name);
+    if (result.end() == PassEnd.FENCED) {
+      lookWhoLeads(result.thrown());
     }
-  }
-
-  /** Decides when the key comes again. Under the lock. */
-  private void settle(
-      Run run,
-      InformerView view,
-      KeyState state,
-      PassEnd end,
-      @Nullable Next next,
-      @Nullable Throwable thrown) {
-    long now = now();
-    switch (end) {
-      case DONE -> done(run, state, Objects.requireNonNull(next), now);
-      case CONFLICT -> {
-        state.conflicts++;
-        long named = PassEnd.conflictRevision(thrown);
-        // One that names none was a delete, which came after what the pass saw.
-        state.needs = Math.max(state.needs, named == 0 ? view.revision() + 1 : named);
-        int slow = state.conflicts - QUICK_CONFLICTS + 1;
-        queue.add(
-            run.name,
-            slow > 0 ? Lane.BULK : Lane.CHANGE,
-            slow > 0 ? now + pauseNanos(slow) : now,
-            now);
-      }
-      case REFUSED -> {
-        state.refusals++;
-        long pause =
-            PassEnd.retryAfter(thrown)
-                .map(after -> after.toNanos())
-                .orElseGet(() -> pauseNanos(state.refusals));
-        queue.add(run.name, Lane.BULK, now + pause, now);
-      }
-      case FENCED, FAILED -> failed(run, view, state, thrown, now);
-      case UNKNOWN, RESTORED -> {
-        // The key is kept until it is known where the store stands; or the term ends.
-      }
-    }
-  }
-
-  private long pauseNanos(int failures) {
-    return KeyQueue.pauseNanos(failures, context.time().random());
-  }
-
-  private void done(Run run, KeyState state, Next next, long now) {
-    if (state.failures > 0) {
-      LOG.atWarn()
-          .addKeyValue("controller", context.spec().name())
-          .addKeyValue("key", run.name)
-          .addKeyValue("failures", state.failures)
-          .log("a key is reconciled again");
-    }
-    state.conflicts = 0;
-    state.refusals = 0;
-    state.failures = 0;
-    state.failure = null;
-    state.stuck = next.stuck().orElse(null);
-    if (next.in().isPresent()) {
-      long delay =
-          (long) (next.in().get().toNanos() * (1 - KeyQueue.LOT * context.time().random()));
-      queue.add(run.name, Lane.BULK, now + delay, now);
-    }
-  }
-
-  private void failed(
-      Run run, InformerView view, KeyState state, @Nullable Throwable thrown, long now) {
-    state.failures++;
-    state.failure = String.valueOf(thrown);
-    queue.add(run.name, Lane.BULK, now + pauseNanos(state.failures), now);
-    if (Integer.bitCount(state.failures) == 1) {
-      LOG.atWarn()
-          .setCause(state.failures == 1 ? thrown : null)
-          .addKeyValue("controller", context.spec().name())
-          .addKeyValue("key", run.name)
-          .addKeyValue("revision", view.revision())
-          .addKeyValue("token", mandate.token())
-          .addKeyValue("attempt", state.failures)
-          .addKeyValue("reason", state.failure)
-          .log("a key can't be reconciled, and is tried again");
-    }
+    free(run.name);
   }
 
   /** A pass has returned, or did not begin: its place is free. */
@@ -517,6 +457,9 @@ final class ControllerTerm<T> {
       }
       last = ending && runs.isEmpty();
     }
+    if (run.hung) {
+      steps.forget(run.step());
+    }
     if (last) {
       complete();
     }
@@ -524,9 +467,10 @@ final class ControllerTerm<T> {
 
   /** The next pass of a key may begin, after the pause that the application wants. */
   private void free(String name) {
-    long pause = context.spec().pause().toNanos();
+    long pause = ApplicationCode.nanos(context.spec().pause());
     if (pause > 0) {
       context.time().schedule(pause, () -> freeNow(name));
+      work(context.threads()::startNext);
     } else {
       freeNow(name);
     }
@@ -538,33 +482,6 @@ final class ControllerTerm<T> {
     }
     // Nothing follows on this thread.
     work(context.threads()::startNext);
-  }
-
-  /**
-   * A write may have taken effect, or may yet do so. The next pass sees a state from after now; if
-   * the write is still on its way, either it or the next pass's fails on its condition.
-   */
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next step
-  private void findOut(String name) {
-    FactKey<T> key = FactKey.of(context.spec().kind(), name);
-    mandate
-        .facts()
-        .raw()
-        .get(key, ReadMode.linearizable())
-        .whenComplete(
-            (got, failure) -> {
-              if (failure == null) {
-                synchronized (this) {
-                  KeyState state = state(name);
-                  state.needs = Math.max(state.needs, got.info().revision());
-                }
-                again(name, null);
-              } else if (PassEnd.cause(failure) instanceof WrongEpochException) {
-                end(failure, false);
-              } else if (!isEnding()) {
-                context.time().schedule(Campaign.FIRST_PAUSE_NANOS, () -> findOut(name));
-              }
-            });
   }
 
   private synchronized boolean isEnding() {
@@ -584,33 +501,60 @@ final class ControllerTerm<T> {
             });
   }
 
-  private void lookForHung() {
-    List<Run> hung = new ArrayList<>();
+  private void lookAround() {
+    if (over.isDone()) {
+      return;
+    }
+    context.time().schedule(LOOK_NANOS, this::lookAround);
+    interruptHung();
+    sweeper.ifPresent(Sweeper::lookForHung);
+    long heardRevision = heard.getAsLong();
+    InformerView view = context.informer().view();
+    if (view.epoch() != epoch) {
+      endAsRestored();
+    }
+    List<String> vanished = new ArrayList<>();
     synchronized (this) {
-      looking = !runs.isEmpty();
-      if (looking) {
-        context.time().schedule(LOOK_NANOS, this::lookForHung);
+      states.reached(view.revision());
+      for (Iterator<Map.Entry<String, Long>> all = unheard.entrySet().iterator(); all.hasNext(); ) {
+        Map.Entry<String, Long> seen = all.next();
+        boolean gone = view.get(Keys.raw(key(seen.getKey()).text())).isEmpty();
+        if (gone) {
+          vanished.add(seen.getKey());
+        }
+        if (gone || seen.getValue() <= heardRevision) {
+          all.remove();
+        }
       }
+    }
+    add(vanished, Lane.CHANGE);
+    work();
+  }
+
+  private void interruptHung() {
+    List<Run> hung = new ArrayList<>();
+    long now = now();
+    synchronized (this) {
       for (Run run : runs) {
-        if (!run.hung && now() - run.sinceNanos >= HUNG_NANOS) {
+        if (run.task.becomesHung(now, Task.HUNG_NANOS)) {
           run.hung = true;
           hung.add(run);
-          if (lent < context.spec().workers()) {
-            run.lent = true;
-            lent++;
-            places++;
-          }
+        }
+        if (run.hung && !run.lent && lent < MAX_HUNG) {
+          run.lent = true;
+          lent++;
+          places++;
         }
       }
     }
     for (Run run : hung) {
-      LOG.atWarn()
-          .addKeyValue("controller", context.spec().name())
-          .addKeyValue("key", run.name)
-          .log("a pass takes longer than a minute and is interrupted; it is at" + run.stack());
-      run.interrupt();
+      steps.failed(run.step(), run.task.interruptAsHung(now));
+      synchronized (this) {
+        if (!runs.contains(run)) {
+          steps.forget(run.step());
+        }
+      }
     }
-    work();
   }
 
   /**
@@ -622,17 +566,21 @@ final class ControllerTerm<T> {
   void end(@Nullable Throwable why, boolean interrupt) {
     List<Run> left;
     synchronized (this) {
-      cause = cause == null ? PassEnd.cause(why) : cause;
+      cause = cause == null && why != null ? ApplicationCode.unwrap(why) : cause;
       ending = true;
       queue.clear();
+      states.clear();
+      unheard.clear();
       left = List.copyOf(runs);
     }
+    wakes.close();
+    sweeper.ifPresent(Sweeper::close);
     ReconcileReports last = reports;
     if (last != null) {
       last.close();
     }
     if (interrupt) {
-      left.forEach(Run::interrupt);
+      left.forEach(run -> run.task.interrupt());
     }
     if (left.isEmpty()) {
       complete();
@@ -651,41 +599,40 @@ final class ControllerTerm<T> {
     }
   }
 
-  int changes() {
-    synchronized (this) {
-      return queue.ready(Lane.CHANGE);
+  /** Why this term cannot reconcile although it is not over; empty if it can. */
+  synchronized Optional<String> obstacle() {
+    if (cause != null && !runs.isEmpty()) {
+      return Optional.of("the term is ending: " + ApplicationCode.text(cause));
     }
+    return lent < MAX_HUNG ? Optional.empty() : Optional.of(lent + " reconciliations hang");
   }
 
-  int bulk() {
-    synchronized (this) {
-      return queue.ready(Lane.BULK);
-    }
+  List<Problem> problems() {
+    return over.isDone() ? List.of() : steps.problems();
   }
 
-  int running() {
-    synchronized (this) {
-      return runs.size();
-    }
+  synchronized int changes() {
+    return queue.ready(Lane.CHANGE);
+  }
+
+  synchronized int bulk() {
+    return queue.ready(Lane.BULK);
+  }
+
+  synchronized int running() {
+    return runs.size();
+  }
+
+  /** Entries for keys, of any sort. */
+  synchronized int remembered() {
+    return states.size() + queue.size() + unheard.size();
   }
 
   synchronized List<Trouble> failing() {
-    return states.entrySet().stream()
-        .filter(state -> state.getValue().failures >= ControllerStatus.FAILING)
-        .limit(ControllerStatus.MAX_LISTED)
-        .map(state -> trouble(state.getKey(), state.getValue(), state.getValue().failure))
-        .toList();
+    return states.failing();
   }
 
   synchronized List<Trouble> stuck() {
-    return states.entrySet().stream()
-        .filter(state -> state.getValue().stuck != null)
-        .limit(ControllerStatus.MAX_LISTED)
-        .map(state -> trouble(state.getKey(), state.getValue(), state.getValue().stuck))
-        .toList();
-  }
-
-  private static Trouble trouble(String name, KeyState state, @Nullable String reason) {
-    return new Trouble(name, state.failures, String.valueOf(reason));
+    return states.stuck();
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.controller;
 
+import dev.stele.client.Claims;
 import dev.stele.client.Fact;
 import dev.stele.client.Facts;
 import dev.stele.client.Leases;
@@ -17,8 +18,8 @@ import dev.stele.client.controller.Workers;
 import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerBuilder;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.controller.ControllerContext.ReportsFactory;
 import dev.stele.client.internal.controller.ControllerContext.Spec;
 import dev.stele.client.internal.controller.ControllerContext.Sweep;
 import dev.stele.client.internal.controller.DefaultController.Elected;
@@ -36,6 +37,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -91,6 +93,11 @@ public final class Controllers implements AutoCloseable {
     /** What it is elected by. */
     default Leases leases(StoreClient client) {
       return client.leases();
+    }
+
+    /** What workers take items by. */
+    default Claims claims(StoreClient client) {
+      return client.claims();
     }
 
     /** What its terms are spent with. */
@@ -173,15 +180,27 @@ public final class Controllers implements AutoCloseable {
           executor == null
               ? controllers.parts.threads("stele-worker-" + pool + "-")
               : new SystemThreads(executor);
+      Parts parts = controllers.parts;
+      Scheduler time = controllers.time;
+      String owner = "the worker of pool " + pool;
+      // Without a name the store makes one up: each process has a lease of its own.
+      Campaign.Seat seat = new Campaign.Seat(owner, "", ttl);
       PoolWorkers workers =
           new PoolWorkers(
               new PoolWorkers.Setting(
-                  pool, concurrency, attempts, client.claims(), controllers.time, threads),
-              worker,
-              client.informer().select(Kinds.CLAIM, pool + "/").start());
-      // Without a name the store makes one up: each process has a lease of its own.
-      workers.begin(
-          new Campaign(client.leases(), client.facts(), controllers.time, "", ttl, workers));
+                  pool,
+                  concurrency,
+                  attempts,
+                  worker,
+                  parts.claims(client),
+                  client.facts(),
+                  time,
+                  threads,
+                  new BackgroundSteps(owner, time),
+                  new AtomicLong()),
+              parts.informer(client.informer().select(Kinds.CLAIM, pool + "/")),
+              office -> new Campaign(parts.leases(client), client.facts(), time, seat, office));
+      workers.begin();
       return workers;
     }
   }
@@ -222,11 +241,10 @@ public final class Controllers implements AutoCloseable {
       WorkThreads threads = controllers.parts.threads("stele-elector-" + lease + "-");
       Campaign campaign =
           new Campaign(
-              client.leases(),
+              controllers.parts.leases(client),
               client.facts(),
               controllers.time,
-              lease,
-              ttl,
+              new Campaign.Seat("elector " + lease, lease, ttl),
               new DefaultElector.LeaderOffice(leader, threads));
       campaign.begin();
       return new DefaultElector(campaign);
@@ -245,7 +263,7 @@ public final class Controllers implements AutoCloseable {
     private @Nullable EffectLog effects;
     private @Nullable Duration maxAge;
     private @Nullable Executor executor;
-    private ReportsFactory reports = keys -> Optional.empty();
+    private ReconcileReports.@Nullable Watches reports;
 
     DefaultControllerBuilder(
         Controllers controllers, String name, FactKind<T> kind, String namePrefix) {
@@ -292,13 +310,7 @@ public final class Controllers implements AutoCloseable {
     public ControllerBuilder<T> named(String watcher) {
       Watches.checkName(watcher);
       StoreClient client = controllers.client;
-      reports =
-          keys ->
-              Optional.of(
-                  new ReconcileReports(
-                      from -> client.watch(sources.own()).named(watcher).from(from),
-                      controllers.time,
-                      keys.get()));
+      reports = from -> client.watch(sources.own()).named(watcher).from(from);
       return this;
     }
 
@@ -346,7 +358,7 @@ public final class Controllers implements AutoCloseable {
 
     private DefaultController<T> build(Reconciler<T> reconciler) {
       StoreClient client = controllers.client;
-      if (effects != null) {
+      if (sources.selects(ControlKind.KIND)) {
         CompletableFuture<?> unused = ControlKind.make(client.facts());
       }
       InformerBuilder informer = client.informer();
@@ -379,7 +391,7 @@ public final class Controllers implements AutoCloseable {
                       : new SystemThreads(executor),
                   controllers.parts::queue,
                   client::lastRevision,
-                  reports,
+                  Optional.ofNullable(reports),
                   controllers.observations),
               runs);
       controller.begin();

@@ -1,19 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.controller;
 
+import dev.stele.client.Fact;
 import dev.stele.client.Facts;
-import dev.stele.client.LeaseState;
 import dev.stele.client.Leases;
 import dev.stele.client.controller.Controller;
 import dev.stele.client.controller.Effect.Seen;
 import dev.stele.client.controller.Elector.ElectorState;
 import dev.stele.client.controller.Elector.ElectorStatus;
+import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.Term;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.informer.Change;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.controller.Controllers.Parts;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -26,18 +30,26 @@ import org.jspecify.annotations.Nullable;
  * this process may act. Thread-safe.
  */
 final class DefaultController<T> implements Controller {
-  /** Passes that were interrupted have so long to return before closing gives up on them. */
-  private static final long HEED_SECONDS = 2;
+  private static final long CONTROL_KIND_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private final ControllerContext<T> context;
+  private final BackgroundSteps steps;
   private final Runs runs;
   private volatile @Nullable ControllerTerm<T> term;
+  private volatile long heard;
+  private volatile boolean closed;
 
   /** What decides when the controller may act. */
   interface Runs {
     void begin();
 
     ElectorStatus status();
+
+    CacheHealth cache();
+
+    boolean isReady();
+
+    List<Problem> problems();
 
     /** Completes once all passes have returned, and the lease is released if there is one. */
     CompletableFuture<?> stop();
@@ -50,15 +62,45 @@ final class DefaultController<T> implements Controller {
 
   DefaultController(ControllerContext<T> context, RunsFactory runs) {
     this.context = context;
+    this.steps = new BackgroundSteps(context.owner(), context.time());
     this.runs = runs.of(this);
   }
 
   void begin() {
     context.informer().listen(this::changed);
     runs.begin();
+    if (context.spec().sources().selects(ControlKind.KIND)) {
+      context.time().schedule(CONTROL_KIND_NANOS, this::keepControlKind);
+    }
+  }
+
+  /** The cache cannot load without the kind, which an outage at the start or a restore may cost. */
+  @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
+  private void keepControlKind() {
+    if (closed) {
+      return;
+    }
+    CompletableFuture<?> made =
+        isCacheFine()
+            ? ClientFuture.completed(true)
+            : steps.retry(
+                ControlKind.STEP,
+                () -> ControlKind.ensure(context.facts()),
+                failure -> closed || isCacheFine());
+    made.whenComplete(
+        (done, failure) -> context.time().schedule(CONTROL_KIND_NANOS, this::keepControlKind));
+  }
+
+  private boolean isCacheFine() {
+    return context.informer().status().trouble().isEmpty();
   }
 
   private void changed(List<Change> changes) {
+    long newest = heard;
+    for (Change change : changes) {
+      newest = Math.max(newest, change.after().map(Fact::modRevision).orElse(0L));
+    }
+    heard = newest;
     ControllerTerm<T> now = term;
     if (now != null) {
       now.changed(changes);
@@ -66,34 +108,34 @@ final class DefaultController<T> implements Controller {
   }
 
   private CompletableFuture<?> begin(Mandate mandate) {
-    ControllerTerm<T> next = new ControllerTerm<>(context, mandate);
+    ControllerTerm<T> next = new ControllerTerm<>(context, mandate, () -> heard);
     term = next;
     return next.begin();
   }
 
-  /**
-   * Begins no more passes.
-   *
-   * @param lost whether somebody else may act by now: passes that run are interrupted at once, and
-   *     not after a while
-   */
-  private void end(boolean lost) {
+  /** Begins no more passes. */
+  private void end(boolean interrupt) {
     ControllerTerm<T> now = term;
-    if (now == null) {
-      return;
+    if (now != null) {
+      now.end(null, interrupt);
     }
-    now.end(null, lost);
-    if (!lost) {
-      context
-          .time()
-          .schedule(
-              TimeUnit.SECONDS.toNanos(DefaultElector.CLOSE_SECONDS), () -> now.end(null, true));
-    }
+  }
+
+  private Optional<String> termObstacle() {
+    ControllerTerm<T> now = term;
+    return now == null ? Optional.empty() : now.obstacle();
   }
 
   @Override
   public ControllerStatus status() {
     ControllerTerm<T> now = term;
+    List<Problem> problems = new ArrayList<>();
+    if (!closed) {
+      runs.cache().problem().ifPresent(problems::add);
+      problems.addAll(steps.problems());
+    }
+    problems.addAll(runs.problems());
+    problems.addAll(now == null ? List.of() : now.problems());
     return new ControllerStatus(
         runs.status(),
         cacheAge(),
@@ -101,7 +143,15 @@ final class DefaultController<T> implements Controller {
         now == null ? 0 : now.bulk(),
         now == null ? 0 : now.running(),
         now == null ? List.of() : now.failing(),
-        now == null ? List.of() : now.stuck());
+        now == null ? List.of() : now.stuck(),
+        runs.isReady(),
+        problems);
+  }
+
+  /** Entries that the current term keeps for keys. */
+  int remembered() {
+    ControllerTerm<T> now = term;
+    return now == null ? 0 : now.remembered();
   }
 
   private Optional<Duration> cacheAge() {
@@ -135,50 +185,75 @@ final class DefaultController<T> implements Controller {
 
   @Override
   public void close() {
-    DefaultElector.await(stop(), DefaultElector.CLOSE_SECONDS + HEED_SECONDS);
+    DefaultElector.await(stop(), DefaultElector.CLOSE_NANOS);
   }
 
-  /** As {@link #close}, without waiting. */
+  /** As {@link #close}, without waiting. Passes in flight keep the view that they have. */
   CompletableFuture<?> stop() {
-    return runs.stop().whenComplete((done, failure) -> context.informer().close());
+    closed = true;
+    CompletableFuture<?> stopped = runs.stop();
+    context.informer().close();
+    return stopped;
   }
 
   /** One process at a time: a term is as long as a lease. */
   static final class Elected implements Runs, Campaign.Office {
     private final DefaultController<?> controller;
     private final Leases leases;
+    private final CacheHealth cache;
     private final Campaign campaign;
-    private volatile @Nullable Term term;
 
     Elected(
         DefaultController<?> controller, Facts facts, Leases leases, Duration ttl, Parts parts) {
+      ControllerContext<?> context = controller.context;
       this.controller = controller;
       this.leases = leases;
-      String name = "controllers/" + controller.context.spec().name();
-      this.campaign =
-          new Campaign(leases, facts, controller.context.time(), name, ttl, parts.office(this));
+      this.cache = new CacheHealth(context.informer(), CacheHealth.MAX_AGE);
+      Campaign.Seat seat =
+          new Campaign.Seat(context.owner(), "controllers/" + context.spec().name(), ttl);
+      this.campaign = new Campaign(leases, facts, context.time(), seat, parts.office(this));
     }
 
     @Override
+    @SuppressWarnings("FutureReturnValueIgnored") // the campaign also checks regularly
     public void begin() {
       campaign.begin();
+      controller.context.informer().atLeast(0).thenRun(campaign::check);
     }
 
     @Override
     public CompletableFuture<?> begin(Term next) {
-      term = next;
-      return controller.begin(new Mandate.OfLease(next, leases));
+      return controller.begin(new Mandate.OfLease(next, leases, cache));
     }
 
     @Override
-    public void end() {
-      Term now = term;
-      controller.end(now != null && now.lease().state() == LeaseState.LOST);
+    public void end(boolean interrupt) {
+      controller.end(interrupt);
+    }
+
+    @Override
+    public Optional<String> obstacle() {
+      return controller.closed ? Optional.empty() : cache.obstacle().or(controller::termObstacle);
     }
 
     @Override
     public ElectorStatus status() {
       return campaign.status();
+    }
+
+    @Override
+    public CacheHealth cache() {
+      return cache;
+    }
+
+    @Override
+    public boolean isReady() {
+      return campaign.isReady();
+    }
+
+    @Override
+    public List<Problem> problems() {
+      return campaign.problems();
     }
 
     @Override
@@ -189,58 +264,114 @@ final class DefaultController<T> implements Controller {
 
   /** Each process for itself: one term, or another after a restore of the store. */
   static final class Everywhere implements Runs {
+    private static final String STEP = "reconcile";
+
     private final DefaultController<?> controller;
+    private final CacheHealth cache;
     private final Mandate mandate;
     private final CompletableFuture<@Nullable Void> stopped = new ClientFuture<>();
+    private boolean inTerm;
+    private long terms;
     private boolean closing;
 
     Everywhere(DefaultController<?> controller, Facts facts, Duration maxAge) {
       this.controller = controller;
-      this.mandate = new Mandate.OfEachProcess(facts, maxAge);
+      this.cache = new CacheHealth(controller.context.informer(), maxAge);
+      this.mandate = new Mandate.OfEachProcess(facts, cache);
     }
 
     @Override
-    @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next term
+    @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next term
     public void begin() {
-      controller.begin(mandate).whenComplete((done, failure) -> over());
+      long number;
+      synchronized (this) {
+        if (closing) {
+          return;
+        }
+        inTerm = true;
+        number = ++terms;
+      }
+      controller.context.time().schedule(Campaign.CAMPAIGN_PAUSE_NANOS, () -> lasted(number));
+      controller.begin(mandate).whenComplete((done, failure) -> over(failure));
+      if (isClosing()) {
+        controller.end(false);
+      }
     }
 
-    private void over() {
-      boolean last;
+    private synchronized boolean isClosing() {
+      return closing;
+    }
+
+    private void lasted(long number) {
       synchronized (this) {
-        last = closing;
+        if (!inTerm || number != terms) {
+          return;
+        }
       }
-      if (last) {
+      controller.steps.succeeded(STEP);
+    }
+
+    private void over(@Nullable Throwable failure) {
+      synchronized (this) {
+        inTerm = false;
+      }
+      if (isClosing()) {
         stopped.complete(null);
-      } else {
-        controller.context.time().schedule(Campaign.FIRST_PAUSE_NANOS, this::beginAgain);
+        return;
       }
-    }
-
-    private void beginAgain() {
-      boolean last;
-      synchronized (this) {
-        last = closing;
-      }
-      if (!last) {
-        begin();
-      }
+      BackgroundSteps steps = controller.steps;
+      int failures = failure == null ? 1 : steps.failed(STEP, ApplicationCode.unwrap(failure));
+      long delay =
+          steps.backoffNanos(failures, Campaign.FIRST_PAUSE_NANOS, Campaign.CAMPAIGN_PAUSE_NANOS);
+      controller.context.time().schedule(delay, this::begin);
     }
 
     @Override
-    public synchronized ElectorStatus status() {
-      return new ElectorStatus(
-          closing ? ElectorState.CLOSED : ElectorState.LEADING,
-          OptionalLong.empty(),
-          Optional.empty());
+    public ElectorStatus status() {
+      if (isClosing()) {
+        return new ElectorStatus(ElectorState.CLOSED, OptionalLong.empty(), Optional.empty());
+      }
+      Optional<String> trouble =
+          cache
+              .obstacle()
+              .or(controller::termObstacle)
+              .or(() -> controller.steps.problems().stream().findFirst().map(Problem::toString));
+      return new ElectorStatus(ElectorState.LEADING, OptionalLong.empty(), trouble);
+    }
+
+    @Override
+    public CacheHealth cache() {
+      return cache;
+    }
+
+    @Override
+    public boolean isReady() {
+      synchronized (this) {
+        if (closing || !inTerm) {
+          return false;
+        }
+      }
+      return mandate.allows() && controller.termObstacle().isEmpty();
+    }
+
+    @Override
+    public List<Problem> problems() {
+      return List.of();
     }
 
     @Override
     public CompletableFuture<?> stop() {
+      boolean idle;
       synchronized (this) {
         closing = true;
+        idle = !inTerm;
       }
-      controller.end(false);
+      if (idle) {
+        stopped.complete(null);
+      } else {
+        controller.end(false);
+        controller.context.time().schedule(Campaign.DRAIN_NANOS, () -> controller.end(true));
+      }
       return stopped.copy();
     }
   }

@@ -4,6 +4,7 @@ package dev.stele.client.internal.controller;
 import dev.stele.client.controller.Elector;
 import dev.stele.client.controller.Leader;
 import dev.stele.client.controller.Term;
+import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.call.ClientFuture;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -13,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /** A {@link Campaign} whose terms are one call of a leader each. */
 final class DefaultElector implements Elector {
-  /** The longest that closing waits for work to return. */
-  static final long CLOSE_SECONDS = 30;
+  /** The longest that closing waits: for work to drain, and then to heed its interrupt. */
+  static final long CLOSE_NANOS = Campaign.DRAIN_NANOS + 2 * Campaign.HEED_NANOS;
 
   private final Campaign campaign;
 
@@ -29,17 +30,17 @@ final class DefaultElector implements Elector {
 
   @Override
   public void close() {
-    await(campaign.stop(), CLOSE_SECONDS);
+    await(campaign.stop(), CLOSE_NANOS);
   }
 
   /** Waits for the end of work. An interrupt ends the wait and stays set. */
-  static void await(CompletableFuture<?> stopped, long seconds) {
+  static void await(CompletableFuture<?> stopped, long nanos) {
     try {
-      stopped.get(seconds, TimeUnit.SECONDS);
+      stopped.get(nanos, TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (TimeoutException e) {
-      // The status says that work goes on, and the lease ends with its TTL.
+      // The campaign has logged it and stopped renewing the lease.
     } catch (ExecutionException e) {
       throw new IllegalStateException(e);
     }
@@ -67,17 +68,17 @@ final class DefaultElector implements Elector {
     }
 
     private void lead(Term term, CompletableFuture<@Nullable Void> returned) {
-      try {
-        leader.lead(term);
+      Throwable failure = ApplicationCode.run(() -> leader.lead(term));
+      if (failure == null) {
         returned.complete(null);
-      } catch (Throwable e) {
-        // Whatever it is: the process would never lead again.
-        returned.completeExceptionally(e);
+      } else {
+        returned.completeExceptionally(failure);
       }
     }
 
+    /** A leader has no other way to learn that its term ends, so it is always interrupted. */
     @Override
-    public synchronized void end() {
+    public synchronized void end(boolean interrupt) {
       if (running != null) {
         running.interrupt();
       }

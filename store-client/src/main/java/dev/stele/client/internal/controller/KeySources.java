@@ -4,28 +4,26 @@ package dev.stele.client.internal.controller;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Selector;
-import dev.stele.client.informer.Change;
 import dev.stele.client.informer.InformerBuilder;
-import dev.stele.client.internal.log.Log;
+import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.kind.FactKind;
-import dev.stele.client.kind.Kinds;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a controller selects, and which of its keys each fact belongs to. Filled, then only read.
  */
 final class KeySources {
-  private static final Log LOG = Log.of(KeySources.class);
-
-  private final String kind;
+  private final FactKind<?> kind;
   private final String namePrefix;
-  private final List<Source<?>> sources = new ArrayList<>();
+  private final List<Source> sources = new ArrayList<>();
 
   /**
    * Sources of one.
@@ -34,86 +32,112 @@ final class KeySources {
    * @param namePrefix what the names of all its keys begin with
    */
   KeySources(FactKind<?> kind, String namePrefix) {
-    this.kind = kind.name();
+    this.kind = kind;
     this.namePrefix = namePrefix;
     ownNames(kind, namePrefix);
   }
 
   /** Facts that belong to the key of the same name. */
-  void ownNames(FactKind<?> kind, String prefix) {
-    sources.add(
-        new Source<>(kind, Kinds.raw(kind.name()), prefix, fact -> Set.of(fact.key().name())));
+  void ownNames(FactKind<?> selected, String prefix) {
+    sources.add(new Source(selected, prefix, null));
   }
 
   /** Facts that belong to the keys that {@code names} finds. */
-  <S> void names(FactKind<S> kind, String prefix, Function<? super Fact<S>, Set<String>> names) {
-    sources.add(new Source<>(kind, kind, prefix, names));
+  <S> void names(
+      FactKind<S> selected, String prefix, Function<? super Fact<S>, Set<String>> names) {
+    sources.add(new Source(selected, prefix, fact -> names.apply(Fact.decode(fact, selected))));
   }
 
   /**
    * Some facts.
    *
-   * @param selected with the codec that the application reads them by
-   * @param kind with the codec that {@code names} needs
+   * @param mapping application code; null if a fact belongs to the key of the same name
    */
-  private record Source<S>(
-      FactKind<?> selected,
-      FactKind<S> kind,
-      String prefix,
-      Function<? super Fact<S>, Set<String>> names) {
+  private record Source(
+      FactKind<?> kind, String prefix, @Nullable Function<Fact<byte[]>, Set<String>> mapping) {
     boolean has(FactKey<?> key) {
       return key.text().startsWith(kind.name() + "/" + prefix);
     }
-
-    /** The application's function may throw anything, and the other changes are to be seen. */
-    Set<String> namesOf(Fact<byte[]> fact) {
-      try {
-        return names.apply(Fact.decode(fact, kind));
-      } catch (RuntimeException | Error e) {
-        LOG.atWarn()
-            .setCause(e)
-            .addKeyValue("fact", fact.key())
-            .addKeyValue("revision", fact.modRevision())
-            .log("a fact wakes no key, since what finds its names threw");
-        return Set.of();
-      }
-    }
   }
+
+  /**
+   * Names that application code returned.
+   *
+   * @param valid those that are keys of this controller
+   * @param failure why some or all are missing; null if none is
+   */
+  record Names(Set<String> valid, @Nullable Throwable failure) {}
 
   void select(InformerBuilder informer) {
-    sources.forEach(source -> informer.select(source.selected(), source.prefix()));
+    sources.forEach(source -> informer.select(source.kind(), source.prefix()));
   }
 
-  /** The keys that changes wake: those of the facts as they were, and as they are. */
-  Set<String> woken(Collection<Change> changes) {
-    Set<String> names = new LinkedHashSet<>();
-    for (Change change : changes) {
-      addNames(change.before(), names);
-      addNames(change.after(), names);
-    }
-    return names;
+  /** Whether the controller selects facts of this kind. */
+  boolean selects(FactKind<?> other) {
+    return sources.stream().anyMatch(source -> source.kind().name().equals(other.name()));
   }
 
-  /** All keys that facts belong to. */
-  Set<String> all(Iterable<Fact<byte[]>> facts) {
-    Set<String> names = new LinkedHashSet<>();
-    facts.forEach(fact -> addNames(Optional.of(fact), names));
-    return names;
-  }
-
-  private void addNames(Optional<Fact<byte[]>> fact, Set<String> to) {
-    if (fact.isPresent()) {
-      for (Source<?> source : sources) {
-        if (source.has(fact.get().key())) {
-          source.namesOf(fact.get()).stream().filter(this::isOurs).forEach(to::add);
-        }
+  /** Whether a fact belongs to the controller's key of the same name. */
+  boolean isOwned(FactKey<?> fact) {
+    for (Source source : sources) {
+      if (source.mapping() == null && source.has(fact)) {
+        return isOurs(fact.name());
       }
     }
+    return false;
+  }
+
+  /** Whether application code finds the keys of a fact. */
+  boolean isMapped(FactKey<?> fact) {
+    for (Source source : sources) {
+      if (source.mapping() != null && source.has(fact)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** The keys that application code finds for a fact. May block. */
+  Names mapped(Optional<Fact<byte[]>> fact) {
+    Set<String> all = new LinkedHashSet<>();
+    Throwable failure = null;
+    for (Source source : sources) {
+      Function<Fact<byte[]>, Set<String>> mapping = source.mapping();
+      if (mapping != null && fact.isPresent() && source.has(fact.get().key())) {
+        Names some = ours(() -> mapping.apply(fact.get()));
+        all.addAll(some.valid());
+        failure = failure == null ? some.failure() : failure;
+      }
+    }
+    return new Names(all, failure);
+  }
+
+  /** Calls application code for names. Null means none, and a bad name costs only itself. */
+  Names ours(Callable<@Nullable Set<String>> code) {
+    Set<String> valid = new LinkedHashSet<>();
+    Throwable failure =
+        ApplicationCode.run(
+            () -> {
+              RuntimeException invalid = null;
+              for (String name : Objects.requireNonNullElse(code.call(), Set.<String>of())) {
+                try {
+                  if (isOurs(Objects.requireNonNull(name, "a name is null"))) {
+                    valid.add(FactKey.of(kind, name).name());
+                  }
+                } catch (RuntimeException e) {
+                  invalid = e;
+                }
+              }
+              if (invalid != null) {
+                throw invalid;
+              }
+            });
+    return new Names(valid, failure);
   }
 
   /** The facts that the controller's keys are of. */
   Selector own() {
-    return Selector.prefix(kind + "/" + namePrefix);
+    return Selector.prefix(kind.name() + "/" + namePrefix);
   }
 
   /** Whether a key of this name is one of the controller's. */

@@ -5,9 +5,7 @@ import dev.stele.client.Facts;
 import dev.stele.client.LeaseState;
 import dev.stele.client.Leases;
 import dev.stele.client.controller.Term;
-import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.call.ClientFuture;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /** What allows a controller to act. */
@@ -18,14 +16,14 @@ interface Mandate {
   /** Writes that take effect under this mandate only. */
   Facts facts();
 
-  /** Whether a pass may begin now, with this state. */
-  boolean allows(InformerView view);
+  /** Whether a pass may begin now. */
+  boolean allows();
 
   /** Asks the store whether somebody else acts by now. */
   CompletableFuture<Boolean> isOver();
 
   /** One process at a time. */
-  record OfLease(Term term, Leases leases) implements Mandate {
+  record OfLease(Term term, Leases leases, CacheHealth cache) implements Mandate {
     @Override
     public long token() {
       return term.lease().token();
@@ -37,8 +35,8 @@ interface Mandate {
     }
 
     @Override
-    public boolean allows(InformerView view) {
-      return term.lease().state() == LeaseState.HELD;
+    public boolean allows() {
+      return term.lease().state() == LeaseState.HELD && cache.obstacle().isEmpty();
     }
 
     @Override
@@ -50,15 +48,15 @@ interface Mandate {
   }
 
   /** Each process for itself, as long as what it sees is not too old. */
-  record OfEachProcess(Facts facts, Duration maxAge) implements Mandate {
+  record OfEachProcess(Facts facts, CacheHealth cache) implements Mandate {
     @Override
     public long token() {
       return 0;
     }
 
     @Override
-    public boolean allows(InformerView view) {
-      return view.age().compareTo(maxAge) <= 0;
+    public boolean allows() {
+      return cache.isYoungEnough();
     }
 
     @Override

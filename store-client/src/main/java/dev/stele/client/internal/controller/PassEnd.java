@@ -10,8 +10,6 @@ import dev.stele.client.error.UnavailableException;
 import dev.stele.client.error.WrongEpochException;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /** What the end of a pass means for its key. */
@@ -48,16 +46,6 @@ enum PassEnd {
       return FENCED;
     }
     return thrown == null ? DONE : FAILED;
-  }
-
-  /** What a future was asked for and failed with, however it was waited for. */
-  static @Nullable Throwable cause(@Nullable Throwable thrown) {
-    Throwable cause = thrown;
-    while ((cause instanceof CompletionException || cause instanceof ExecutionException)
-        && cause.getCause() != null) {
-      cause = cause.getCause();
-    }
-    return cause;
   }
 
   /** The revision that a conflict names; 0 when it names none. */

@@ -3,89 +3,100 @@ package dev.stele.client.internal.controller;
 
 import dev.stele.client.ClaimHandle;
 import dev.stele.client.Claims;
-import dev.stele.client.Compare;
+import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
+import dev.stele.client.LeaseRef;
 import dev.stele.client.LeaseState;
-import dev.stele.client.controller.Job;
+import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.Term;
 import dev.stele.client.controller.Worker;
 import dev.stele.client.controller.Workers;
-import dev.stele.client.controller.WorkersBuilder;
+import dev.stele.client.error.FencedException;
 import dev.stele.client.error.PoolExhaustedException;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.SteleException;
 import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Informer;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Claim;
 import dev.stele.client.kind.Kinds;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes items of a pool for as long as it has a lease, and asks for more when one becomes idle. A
- * failed item is kept through its pause: given back, it would be the first that is handed out
- * again. Thread-safe; no lock is held while others are called.
+ * Takes items of a pool for as long as it has a lease, and asks for more when one becomes idle. The
+ * cache only says when to ask, so workers continue without it, by polling. Thread-safe; no lock is
+ * held while others are called.
  */
 final class PoolWorkers implements Workers, Campaign.Office {
-  /** What would be missed by the informer is found after this long. */
+  /** What the informer misses is found after this long. */
   static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
-  private static final Log LOG = Log.of(PoolWorkers.class);
+  /** So many items may wait for their failure record without occupying a place. */
+  static final int MAX_PARKED = 1_000;
+
+  private static final String TAKE = "take an item";
 
   private final Setting setting;
-  private final Worker worker;
   private final Informer informer;
-  private final Set<Item> items = new LinkedHashSet<>();
-  private @Nullable Campaign campaign;
-  private @Nullable Term term;
-  private CompletableFuture<@Nullable Void> over = new ClientFuture<>();
-  private boolean asking;
-  private boolean ending;
-  private long idleChanges;
+  private final Campaign campaign;
+  private volatile @Nullable Shift shift;
+  private volatile boolean closed;
 
-  /** What the application has said, and what the workers are put together from. */
+  /**
+   * What the application has said, and what the workers are put together from.
+   *
+   * @param facts without a guard
+   * @param givenUp counts the items that were given up
+   */
   record Setting(
       String pool,
       int concurrency,
       int attempts,
+      Worker worker,
       Claims claims,
+      Facts facts,
       Scheduler time,
-      WorkThreads threads) {}
+      WorkThreads threads,
+      BackgroundSteps steps,
+      AtomicLong givenUp) {}
+
+  /** Makes the campaign for the leases of these workers. */
+  interface CampaignFactory {
+    Campaign of(Campaign.Office office);
+  }
 
   /**
    * Workers that have no lease yet.
    *
    * @param informer of the pool's claims
    */
-  PoolWorkers(Setting setting, Worker worker, Informer informer) {
+  PoolWorkers(Setting setting, Informer informer, CampaignFactory campaigns) {
     this.setting = setting;
-    this.worker = worker;
     this.informer = informer;
+    this.campaign = campaigns.of(this);
   }
 
-  /** Begins to work under the leases of {@code elected}. */
-  void begin(Campaign elected) {
-    synchronized (this) {
-      campaign = elected;
-    }
+  void begin() {
     informer.listen(this::changed);
-    elected.begin();
+    campaign.begin();
   }
 
   private void changed(List<Change> changes) {
-    if (changes.stream().anyMatch(PoolWorkers::isIdle)) {
-      synchronized (this) {
-        idleChanges++;
-      }
-      fill();
+    Shift now = shift;
+    if (now != null && (now.limited || changes.stream().anyMatch(PoolWorkers::isIdle))) {
+      now.mayHaveItems();
     }
   }
 
@@ -101,270 +112,219 @@ final class PoolWorkers implements Workers, Campaign.Office {
   }
 
   @Override
-  public CompletableFuture<?> begin(Term next) {
-    CompletableFuture<@Nullable Void> ends = new ClientFuture<>();
-    synchronized (this) {
-      term = next;
-      over = ends;
-      ending = false;
-      asking = false;
-    }
-    fill();
-    return ends;
-  }
-
-  /** Asks for one more item, if there is a place for it. */
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next step
-  private void fill() {
-    Term now;
-    long seen;
-    CompletableFuture<?> its;
-    synchronized (this) {
-      its = over;
-      now = term;
-      if (now == null || ending || asking || items.size() >= setting.concurrency()) {
-        return;
-      }
-      asking = true;
-      seen = idleChanges;
-    }
-    setting
-        .claims()
-        .next(setting.pool(), now.lease())
-        .whenComplete((claim, failure) -> taken(now, its, seen, claim, failure));
-  }
-
-  /**
-   * The store has answered.
-   *
-   * @param its ends with the term that asked
-   * @param seen how often claims had become idle by then
-   */
-  private void taken(
-      Term by,
-      CompletableFuture<?> its,
-      long seen,
-      @Nullable ClaimHandle claim,
-      @Nullable Throwable failure) {
-    boolean late;
-    boolean more;
-    synchronized (this) {
-      boolean other = its != over;
-      late = other || ending;
-      asking = other && asking;
-      more = idleChanges != seen;
-    }
-    if (claim != null) {
-      if (late) {
-        claim.close();
-      } else {
-        start(new Item(by, claim));
-        fill();
-      }
-    } else if (!late) {
-      boolean exhausted = PassEnd.cause(failure) instanceof PoolExhaustedException;
-      if (exhausted && more) {
-        fill();
-      } else {
-        setting.time().schedule(exhausted ? LOOK_NANOS : PAUSE_NANOS, this::fill);
-      }
-    }
-  }
-
-  @SuppressWarnings("FutureReturnValueIgnored") // a lost item interrupts its work
-  private void start(Item item) {
-    synchronized (this) {
-      items.add(item);
-    }
-    item.claim.lost().thenRun(item::interrupt);
-    if (item.epoch() > WorkersBuilder.MAX_OWNERS) {
-      giveUp(item, WorkersBuilder.MAX_OWNERS + " owners had it, and none has done it");
-    } else {
-      run(item);
-    }
-  }
-
-  private void run(Item item) {
-    boolean stops;
-    synchronized (this) {
-      stops = ending;
-    }
-    if (stops) {
-      end(item, item.claim.release());
-      return;
-    }
-    try {
-      item.startedOn(setting.threads().start(() -> work(item)));
-    } catch (RuntimeException | Error noThread) {
-      failed(item, noThread);
-    }
-  }
-
-  private void work(Item item) {
-    try {
-      worker.work(item);
-    } catch (Throwable e) {
-      // Whatever it is, it costs this item only.
-      failed(item, e);
-      return;
-    }
-    end(item, item.claim.retire());
-  }
-
-  private void failed(Item item, Throwable failure) {
-    boolean stops;
-    synchronized (this) {
-      stops = ending;
-    }
-    if (stops || item.claim.state() == ClaimHandle.State.LOST) {
-      end(item, item.claim.release());
-      return;
-    }
-    LOG.atWarn()
-        .setCause(failure)
-        .addKeyValue("pool", setting.pool())
-        .addKeyValue("item", item.item())
-        .addKeyValue("epoch", item.epoch())
-        .addKeyValue("attempt", item.attempt())
-        .log("an item of a pool has failed");
-    if (item.attempt() >= setting.attempts()) {
-      giveUp(item, String.valueOf(failure));
-    } else {
-      long pause = KeyQueue.pauseNanos(item.attempt(), setting.time().random());
-      item.attempts.incrementAndGet();
-      setting.time().schedule(pause, () -> run(item));
-    }
-  }
-
-  /** Says why, and then retires it. If nothing can be said, it is left to the next owner. */
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next step
-  private void giveUp(Item item, String reason) {
-    FactKey<String> key =
-        FactKey.of(ControlKind.KIND, "failed/" + setting.pool() + "/" + item.item());
-    String escaped = reason.replaceAll("[\\p{Cntrl}\"\\\\]", " ");
-    String body = "{\"epoch\":" + item.epoch() + ",\"reason\":\"" + escaped + "\"}";
-    item.facts()
-        .put(key, body)
-        .whenComplete(
-            (written, failure) ->
-                end(item, failure == null ? item.claim.retire() : item.claim.release()));
-  }
-
-  /** Its place is free once the store knows what became of it, or can't be told. */
-  @SuppressWarnings("FutureReturnValueIgnored") // what comes of it leads to the next step
-  private void end(Item item, CompletableFuture<Long> told) {
-    told.whenComplete(
-        (revision, failure) -> {
-          boolean last;
-          CompletableFuture<@Nullable Void> ends;
-          synchronized (this) {
-            items.remove(item);
-            last = ending && items.isEmpty();
-            ends = over;
-          }
-          if (last) {
-            ends.complete(null);
-          } else {
-            fill();
-          }
-        });
+  public CompletableFuture<?> begin(Term term) {
+    Shift next = new Shift(term);
+    shift = next;
+    next.poll();
+    return next.over;
   }
 
   @Override
-  public void end() {
-    Term now;
-    boolean idle;
-    CompletableFuture<@Nullable Void> ends;
-    synchronized (this) {
-      now = term;
-      ending = true;
-      idle = items.isEmpty();
-      ends = over;
+  public void end(boolean interrupt) {
+    Shift now = shift;
+    if (now != null) {
+      now.end(interrupt);
     }
-    if (idle) {
-      ends.complete(null);
-    } else if (now != null && now.lease().state() != LeaseState.LOST) {
-      setting
-          .time()
-          .schedule(TimeUnit.SECONDS.toNanos(DefaultElector.CLOSE_SECONDS), this::interruptAll);
-    } else {
-      interruptAll();
-    }
-  }
-
-  private void interruptAll() {
-    List<Item> left;
-    synchronized (this) {
-      left = ending ? List.copyOf(items) : List.of();
-    }
-    left.forEach(Item::interrupt);
   }
 
   @Override
-  public synchronized int running() {
-    return items.size();
+  public int running() {
+    Shift now = shift;
+    return now == null ? 0 : now.size();
+  }
+
+  @Override
+  public WorkersStatus status() {
+    List<Problem> problems = new ArrayList<>(campaign.problems());
+    problems.addAll(setting.steps().problems());
+    if (!closed) {
+      new CacheHealth(informer, CacheHealth.MAX_AGE).problem().ifPresent(problems::add);
+    }
+    return new WorkersStatus(campaign.status(), running(), setting.givenUp().get(), problems);
   }
 
   @Override
   public void close() {
-    Campaign elected;
-    synchronized (this) {
-      elected = campaign;
-    }
-    if (elected != null) {
-      DefaultElector.await(elected.stop(), DefaultElector.CLOSE_SECONDS + 2);
-    }
-    informer.close();
+    DefaultElector.await(stop(), DefaultElector.CLOSE_NANOS);
   }
 
-  /** An item that this process has. */
-  private static final class Item implements Job {
+  /** As {@link #close}, without waiting. */
+  CompletableFuture<?> stop() {
+    closed = true;
+    CompletableFuture<?> stopped = campaign.stop();
+    informer.close();
+    return stopped;
+  }
+
+  /** The work under one lease. */
+  private final class Shift implements PoolItem.Owner {
     private final Term term;
-    private final ClaimHandle claim;
-    private final AtomicInteger attempts = new AtomicInteger(1);
-    private WorkThreads.@Nullable Running thread;
+    private final CompletableFuture<@Nullable Void> over = new ClientFuture<>();
+    private final Set<PoolItem> items = new LinkedHashSet<>();
+    private final Set<PoolItem> parked = new HashSet<>();
+    private boolean asking;
+    private boolean exhausted;
+    private boolean ending;
 
-    Item(Term term, ClaimHandle claim) {
+    /** A request for an item had an unknown outcome: the lease may own claims without a job. */
+    private boolean unsure;
+
+    private boolean orphansDue;
+
+    /** The pool's rules allowed no further claim, so any change may make room. */
+    private volatile boolean limited;
+
+    Shift(Term term) {
       this.term = term;
-      this.claim = claim;
     }
 
-    private synchronized void startedOn(WorkThreads.Running started) {
-      thread = started;
-      if (claim.state() == ClaimHandle.State.LOST) {
-        started.interrupt();
+    /** The only timer of a shift. */
+    void poll() {
+      synchronized (this) {
+        if (ending) {
+          return;
+        }
+        orphansDue = unsure;
+      }
+      setting.time().schedule(LOOK_NANOS, this::poll);
+      releaseOrphans();
+      mayHaveItems();
+    }
+
+    void mayHaveItems() {
+      synchronized (this) {
+        exhausted = false;
+      }
+      fill();
+    }
+
+    /** Asks for one more item, if there is a place for it. */
+    @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
+    private void fill() {
+      synchronized (this) {
+        boolean full = items.size() - parked.size() >= setting.concurrency();
+        if (ending || asking || exhausted || full) {
+          return;
+        }
+        asking = true;
+        // Until the answer, or a change, says otherwise.
+        exhausted = true;
+      }
+      setting
+          .steps()
+          .retry(TAKE, () -> setting.claims().next(setting.pool(), term.lease()), this::isAnswer)
+          .whenComplete((claim, failure) -> taken(claim));
+    }
+
+    private boolean isAnswer(Throwable failure) {
+      boolean lost = failure instanceof FencedException && term.lease().state() == LeaseState.LOST;
+      limited = failure instanceof SteleException rule && rule.reason() == Reason.LIMIT_REACHED;
+      synchronized (this) {
+        unsure |= failure instanceof SteleException stele && stele.mayHaveHappened();
+        return ending || lost || limited || failure instanceof PoolExhaustedException;
       }
     }
 
-    private synchronized void interrupt() {
-      if (thread != null) {
-        thread.interrupt();
+    private void taken(@Nullable ClaimHandle claim) {
+      PoolItem item = claim == null ? null : new PoolItem(setting, term, claim, this);
+      boolean late;
+      synchronized (this) {
+        // In one step, so that no other thread sees a free place in between.
+        asking = false;
+        late = ending;
+        if (item != null && !late) {
+          items.add(item);
+          exhausted = false;
+        }
+      }
+      if (claim != null && late) {
+        claim.close();
+      } else if (item != null) {
+        item.start();
+      }
+      releaseOrphans();
+      fill();
+    }
+
+    /** Gives back claims that the store granted without this process hearing of it. */
+    @SuppressWarnings("FutureReturnValueIgnored") // the next poll finds what this misses
+    private void releaseOrphans() {
+      synchronized (this) {
+        if (!orphansDue || ending) {
+          return;
+        }
+      }
+      List<Fact<Claim>> owned = ownedInCache();
+      Set<FactKey<Claim>> known = new HashSet<>();
+      synchronized (this) {
+        if (asking) {
+          // One of them may be the answer that is in flight.
+          return;
+        }
+        orphansDue = false;
+        items.forEach(item -> known.add(item.key()));
+      }
+      for (Fact<Claim> claim : owned) {
+        if (!known.contains(claim.key())) {
+          setting.claims().release(claim.key(), claim.body().epoch(), term.lease().ref(), false);
+        }
       }
     }
 
-    @Override
-    public String item() {
-      return claim.grant().item();
+    private List<Fact<Claim>> ownedInCache() {
+      if (informer.status().state().isEmpty()) {
+        return List.of();
+      }
+      Optional<LeaseRef> lease = Optional.of(term.lease().ref());
+      return informer.view().list(Kinds.CLAIM, setting.pool() + "/").stream()
+          .filter(claim -> claim.lease().equals(lease))
+          .toList();
     }
 
     @Override
-    public long epoch() {
-      return claim.grant().epoch();
+    public synchronized boolean isEnding() {
+      return ending;
     }
 
     @Override
-    public int attempt() {
-      return attempts.get();
+    public void park(PoolItem item) {
+      synchronized (this) {
+        if (parked.size() < MAX_PARKED && items.contains(item)) {
+          parked.add(item);
+        }
+      }
+      fill();
     }
 
     @Override
-    public Facts facts() {
-      return term.facts();
+    public void settled(PoolItem item) {
+      boolean last;
+      synchronized (this) {
+        items.remove(item);
+        parked.remove(item);
+        last = ending && items.isEmpty();
+      }
+      if (last) {
+        over.complete(null);
+      } else {
+        mayHaveItems();
+      }
     }
 
-    @Override
-    public Compare stillOwned() {
-      return claim.stillOwned();
+    void end(boolean interrupt) {
+      List<PoolItem> left;
+      synchronized (this) {
+        ending = true;
+        left = List.copyOf(items);
+      }
+      if (left.isEmpty()) {
+        over.complete(null);
+      }
+      left.forEach(item -> item.stop(interrupt));
+    }
+
+    synchronized int size() {
+      return items.size();
     }
   }
 }

@@ -5,18 +5,21 @@ import dev.stele.client.Fact;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBatch;
 import dev.stele.client.WatchBuilder;
+import dev.stele.client.WatchEvent;
 import dev.stele.client.WatchInitial;
 import dev.stele.client.WatchListener;
 import dev.stele.client.WatchProgress;
 import dev.stele.client.WatchState;
 import dev.stele.client.WatchStatus;
+import dev.stele.client.error.SteleException;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.log.Log;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongFunction;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,12 +29,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReconcileReports implements WatchListener {
   private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
-  private static final long AGAIN_NANOS = TimeUnit.SECONDS.toNanos(10);
-  private static final int MAX_REASON = 1_024;
-  private static final Log LOG = Log.of(ReconcileReports.class);
+  private static final long FIRST_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final long LAST_RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
+  private static final String STEP = "report what it has reconciled";
 
-  private final LongFunction<WatchBuilder> watches;
+  private final Watches watches;
   private final Scheduler time;
+  private final BackgroundSteps steps;
+  private final ObjLongConsumer<String> wake;
   private final Map<String, OpenKey> open = new HashMap<>();
 
   /** Keys that were reconciled with a state that the watch has not reached yet. */
@@ -41,12 +46,18 @@ final class ReconcileReports implements WatchListener {
   private boolean due;
   private boolean closed;
   private long applied;
-  private String refusal = "";
+  private @Nullable Refusal refusal;
+
+  /** Makes a named watch of the controller's facts from a revision on. */
+  interface Watches {
+    WatchBuilder from(long revision);
+  }
 
   /** A key with changes that are not reconciled. */
   private static final class OpenKey {
     private final long first;
     private long last;
+    private boolean deleted;
     private @Nullable String stuck;
 
     OpenKey(long first) {
@@ -55,15 +66,24 @@ final class ReconcileReports implements WatchListener {
     }
   }
 
+  private record Refusal(long revision, String reason) {}
+
   /**
    * Reports that have not begun.
    *
-   * @param watches makes a named watch of the controller's facts from a revision on
    * @param keys those that the term begins with
+   * @param wake has a key reconciled at a revision or a later one
    */
-  ReconcileReports(LongFunction<WatchBuilder> watches, Scheduler time, Collection<String> keys) {
+  ReconcileReports(
+      Watches watches,
+      Scheduler time,
+      BackgroundSteps steps,
+      Collection<String> keys,
+      ObjLongConsumer<String> wake) {
     this.watches = watches;
     this.time = time;
+    this.steps = steps;
+    this.wake = wake;
     keys.forEach(name -> open.put(name, new OpenKey(1)));
   }
 
@@ -73,29 +93,52 @@ final class ReconcileReports implements WatchListener {
       if (closed) {
         return;
       }
+      watch = null;
     }
-    Watch begun = watches.apply(revision).restartWhenCompacted().start(this);
+    onStart(watches.from(revision).restartWhenCompacted().start(this));
+  }
+
+  @Override
+  public void onStart(Watch begun) {
     boolean over;
     synchronized (this) {
+      if (watch == begun) {
+        return;
+      }
       watch = begun;
       over = closed;
+      // A new watch has reported nothing.
+      applied = 0;
+      refusal = null;
     }
     if (over) {
       begun.close();
     }
-  }
-
-  @Override
-  public void onBatch(WatchBatch batch) {
-    batch.events().forEach(event -> changed(event.key().name(), batch.revision()));
     reportSoon();
   }
 
   @Override
-  public void onInitial(WatchInitial page) {
-    for (Fact<byte[]> fact : page.facts()) {
-      changed(fact.key().name(), fact.modRevision());
+  public void onBatch(WatchBatch batch) {
+    for (WatchEvent event : batch.events()) {
+      changed(event.key().name(), batch.revision(), event.type() == WatchEvent.Type.DELETE);
     }
+    reportSoon();
+  }
+
+  /** After a compaction. Only what changed since the watch's position is reconciled again. */
+  @Override
+  public void onInitial(WatchInitial page) {
+    long position = position();
+    for (Fact<byte[]> fact : page.facts()) {
+      if (fact.modRevision() > position) {
+        changed(fact.key().name(), fact.modRevision(), false);
+      }
+    }
+    reportSoon();
+  }
+
+  private synchronized long position() {
+    return watch == null ? 0 : watch.position();
   }
 
   @Override
@@ -105,24 +148,30 @@ final class ReconcileReports implements WatchListener {
 
   @Override
   public void onStatus(WatchStatus status) {
-    if (status.state() == WatchState.FAILED || status.state() == WatchState.COMPACTED) {
-      long from;
-      synchronized (this) {
-        if (closed || watch == null) {
-          return;
-        }
-        from = watch.position() + 1;
-      }
-      LOG.atWarn()
-          .addKeyValue("status", status)
-          .log("a controller can't report what it has reconciled, and tries again");
-      time.schedule(AGAIN_NANOS, () -> begin(from));
+    if (status.state() == WatchState.LIVE) {
+      steps.succeeded(STEP);
+    } else if (status.state() == WatchState.FAILED && !isClosed()) {
+      long from = position() + 1;
+      int failures = status.cause().map(cause -> steps.failed(STEP, cause)).orElse(1);
+      time.schedule(
+          steps.backoffNanos(failures, FIRST_RETRY_NANOS, LAST_RETRY_NANOS), () -> begin(from));
     }
   }
 
-  private synchronized void changed(String name, long revision) {
+  @Override
+  public void onReportRefused(SteleException reason) {
+    steps.failed(STEP, reason);
+  }
+
+  private synchronized boolean isClosed() {
+    return closed;
+  }
+
+  private synchronized void changed(String name, long revision, boolean deleted) {
     if (ahead.getOrDefault(name, 0L) < revision) {
-      open.computeIfAbsent(name, first -> new OpenKey(revision)).last = revision;
+      OpenKey key = open.computeIfAbsent(name, first -> new OpenKey(revision));
+      key.last = Math.max(key.last, revision);
+      key.deleted = deleted;
     }
   }
 
@@ -134,14 +183,17 @@ final class ReconcileReports implements WatchListener {
    */
   void reconciled(String name, long revision, @Nullable String stuck) {
     synchronized (this) {
-      OpenKey key = open.get(name);
       if (stuck != null) {
-        open.computeIfAbsent(name, first -> new OpenKey(revision)).stuck = name + ": " + stuck;
+        open.computeIfAbsent(name, first -> new OpenKey(revision)).stuck =
+            ApplicationCode.text(name + ": " + ApplicationCode.text(stuck));
       } else {
         ahead.put(name, revision);
-        if (key != null && key.last <= revision) {
-          open.remove(name);
-        }
+        open.computeIfPresent(
+            name,
+            (same, key) -> {
+              key.stuck = null;
+              return key.last <= revision ? null : key;
+            });
       }
     }
     reportSoon();
@@ -159,35 +211,65 @@ final class ReconcileReports implements WatchListener {
 
   private void report() {
     Watch now;
+    long position;
     long done;
-    OpenKey refused = null;
+    Refusal refused;
+    boolean behind;
+    Map<String, Long> deleted = new HashMap<>();
     synchronized (this) {
       due = false;
       now = watch;
-      if (closed || now == null || now.position() == 0) {
+      position = position();
+      if (closed || now == null || position == 0) {
         return;
       }
-      done = now.position();
-      ahead.values().removeIf(seen -> seen <= now.position());
-      for (OpenKey key : open.values()) {
+      done = position;
+      ahead.values().removeIf(seen -> seen <= position);
+      for (Map.Entry<String, OpenKey> entry : open.entrySet()) {
+        OpenKey key = entry.getValue();
         done = Math.min(done, key.first - 1);
-        if (key.stuck != null && (refused == null || key.first < refused.first)) {
-          refused = key;
+        if (key.deleted) {
+          key.deleted = false;
+          deleted.put(entry.getKey(), key.last);
         }
       }
-      boolean told = refused != null && refusal.equals(refused.stuck);
-      refusal = refused == null ? "" : String.valueOf(refused.stuck);
-      refused = told || (refused != null && refused.first > now.position()) ? null : refused;
       done = done > applied ? done : 0;
       applied = Math.max(applied, done);
+      refused = earliestRefusal();
+      behind = refused != null && refused.revision() > position;
+      boolean isNew = refused != null && !behind && !refused.equals(refusal);
+      refusal = behind ? null : refused;
+      refused = isNew ? refused : null;
     }
+    // The cache never shows a key that was created and deleted between two of its states.
+    deleted.forEach(wake::accept);
     if (done > 0) {
       now.applied(done);
     }
     if (refused != null) {
-      String why = String.valueOf(refused.stuck);
-      now.refused(refused.first, why.substring(0, Math.min(MAX_REASON, why.length())));
+      now.refused(refused.revision(), refused.reason());
     }
+    if (behind && awaitsProgress(position)) {
+      now.requestProgress();
+    }
+  }
+
+  /** Under the lock. What was reported as applied cannot be refused any more. */
+  private @Nullable Refusal earliestRefusal() {
+    OpenKey earliest = null;
+    for (OpenKey key : open.values()) {
+      if (key.stuck != null && (earliest == null || key.first < earliest.first)) {
+        earliest = key;
+      }
+    }
+    return earliest == null
+        ? null
+        : new Refusal(Math.max(earliest.first, applied + 1), String.valueOf(earliest.stuck));
+  }
+
+  /** Whether a stuck key saw a revision that the watch has not reached. */
+  private synchronized boolean awaitsProgress(long position) {
+    return open.values().stream().anyMatch(key -> key.stuck != null && key.first > position);
   }
 
   void close() {

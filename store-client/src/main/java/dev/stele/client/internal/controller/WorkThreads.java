@@ -64,7 +64,7 @@ public interface WorkThreads {
      *
      * @param name what their names begin with
      */
-    static SystemThreads named(String name) {
+    public static SystemThreads named(String name) {
       ThreadFactory virtual = virtual(name);
       if (virtual != null) {
         return new SystemThreads(work -> virtual.newThread(work).start());
@@ -144,7 +144,7 @@ public interface WorkThreads {
               now.runAlone();
             } catch (RuntimeException | Error e) {
               // Work tells of its failures itself. Whatever this is, the next one has to run.
-              LOG.atError().setCause(e).log("work of a controller threw");
+              LOG.atError().setCause(e).log("a work thread of the controller kit failed: " + e);
             }
           }
         } finally {

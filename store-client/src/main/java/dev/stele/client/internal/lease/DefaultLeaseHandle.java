@@ -187,6 +187,12 @@ final class DefaultLeaseHandle implements LeaseHandle {
   }
 
   @Override
+  public void stopRenewing() {
+    deadline.lose(LeaseLoss.RELEASED, "its holder stopped renewing it");
+    renewer.execute(() -> renewer.look(this));
+  }
+
+  @Override
   public CompletableFuture<LeaseChange> handOver(String to) {
     return end(LeaseLoss.HANDED_OVER, () -> calls.handOver(ref, to));
   }

@@ -3,12 +3,17 @@ package dev.stele.client.internal.controller;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.client.Fact;
 import dev.stele.client.Keys;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBatch;
 import dev.stele.client.WatchBuilder;
 import dev.stele.client.WatchEvent;
+import dev.stele.client.WatchInitial;
 import dev.stele.client.WatchProgress;
+import dev.stele.client.WatchState;
+import dev.stele.client.WatchStatus;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.concurrent.Scheduler;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -21,6 +26,7 @@ import org.junit.jupiter.api.Test;
 final class ReconcileReportsTest {
   private final List<String> told = new ArrayList<>();
   private final Deque<Runnable> later = new ArrayDeque<>();
+  private final List<String> woken = new ArrayList<>();
   private long position;
 
   private final Watch watch =
@@ -48,7 +54,13 @@ final class ReconcileReportsTest {
         SimulatedParts.instead(
             WatchBuilder.class,
             (proxy, method, arguments) -> method.getName().equals("start") ? watch : proxy);
-    ReconcileReports reports = new ReconcileReports(from -> builder, time, List.of(keys));
+    ReconcileReports reports =
+        new ReconcileReports(
+            from -> builder,
+            time,
+            new BackgroundSteps("controller test", time),
+            List.of(keys),
+            (name, revision) -> woken.add(name + "@" + revision));
     reports.begin(11);
     position = 10;
     return reports;
@@ -98,6 +110,47 @@ final class ReconcileReportsTest {
     assertThat(told()).containsExactly("applied [13]");
     position = 20;
     reports.onProgress(new WatchProgress(20, true, "n1"));
+    assertThat(told()).containsExactly("applied [20]");
+  }
+
+  @Test
+  void aKeyThatTheCacheNeverShowedIsWoken() {
+    ReconcileReports reports = begun();
+    change(reports, 11, "a");
+    change(reports, 12, "b");
+    reports.reconciled("b", 12, null);
+    assertThat(told()).containsExactly("applied [10]");
+    assertThat(woken).containsExactly("a@11");
+  }
+
+  @Test
+  void aKeyThatGetsStuckAheadOfTheWatchIsRefusedOnceTheWatchIsThere() {
+    ReconcileReports reports = begun();
+    reports.reconciled("a", 14, "no machine");
+    assertThat(told()).containsExactly("applied [10]", "requestProgress");
+    position = 14;
+    reports.onProgress(new WatchProgress(14, true, "n1"));
+    assertThat(told()).containsExactly("applied [13]", "refused [14, a: no machine]");
+  }
+
+  @Test
+  void aKeyThatGetsStuckAtAnAppliedRevisionRefusesTheNextOne() {
+    ReconcileReports reports = begun();
+    assertThat(told()).containsExactly("applied [10]");
+    reports.reconciled("a", 10, "no machine");
+    assertThat(told()).isEmpty();
+    position = 11;
+    reports.onProgress(new WatchProgress(11, true, "n1"));
+    assertThat(told()).containsExactly("refused [11, a: no machine]");
+  }
+
+  @Test
+  void aRelistAfterCompactionOpensNoUnchangedKey() {
+    ReconcileReports reports = begun();
+    Fact<byte[]> old = new Fact<>(Keys.raw("x/a"), new byte[0], 3, 3, 1, Optional.empty());
+    reports.onStatus(new WatchStatus(WatchState.COMPACTED, "n1", Optional.empty()));
+    reports.onInitial(new WatchInitial(20, List.of(old), true, true, "n1"));
+    position = 20;
     assertThat(told()).containsExactly("applied [20]");
   }
 

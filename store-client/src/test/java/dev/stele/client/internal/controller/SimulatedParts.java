@@ -21,6 +21,7 @@ import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerBuilder;
 import dev.stele.client.informer.InformerView;
+import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.replica.ReplicaSource;
 import io.micrometer.observation.ObservationRegistry;
@@ -250,7 +251,7 @@ public final class SimulatedParts implements Controllers.Parts {
       case UNKNOWN_REPEATED ->
           written.exceptionallyCompose(
               failure ->
-                  PassEnd.cause(failure) instanceof OutcomeUnknownException
+                  ApplicationCode.unwrap(failure) instanceof OutcomeUnknownException
                       ? facts.put(key, body, PutOptions.none())
                       : CompletableFuture.failedFuture(failure));
       default -> written;
@@ -335,8 +336,13 @@ public final class SimulatedParts implements Controllers.Parts {
       }
 
       @Override
-      public void end() {
-        controller.end();
+      public Optional<String> obstacle() {
+        return controller.obstacle();
+      }
+
+      @Override
+      public void end(boolean interrupt) {
+        controller.end(interrupt);
         boolean lost = term != null && term.lease().state() == LeaseState.LOST;
         if (lost == (bug == PlantedBug.TERM_BESIDE_THE_LAST)) {
           over.complete("");

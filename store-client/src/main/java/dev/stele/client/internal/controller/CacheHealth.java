@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.controller;
+
+import dev.stele.client.controller.Problem;
+import dev.stele.client.informer.Informer;
+import dev.stele.client.replica.ReplicaStatus;
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * Whether a cache is good enough to act on.
+ *
+ * @param maxAge the oldest state that is acceptable
+ */
+record CacheHealth(Informer informer, Duration maxAge) {
+  /** A watch leaves a silent node after 31 s, so a working cache never gets this old. */
+  static final Duration MAX_AGE = Duration.ofSeconds(45);
+
+  private static final String STEP = "keep its cache up to date";
+
+  /** Why the cache does not follow the store; empty while it does, or is loading. */
+  Optional<Problem> problem() {
+    return problem(informer.status());
+  }
+
+  private Optional<Problem> problem(ReplicaStatus status) {
+    return status
+        .trouble()
+        .or(
+            () ->
+                status
+                    .state()
+                    .map(ReplicaStatus.State::age)
+                    .filter(age -> age.compareTo(maxAge) > 0)
+                    .map(age -> "it is " + age.toSeconds() + " s old, the limit is " + maxAge))
+        .map(cause -> new Problem(STEP, 1, cause));
+  }
+
+  /** Whether there is a state within the age limit, even if the cache no longer follows. */
+  boolean isYoungEnough() {
+    return informer
+        .status()
+        .state()
+        .filter(state -> state.age().compareTo(maxAge) <= 0)
+        .isPresent();
+  }
+
+  /** Why nothing may be decided from the cache now; empty if it is loaded and up to date. */
+  Optional<String> obstacle() {
+    ReplicaStatus status = informer.status();
+    return problem(status)
+        .map(Problem::toString)
+        .or(
+            () ->
+                status.state().isEmpty() ? Optional.of("the cache is loading") : Optional.empty());
+  }
+}

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.controller;
+
+import dev.stele.client.ClaimHandle;
+import dev.stele.client.Compare;
+import dev.stele.client.FactKey;
+import dev.stele.client.Facts;
+import dev.stele.client.controller.Job;
+import dev.stele.client.controller.Term;
+import dev.stele.client.controller.WorkersBuilder;
+import dev.stele.client.error.CompareFailedException;
+import dev.stele.client.error.InvalidRequestException;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.SteleException;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.controller.PoolWorkers.Setting;
+import dev.stele.client.internal.log.Log;
+import dev.stele.client.kind.Claim;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An item that this process owns, from its first attempt until the store knows what became of it. A
+ * failed item is kept through its backoff: if it were given back, it would be the first that is
+ * handed out again. Thread-safe.
+ */
+final class PoolItem implements Job {
+  private static final Log LOG = Log.of(PoolItem.class);
+
+  private final Setting setting;
+  private final Term term;
+  private final ClaimHandle claim;
+  private final Owner owner;
+  private final AtomicInteger attempts = new AtomicInteger(1);
+  private final AtomicBoolean backingOff = new AtomicBoolean();
+  private @Nullable Task task;
+  private boolean interrupted;
+
+  /** The workers that count the item against their concurrency. */
+  interface Owner {
+    boolean isEnding();
+
+    /** The item only waits for its failure record: another one may have its place. */
+    void park(PoolItem item);
+
+    /** The item is no longer this process's. */
+    void settled(PoolItem item);
+  }
+
+  PoolItem(Setting setting, Term term, ClaimHandle claim, Owner owner) {
+    this.setting = setting;
+    this.term = term;
+    this.claim = claim;
+    this.owner = owner;
+  }
+
+  @SuppressWarnings("FutureReturnValueIgnored") // a lost item interrupts its work
+  void start() {
+    claim.lost().thenRun(() -> stop(true));
+    if (epoch() > WorkersBuilder.MAX_OWNERS) {
+      giveUp(WorkersBuilder.MAX_OWNERS + " owners had it, and none has done it");
+    } else {
+      run();
+    }
+  }
+
+  private boolean isWanted() {
+    return !owner.isEnding() && claim.state() != ClaimHandle.State.LOST;
+  }
+
+  private void run() {
+    if (!isWanted()) {
+      end(false);
+      return;
+    }
+    Task next = new Task(setting.time().nanoTime());
+    synchronized (this) {
+      task = next;
+      if (interrupted) {
+        next.interrupt();
+      }
+    }
+    Throwable noThread = next.start(setting.threads()::start, this::work);
+    if (noThread != null) {
+      failed(noThread);
+    }
+  }
+
+  private void work() {
+    Throwable failure = ApplicationCode.run(() -> setting.worker().work(this));
+    synchronized (this) {
+      task = null;
+    }
+    if (failure == null) {
+      end(true);
+    } else {
+      failed(failure);
+    }
+  }
+
+  private void failed(Throwable failure) {
+    if (!isWanted()) {
+      end(false);
+      return;
+    }
+    String reason = ApplicationCode.text(failure);
+    String count = attempt() + " of " + setting.attempts();
+    log().setCause(failure).log(subject("failed on") + " (attempt " + count + "): " + reason);
+    if (attempt() >= setting.attempts()) {
+      giveUp(reason);
+      return;
+    }
+    long pause = KeyQueue.pauseNanos(attempts.getAndIncrement(), setting.time().random());
+    backingOff.set(true);
+    setting.time().schedule(isWanted() ? pause : 0, this::endBackoff);
+  }
+
+  private void endBackoff() {
+    if (backingOff.getAndSet(false)) {
+      run();
+    }
+  }
+
+  /** The item is lost, or its workers are ending: it gets no further attempt. */
+  void stop(boolean interrupt) {
+    synchronized (this) {
+      interrupted |= interrupt;
+      if (interrupt && task != null) {
+        task.interrupt();
+      }
+    }
+    endBackoff();
+  }
+
+  /** Records why, and then retires the item. If the term ends first, the next owner has it. */
+  @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
+  private void giveUp(String reason) {
+    FactKey<String> key = FactKey.of(ControlKind.KIND, "failed/" + setting.pool() + "/" + item());
+    String escaped = reason.replaceAll("[\\p{Cntrl}\"\\\\]", " ");
+    String body = "{\"epoch\":" + epoch() + ",\"reason\":\"" + escaped + "\"}";
+    setting
+        .steps()
+        .retry("record the failure of item " + item(), () -> record(key, body), this::endsRecord)
+        .whenComplete(
+            (written, failure) -> {
+              boolean retire = failure == null || isInvalid(ApplicationCode.unwrap(failure));
+              if (retire) {
+                setting.givenUp().incrementAndGet();
+                String where = failure == null ? "see " + key : "the store refuses " + key;
+                log().setCause(failure).log(subject("gives up") + " (" + where + "): " + reason);
+              }
+              end(retire);
+            });
+  }
+
+  private CompletableFuture<?> record(FactKey<String> key, String body) {
+    return facts()
+        .put(key, body)
+        .exceptionallyCompose(
+            failure ->
+                isUnknownKind(ApplicationCode.unwrap(failure))
+                    ? ControlKind.ensure(setting.facts())
+                        .thenCompose(made -> facts().put(key, body))
+                    : ClientFuture.failed(failure));
+  }
+
+  private boolean endsRecord(Throwable failure) {
+    if (!isWanted() || Campaign.isGone(failure) || isInvalid(failure)) {
+      return true;
+    }
+    owner.park(this);
+    return false;
+  }
+
+  private static boolean isUnknownKind(Throwable failure) {
+    return failure instanceof SteleException stele && stele.reason() == Reason.UNKNOWN_KIND;
+  }
+
+  /** The same record would be refused again, for example because its key is too long. */
+  private static boolean isInvalid(Throwable failure) {
+    return failure instanceof InvalidRequestException && !isUnknownKind(failure);
+  }
+
+  /**
+   * Retires the item or gives it back. A retirement is retried even if the lease is lost by this
+   * process's clock: after an outage the store may still hold it, and the item is not done twice.
+   */
+  @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
+  private void end(boolean retire) {
+    AtomicInteger requests = new AtomicInteger();
+    setting
+        .steps()
+        .retry(
+            (retire ? "retire item " : "release item ") + item(),
+            () -> {
+              if (requests.getAndIncrement() == 0) {
+                return retire ? claim.retire() : claim.release();
+              }
+              return setting.claims().release(key(), epoch(), term.lease().ref(), retire);
+            },
+            // The end of the lease gives back an item, but does not retire it.
+            failure ->
+                Campaign.isGone(failure)
+                    || failure instanceof CompareFailedException
+                    || (!retire && owner.isEnding()))
+        .whenComplete(
+            (revision, failure) -> {
+              if (retire && failure != null) {
+                log()
+                    .log(
+                        subject("finished")
+                            + " but no longer owns it; unless an earlier request retired it, it"
+                            + " will run again: "
+                            + ApplicationCode.unwrap(failure));
+              }
+              owner.settled(this);
+            });
+  }
+
+  private Log.Entry log() {
+    return LOG.atWarn()
+        .addKeyValue("pool", setting.pool())
+        .addKeyValue("item", item())
+        .addKeyValue("epoch", epoch());
+  }
+
+  private String subject(String verb) {
+    return setting.steps().owner() + " " + verb + " item " + item();
+  }
+
+  FactKey<Claim> key() {
+    return claim.grant().key();
+  }
+
+  @Override
+  public String item() {
+    return claim.grant().item();
+  }
+
+  @Override
+  public long epoch() {
+    return claim.grant().epoch();
+  }
+
+  @Override
+  public int attempt() {
+    return attempts.get();
+  }
+
+  @Override
+  public Facts facts() {
+    return term.facts();
+  }
+
+  @Override
+  public Compare stillOwned() {
+    return claim.stillOwned();
+  }
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.controller;
+
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.BackgroundSteps;
+import dev.stele.client.internal.controller.ControllerContext.Sweep;
+import dev.stele.client.internal.controller.KeySources.Names;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Runs the sweep of a controller during one term, one call at a time. Thread-safe. */
+final class Sweeper {
+  private static final String STEP = "run its sweep";
+  private static final long FIRST_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final long LAST_RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  private final ControllerContext<?> context;
+  private final Sweep sweep;
+  private final BackgroundSteps steps;
+  private final Consumer<Set<String>> found;
+  private @Nullable Task running;
+  private boolean closed;
+
+  Sweeper(
+      ControllerContext<?> context,
+      Sweep sweep,
+      BackgroundSteps steps,
+      Consumer<Set<String>> found) {
+    this.context = context;
+    this.sweep = sweep;
+    this.steps = steps;
+    this.found = found;
+  }
+
+  void sweep() {
+    Task task = new Task(context.time().nanoTime());
+    synchronized (this) {
+      if (closed) {
+        return;
+      }
+      running = task;
+    }
+    Throwable noThread =
+        task.start(
+            context.threads()::start,
+            () -> ended(task, context.spec().sources().ours(sweep.names()::get)));
+    if (noThread != null) {
+      ended(task, new Names(Set.of(), noThread));
+    }
+  }
+
+  private void ended(Task task, Names names) {
+    synchronized (this) {
+      running = null;
+      if (closed) {
+        return;
+      }
+    }
+    found.accept(names.valid());
+    long everyNanos = ApplicationCode.nanos(sweep.every());
+    long delayNanos = everyNanos - task.ageNanos(context.time().nanoTime());
+    if (names.failure() == null) {
+      steps.succeeded(STEP);
+    } else {
+      int failures = steps.failed(STEP, names.failure());
+      delayNanos =
+          Math.min(everyNanos, steps.backoffNanos(failures, FIRST_RETRY_NANOS, LAST_RETRY_NANOS));
+    }
+    context.time().schedule(Math.max(0, delayNanos), this::sweep);
+  }
+
+  /** A sweep may take a minute or its interval, whichever is longer. */
+  void lookForHung() {
+    Task task;
+    synchronized (this) {
+      task = running;
+    }
+    long limitNanos = Math.max(Task.HUNG_NANOS, ApplicationCode.nanos(sweep.every()));
+    if (task != null && task.becomesHung(context.time().nanoTime(), limitNanos)) {
+      steps.failed(STEP, task.interruptAsHung(context.time().nanoTime()));
+    }
+  }
+
+  void close() {
+    Task task;
+    synchronized (this) {
+      closed = true;
+      task = running;
+    }
+    if (task != null) {
+      task.interrupt();
+    }
+  }
+}

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.controller;
+
+import dev.stele.client.Fact;
+import dev.stele.client.informer.Change;
+import dev.stele.client.internal.background.BackgroundSteps;
+import dev.stele.client.internal.controller.KeySources.Names;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Calls the {@code wakes} functions of a controller during one term. They are application code, so
+ * they run on a work thread: if one call blocks, another thread continues with the other facts.
+ * Thread-safe; no lock is held while others are called.
+ */
+final class WakeFunctions {
+  /** A call that takes longer no longer delays other facts. */
+  static final long SLOW_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  /** The most threads that may be blocked in such calls. */
+  static final int MAX_THREADS = 100;
+
+  private static final String START = "start a thread for its wakes functions";
+
+  private final ControllerContext<?> context;
+  private final BackgroundSteps steps;
+
+  /** One entry for each fact, so the selection bounds it. */
+  private final Map<String, Waiting> waiting = new LinkedHashMap<>();
+
+  private final Set<Caller> callers = new HashSet<>();
+  private @Nullable Caller current;
+  private boolean watching;
+  private boolean closed;
+
+  /** A change, and what receives the keys that it wakes. */
+  private record Waiting(Change change, Consumer<Set<String>> wake) {}
+
+  /** A thread that takes changes for as long as it is the current one. */
+  private static final class Caller {
+    private final Task task;
+    private long tookNanos;
+    private @Nullable String fact;
+
+    Caller(long nowNanos) {
+      this.task = new Task(nowNanos);
+      this.tookNanos = nowNanos;
+    }
+  }
+
+  WakeFunctions(ControllerContext<?> context, BackgroundSteps steps) {
+    this.context = context;
+    this.steps = steps;
+  }
+
+  /** Finds the keys that these changes wake, and gives them to {@code wake} later. */
+  void add(List<Change> changes, Consumer<Set<String>> wake) {
+    List<Change> mapped =
+        changes.stream().filter(change -> context.spec().sources().isMapped(change.key())).toList();
+    if (mapped.isEmpty()) {
+      return;
+    }
+    synchronized (this) {
+      for (Change change : mapped) {
+        waiting.compute(change.key().text(), (key, earlier) -> merged(earlier, change, wake));
+      }
+    }
+    start();
+  }
+
+  private static @Nullable Waiting merged(
+      @Nullable Waiting earlier, Change change, Consumer<Set<String>> wake) {
+    Optional<Fact<byte[]>> before = earlier == null ? change.before() : earlier.change().before();
+    return before.isEmpty() && change.after().isEmpty()
+        ? null
+        : new Waiting(new Change(change.key(), before, change.after()), wake);
+  }
+
+  private void start() {
+    Caller caller = new Caller(context.time().nanoTime());
+    boolean watches;
+    synchronized (this) {
+      if (closed || current != null || waiting.isEmpty() || callers.size() >= MAX_THREADS) {
+        return;
+      }
+      current = caller;
+      callers.add(caller);
+      watches = !watching;
+      watching = true;
+    }
+    if (watches) {
+      context.time().schedule(SLOW_NANOS, this::watch);
+    }
+    Throwable noThread = caller.task.start(context.threads()::start, () -> callAll(caller));
+    if (noThread == null) {
+      steps.succeeded(START);
+    } else {
+      steps.failed(START, noThread);
+      leave(caller);
+    }
+  }
+
+  private void callAll(Caller caller) {
+    for (Waiting next = take(caller); next != null; next = take(caller)) {
+      Change change = next.change();
+      Names before = context.spec().sources().mapped(change.before());
+      Names after = context.spec().sources().mapped(change.after());
+      String step = step(change.key().text());
+      Throwable failure = after.failure() == null ? before.failure() : after.failure();
+      if (failure != null) {
+        steps.failed(step, failure);
+      }
+      if (after.failure() == null) {
+        steps.forget(step);
+      }
+      Set<String> names = new LinkedHashSet<>(before.valid());
+      names.addAll(after.valid());
+      next.wake().accept(names);
+    }
+  }
+
+  private static String step(String fact) {
+    return "find the keys that " + fact + " wakes";
+  }
+
+  private synchronized @Nullable Waiting take(Caller caller) {
+    Iterator<Waiting> first = waiting.values().iterator();
+    if (closed || current != caller || !first.hasNext()) {
+      leave(caller);
+      return null;
+    }
+    Waiting next = first.next();
+    first.remove();
+    caller.tookNanos = context.time().nanoTime();
+    caller.fact = next.change().key().text();
+    return next;
+  }
+
+  private synchronized void leave(Caller caller) {
+    callers.remove(caller);
+    current = current == caller ? null : current;
+  }
+
+  /** Replaces a thread that is slow, and interrupts one that hangs. */
+  private void watch() {
+    long now = context.time().nanoTime();
+    List<Runnable> interrupts = new ArrayList<>();
+    boolean again;
+    synchronized (this) {
+      current = current != null && now - current.tookNanos >= SLOW_NANOS ? null : current;
+      for (Caller caller : callers) {
+        String fact = caller.fact;
+        if (now - caller.tookNanos >= Task.HUNG_NANOS
+            && fact != null
+            && caller.task.becomesHung(now, 0)) {
+          interrupts.add(() -> steps.failed(step(fact), caller.task.interruptAsHung(now)));
+        }
+      }
+      watching = !closed && !(callers.isEmpty() && waiting.isEmpty());
+      again = watching;
+    }
+    interrupts.forEach(Runnable::run);
+    if (again) {
+      context.time().schedule(SLOW_NANOS, this::watch);
+      start();
+    }
+  }
+
+  void close() {
+    List<Caller> left;
+    synchronized (this) {
+      closed = true;
+      waiting.clear();
+      left = List.copyOf(callers);
+    }
+    left.forEach(caller -> caller.task.interrupt());
+  }
+}
