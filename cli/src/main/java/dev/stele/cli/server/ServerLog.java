@@ -50,6 +50,11 @@ final class ServerLog {
 
   /** Sends everything that is logged to standard error from now on. */
   static void open(StoreConfig.Log settings, String nodeId) {
+    open(settings, nodeId, JournalEncoder.isStandardError(System.getenv("JOURNAL_STREAM")));
+  }
+
+  /** The same; with {@code journal}, each line starts with its priority. */
+  static void open(StoreConfig.Log settings, String nodeId, boolean journal) {
     LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
     context.reset();
     context.putProperty(NodeFields.NODE, nodeId);
@@ -57,7 +62,8 @@ final class ServerLog {
     appender.setContext(context);
     appender.setName("stderr");
     appender.setTarget("System.err");
-    appender.setEncoder(encoder(settings.format(), context));
+    Encoder<ILoggingEvent> encoder = encoder(settings.format(), context);
+    appender.setEncoder(journal ? new JournalEncoder(encoder) : encoder);
     appender.start();
     Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);
     Level level = Level.valueOf(settings.level().name());

@@ -35,12 +35,45 @@ final class ServerLogTest {
     assertThat(line.get("level").asText()).isEqualTo("WARN");
   }
 
+  @Test
+  void everyLineForTheJournalStartsWithItsPriority() {
+    assertThat(logged(LogFormat.JSON, true, ServerLogTest::warn)).startsWith("<4>{");
+    String lines =
+        logged(
+            LogFormat.TEXT,
+            true,
+            () -> {
+              LoggerFactory.getLogger("x.Any").info("ready");
+              LoggerFactory.getLogger("x.Any").error("failed", new IllegalStateException());
+            });
+    assertThat(lines).startsWith("<6>").endsWith("\n");
+    assertThat(lines.lines().skip(1)).hasSizeGreaterThan(2).allMatch(it -> it.startsWith("<3>"));
+  }
+
+  @Test
+  void anInheritedJournalVariableIsIgnored() {
+    assertThat(JournalEncoder.isStandardError("1:1")).isFalse();
+    assertThat(JournalEncoder.isStandardError(null)).isFalse();
+  }
+
   private static String logged(LogFormat format) {
+    return logged(format, false, ServerLogTest::warn);
+  }
+
+  private static String logged(LogFormat format, boolean journal, Runnable events) {
     PrintStream before = System.err;
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     System.setErr(new PrintStream(bytes, true, StandardCharsets.UTF_8));
     try {
-      ServerLog.open(new StoreConfig.Log(format, LogLevel.INFO), "n7");
+      ServerLog.open(new StoreConfig.Log(format, LogLevel.INFO), "n7", journal);
+      events.run();
+    } finally {
+      System.setErr(before);
+    }
+    return bytes.toString(StandardCharsets.UTF_8);
+  }
+
+  private static void warn() {
       LoggerFactory.getLogger("x.Any")
           .atWarn()
           .addKeyValue("node", "n7")
@@ -51,9 +84,5 @@ final class ServerLogTest {
           .log("one\ntwo");
       LoggerFactory.getLogger("org.apache.ratis.Chatty").info("what nobody needs");
       LoggerFactory.getLogger("x.Any").debug("too little");
-    } finally {
-      System.setErr(before);
-    }
-    return bytes.toString(StandardCharsets.UTF_8);
   }
 }
