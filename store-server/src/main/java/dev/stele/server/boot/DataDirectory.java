@@ -40,7 +40,7 @@ public final class DataDirectory implements AutoCloseable {
   /** Holds the native libraries that the program unpacks. */
   static final String LIBRARIES = "native";
 
-  private static final String LOCK_FILE = "lock";
+  static final String LOCK_FILE = "lock";
 
   private final Path root;
   private final FileChannel lock;
@@ -179,7 +179,7 @@ public final class DataDirectory implements AutoCloseable {
     return directory;
   }
 
-  private static FileChannel lock(Path root) throws IOException {
+  static FileChannel lock(Path root) throws IOException {
     FileChannel channel =
         FileChannel.open(
             root.resolve(LOCK_FILE),
@@ -223,6 +223,11 @@ public final class DataDirectory implements AutoCloseable {
 
   private static DataMarker created(Path root, String cluster, String node, Belonging belonging)
       throws IOException {
+    if (Files.exists(root.resolve(DataRestore.STAGING))) {
+      throw new DataDirectoryException(
+          "a restore into %s was interrupted. Run 'stele snapshot restore' again, or empty the directory."
+              .formatted(root));
+    }
     for (DataParts part : DataParts.values()) {
       if (part.hasData(root)) {
         throw new DataDirectoryException(

@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
+import java.nio.file.AccessDeniedException;
+import java.nio.file.LinkOption;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.HashSet;
+import java.util.Set;
 import dev.stele.server.boot.DataDirectory.DataParts;
 import dev.stele.server.boot.DataMarker.Belonging;
 import dev.stele.server.boot.NodeStarter.PartSettings;
@@ -35,13 +41,18 @@ import java.util.stream.Stream;
  * Creates a node's data directory from a snapshot. The node then starts on it as one of those that
  * form the new cluster.
  *
- * <p>The data are first written to a hidden folder beside the target. The folder is renamed once
- * the whole snapshot was read and everything is on the disk. So there is a complete directory or
- * none, whatever happens. What a crash leaves behind is removed by the next restore to the same
- * place.
+ * <p>Only the data directory itself has to be writable, so it may be a mount point or belong to a
+ * service user. The data are built in a hidden directory inside it and then moved up, the marker
+ * last. A node does not start while the hidden directory exists and the marker does not. The next
+ * restore removes what a crash left behind.
  */
 public final class DataRestore {
-  private static final String LOCK = "lock";
+  /** Where the data are built. */
+  static final String STAGING = ".restoring";
+
+  /** What a directory without data may contain. */
+  private static final Set<String> NO_DATA =
+      Set.of(DataDirectory.LOCK_FILE, DataDirectory.LIBRARIES, STAGING, "lost+found");
 
   private final StoreConfig config;
   private final LongConsumer progress;
@@ -60,6 +71,7 @@ public final class DataRestore {
     LOG,
     MARKER,
     SYNCED,
+    MOVED,
     NAMED
   }
 
@@ -85,22 +97,26 @@ public final class DataRestore {
 
   private Restored run(SnapshotRestore backup) throws IOException {
     requireOthers();
-    Path named = config.node().dataDir().toAbsolutePath().normalize();
-    Path target = Files.exists(named) ? named.toRealPath() : named;
-    requireFree(target);
-    Path beside = target.resolveSibling("." + target.getFileName() + ".restoring");
-    try (FileChannel lock = taken(target, beside)) {
+    Path target = config.node().dataDir().toAbsolutePath().normalize();
+    boolean created = Files.notExists(target);
+    if (!created) {
+      requireFree(target);
+    }
+    try (FileChannel lock = lock(target)) {
+      requireFree(target);
       try {
-        clear(beside);
-        Restored restored = fill(backup, beside);
-        name(beside, target);
+        clear(target);
+        Path staging = Files.createDirectory(target.resolve(STAGING));
+        DurableFiles.REAL.sync(target);
+        Restored restored = fill(backup, staging);
+        publish(staging, target);
         return restored;
       } catch (IOException | RuntimeException e) {
-        abandon(beside, e);
+        abandon(target, created, e);
         throw e;
       }
     } catch (StoreFault e) {
-      throw new DataDirectoryException(target + " can't be made: " + e.getMessage(), e);
+      throw new DataDirectoryException("cannot restore into " + target + ": " + e.getMessage(), e);
     }
   }
 
@@ -120,48 +136,48 @@ public final class DataRestore {
   }
 
   private static void requireFree(Path target) {
+    Set<String> allowed = new HashSet<>(NO_DATA);
+    if (isHalfMoved(target)) {
+      Stream.of(DataParts.values())
+          .forEach(part -> allowed.add(part.in(target).getFileName().toString()));
+    }
     try (Stream<Path> inside = Files.list(target)) {
-      if (inside.findAny().isPresent()) {
+      if (inside.anyMatch(each -> !allowed.contains(each.getFileName().toString()))) {
         throw new DataDirectoryException(
             target
-                + " is not empty, and nothing in it was touched. Restore into a new folder, or move"
-                + " this one away first.");
+                + " is not empty, and nothing in it was touched. Stop the node and move the"
+                + " contents away, or restore into another directory.");
       }
-      if (!Files.getFileStore(target).equals(Files.getFileStore(target.resolveSibling("")))) {
-        throw new DataDirectoryException(
-            target + " is a file system of its own: give node.data-dir a folder in it.");
-      }
-    } catch (NoSuchFileException free) {
-      // The rename creates it.
     } catch (IOException e) {
-      throw new DataDirectoryException(target + " can't be read: " + e, e);
+      throw unusable(target, e);
     }
   }
 
-  /** Locks the hidden folder, so that no two restores write to it. */
-  private static FileChannel taken(Path target, Path beside) throws IOException {
-    FileChannel lock;
+  /** Whether {@code raft/} and {@code store/}, if they exist, are from an interrupted restore. */
+  private static boolean isHalfMoved(Path target) {
+    return Files.exists(target.resolve(STAGING).resolve(DataMarker.FILE))
+        && Files.notExists(target.resolve(DataMarker.FILE));
+  }
+
+  /** Takes the node's own lock, which keeps out a starting node as well as another restore. */
+  private static FileChannel lock(Path target) {
     try {
-      DataDirectory.madeDurably(beside);
-      lock =
-          FileChannel.open(
-              beside.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+      return DataDirectory.lock(DataDirectory.madeDurably(target));
     } catch (IOException e) {
-      throw new DataDirectoryException(
-          target + " can't be made: " + e + ". Its parent must be writable.", e);
+      throw unusable(target, e);
     }
-    try {
-      if (lock.tryLock() != null) {
-        return lock;
-      }
-    } catch (OverlappingFileLockException heldByThisProcess) {
-      // As if another process held it.
-    } catch (IOException | RuntimeException e) {
-      lock.close();
-      throw e;
+  }
+
+  private static DataDirectoryException unusable(Path target, IOException failure) {
+    String why = failure.toString();
+    if (failure instanceof AccessDeniedException) {
+      why =
+          "permission denied for user %s. Run the restore as the user of the node, who must own that directory."
+              .formatted(System.getProperty("user.name"));
+    } else if (Files.isRegularFile(target)) {
+      why = "it is a file, and node.data-dir must be a directory";
     }
-    lock.close();
-    throw new DataDirectoryException("another restore into " + target + " is under way");
+    return new DataDirectoryException("cannot restore into " + target + ": " + why, failure);
   }
 
   private Restored fill(SnapshotRestore backup, Path root) throws IOException {
@@ -170,7 +186,10 @@ public final class DataRestore {
     for (DataParts part : DataParts.values()) {
       part.create(root, dataId);
     }
-    NativeLibrary.load(root.resolve(DataDirectory.LIBRARIES));
+    if (hasOwnerOfParent(root)) {
+      // Otherwise root would run a library from a directory that another user can change.
+      NativeLibrary.load(root.resolve(DataDirectory.LIBRARIES));
+    }
     Restored restored =
         backup.restore(DataParts.STORE.in(root), PartSettings.storage(config.storage()), progress);
     steps.accept(Step.STORE);
@@ -192,41 +211,75 @@ public final class DataRestore {
     return restored;
   }
 
-  /** Syncs all files and renames the folder: from then on there is a data directory. */
-  private void name(Path beside, Path target) throws IOException {
-    for (Path file : inside(beside)) {
+  private static boolean hasOwnerOfParent(Path staging) throws IOException {
+    return Files.getOwner(staging).equals(Files.getOwner(staging.getParent()));
+  }
+
+  /** Syncs all files and moves them up. The directory has data once the marker is there. */
+  private void publish(Path staging, Path target) throws IOException {
+    delete(staging.resolve(DataDirectory.LIBRARIES));
+    for (Path file : inside(staging)) {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
         channel.force(true);
       }
     }
+    handOver(staging, target);
     steps.accept(Step.SYNCED);
-    try {
-      // This also replaces an empty folder, but no other one.
-      Files.move(beside, target, StandardCopyOption.ATOMIC_MOVE);
-    } catch (AtomicMoveNotSupportedException e) {
-      throw new DataDirectoryException(target + " can't be made by a rename: " + e, e);
+    for (DataParts part : DataParts.values()) {
+      Files.move(part.in(staging), part.in(target), StandardCopyOption.ATOMIC_MOVE);
     }
-    DurableFiles.REAL.sync(target.resolveSibling(""));
+    DurableFiles.REAL.sync(target);
+    steps.accept(Step.MOVED);
+    Files.move(
+        staging.resolve(DataMarker.FILE),
+        target.resolve(DataMarker.FILE),
+        StandardCopyOption.ATOMIC_MOVE);
+    DurableFiles.REAL.sync(target);
     steps.accept(Step.NAMED);
+    delete(staging);
   }
 
-  /** Removes the hidden folder. What can't be removed only takes up room until the next restore. */
-  private static void abandon(Path beside, Exception why) {
+  /** What root restores into another user's directory belongs to that user, who runs the node. */
+  private static void handOver(Path staging, Path target) throws IOException {
+    if (hasOwnerOfParent(staging) || !Files.getAttribute(staging, "unix:uid").equals(0)) {
+      return;
+    }
+    Map<String, Object> owner = Files.readAttributes(target, "unix:uid,gid");
+    List<Path> files = new ArrayList<>(inside(staging));
+    files.add(target.resolve(DataDirectory.LOCK_FILE));
+    for (Path file : files) {
+      for (Map.Entry<String, Object> id : owner.entrySet()) {
+        Files.setAttribute(file, "unix:" + id.getKey(), id.getValue(), LinkOption.NOFOLLOW_LINKS);
+      }
+    }
+  }
+
+  /** Undoes a failed restore. The next one removes whatever cannot be removed now. */
+  private static void abandon(Path target, boolean created, Exception why) {
     try {
-      if (Files.exists(beside)) {
-        clear(beside);
-        Files.deleteIfExists(beside.resolve(LOCK));
-        Files.delete(beside);
+      clear(target);
+      Files.deleteIfExists(target.resolve(DataDirectory.LOCK_FILE));
+      if (created) {
+        Files.delete(target);
       }
     } catch (IOException e) {
       why.addSuppressed(e);
     }
   }
 
-  /** Removes what an earlier restore left. */
-  private static void clear(Path beside) throws IOException {
-    for (Path file : inside(beside)) {
-      if (!file.equals(beside) && !file.equals(beside.resolve(LOCK))) {
+  /** Removes an unfinished restore. */
+  private static void clear(Path target) throws IOException {
+    if (isHalfMoved(target)) {
+      for (DataParts part : DataParts.values()) {
+        delete(part.in(target));
+      }
+    }
+    delete(target.resolve(STAGING));
+  }
+
+  private static void delete(Path tree) throws IOException {
+    if (Files.exists(tree, LinkOption.NOFOLLOW_LINKS)) {
+      for (Path file : inside(tree)) {
         Files.delete(file);
       }
     }

@@ -101,8 +101,10 @@ final class DataRestoreTest {
     if (at == Step.NAMED) {
       DataDirectory.open(data(), "stele", "n0").close();
     } else {
-      assertThat(data()).doesNotExist();
+      assertThatThrownBy(() -> DataDirectory.open(data(), "stele", "n0"))
+          .hasMessageContaining("was interrupted");
       restore(snapshot, step -> {});
+      DataDirectory.open(data(), "stele", "n0").close();
     }
     assertThat(beside()).containsExactly("data");
   }
@@ -156,7 +158,7 @@ final class DataRestoreTest {
           if (step == Step.STORE) {
             assertThatThrownBy(() -> restore(snapshot, other -> {}))
                 .isInstanceOf(DataDirectoryException.class)
-                .hasMessageContaining("is under way");
+                .hasMessageContaining("is in use by process");
           }
         });
     assertThat(beside()).containsExactly("data");
@@ -210,5 +212,30 @@ final class DataRestoreTest {
         .isInstanceOfSatisfying(
             SnapshotException.class, wrong -> assertThat(wrong.problem()).isEqualTo(problem));
     assertThat(beside()).isEmpty();
+  }
+
+  @Test
+  void theDirectoryIsFilledInPlaceAndItsOwnerGetsTheFiles() throws IOException {
+    Files.createDirectories(data().resolve("lost+found"));
+    Files.setAttribute(data(), "unix:mode", 0750);
+    if (Files.getAttribute(data(), "unix:uid").equals(0)) {
+      Files.setAttribute(data(), "unix:uid", 65534);
+    }
+    Map<String, Object> before = Files.readAttributes(data(), "unix:ino,mode,uid");
+    restore(snapshot, step -> assertThat(data().getParent().toFile().list()).hasSize(1));
+    assertThat(Files.readAttributes(data(), "unix:ino,mode,uid")).isEqualTo(before);
+    for (String name : List.of("lock", "node.json", "raft", "store", "store/owner")) {
+      assertThat(Files.getAttribute(data().resolve(name), "unix:uid")).isEqualTo(before.get("uid"));
+    }
+    assertThat(data().resolve(DataRestore.STAGING)).doesNotExist();
+  }
+
+  @Test
+  void dataWithoutAMarkerAreNotMistakenForAnInterruptedRestore() throws IOException {
+    restore(snapshot, step -> {});
+    Files.delete(data().resolve("node.json"));
+    Files.createDirectory(data().resolve(DataRestore.STAGING));
+    assertThatThrownBy(() -> restore(snapshot, step -> {})).hasMessageContaining("is not empty");
+    assertThat(data().resolve("store/owner")).exists();
   }
 }
