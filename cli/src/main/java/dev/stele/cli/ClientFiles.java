@@ -3,8 +3,10 @@ package dev.stele.cli;
 
 import dev.stele.client.StoreClientBuilder;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -40,17 +42,21 @@ public record ClientFiles(
     if (cert == null && key != null) {
       throw CliException.badInput(names[1], names[1] + " is missing: the certificate of the key");
     }
-    Path certificate = cert == null ? null : terminal.resolve(Path.of(cert));
-    Path ownKey = key == null ? beside(certificate) : terminal.resolve(Path.of(key));
-    Path ownToken = token == null ? null : terminal.resolve(Path.of(token));
+    Path certificate = cert == null ? null : FileArguments.resolveInput(terminal, Path.of(cert));
+    Path ownKey =
+        key == null
+            ? beside(terminal, certificate)
+            : FileArguments.resolveInput(terminal, Path.of(key));
+    Path ownToken = token == null ? null : FileArguments.resolveInput(terminal, Path.of(token));
     return Optional.of(
-        new ClientFiles(terminal.resolve(Path.of(ca)), certificate, ownKey, ownToken));
+        new ClientFiles(
+            FileArguments.resolveInput(terminal, Path.of(ca)), certificate, ownKey, ownToken));
   }
 
-  /** Where 'stele cert' puts the key of a certificate. */
-  private static @Nullable Path beside(@Nullable Path certificate) {
-    if (certificate == null) {
-      return null;
+  /** Where 'stele cert' puts the key of a certificate. A pipe has to deliver both. */
+  private static @Nullable Path beside(Terminal terminal, @Nullable Path certificate) {
+    if (certificate == null || FileArguments.isPiped(terminal, certificate)) {
+      return certificate;
     }
     String name = certificate.getFileName().toString();
     int dot = name.lastIndexOf('.');
@@ -72,6 +78,36 @@ public record ClientFiles(
   private static @Nullable String given(Map<String, String> all, String name) {
     String text = all.getOrDefault(name, "");
     return text.isBlank() ? null : text;
+  }
+
+  /** Whether one of them is a pipe, which can be read only once. */
+  public boolean hasPipe(Terminal terminal) {
+    return Stream.of(authorities, certificate, key, token)
+        .anyMatch(file -> file != null && FileArguments.isPiped(terminal, file));
+  }
+
+  /** The same with a copy in place of each pipe, since a client reads its files repeatedly. */
+  ClientFiles withoutPipes(Terminal terminal) {
+    Map<Path, Path> copies = new HashMap<>();
+    return new ClientFiles(
+        copy(terminal, "--ca", authorities, copies),
+        certificate == null ? null : copy(terminal, "--cert", certificate, copies),
+        key == null ? null : copy(terminal, "--cert-key", key, copies),
+        token == null ? null : copy(terminal, "--token-file", token, copies));
+  }
+
+  private static Path copy(Terminal terminal, String option, Path file, Map<Path, Path> copies) {
+    if (!FileArguments.isPiped(terminal, file)) {
+      return file;
+    }
+    Path copy =
+        copies.computeIfAbsent(
+            file,
+            pipe -> FileArguments.readable(terminal, option, pipe, FileArguments.SMALL_BYTES));
+    if (copy.toFile().length() == 0) {
+      throw CliException.badInput(option, file + " is empty, or another argument has read it");
+    }
+    return copy;
   }
 
   /** Makes the client use them. */

@@ -1,21 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import dev.stele.snapshot.FileAccess;
+import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileOwnerAttributeView;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.attribute.UserPrincipal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -56,6 +63,41 @@ public final class Contexts {
       contexts.read();
     }
     return contexts;
+  }
+
+  /** Reads the user's contexts and lets {@code change} change them, while other commands wait. */
+  public static synchronized void change(Terminal terminal, Consumer<Contexts> change) {
+    Path file = file(terminal.environment());
+    if (file == null) {
+      throw CliException.badInput("HOME", "HOME is not set, so there is no place for contexts");
+    }
+    try {
+      Files.createDirectories(file.getParent(), PosixFilePermissions.asFileAttribute(OWNER_ONLY));
+    } catch (IOException failure) {
+      // Java 17 does not take a link to a directory for one.
+      if (!Files.isDirectory(file.getParent())) {
+        throw CliException.file(file, failure);
+      }
+    }
+    // The file itself is replaced, so it cannot carry the lock.
+    Path lock = file.resolveSibling(".contexts.lock");
+    try (FileChannel channel =
+        FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+      keepUsable(lock);
+      channel.lock();
+      change.accept(of(terminal));
+    } catch (IOException failure) {
+      throw CliException.file(lock, failure);
+    }
+  }
+
+  /** A lock that root leaves in a user's directory must not lock that user out. */
+  private static void keepUsable(Path lock) throws IOException {
+    UserPrincipal owner = Files.getOwner(lock.getParent());
+    if (System.getProperty("user.name").equals("root") && !Files.getOwner(lock).equals(owner)) {
+      Files.getFileAttributeView(lock, FileOwnerAttributeView.class, LinkOption.NOFOLLOW_LINKS)
+          .setOwner(owner);
+    }
   }
 
   private static @Nullable Path file(Map<String, String> environment) {
@@ -204,28 +246,18 @@ public final class Contexts {
     write();
   }
 
-  /** Whole or not at all, and readable by its owner only. */
+  /** Whole or not at all, and a new file is readable by its owner only. */
   private void write() {
     StringBuilder text = new StringBuilder("# Written by 'stele context'.\n");
     settings.forEach((key, value) -> text.append(key).append(" = ").append(value).append('\n'));
-    if (file.toString().isEmpty()) {
-      throw CliException.badInput("HOME", "HOME is not set, so there is no place for contexts");
-    }
     try {
-      Path folder = file.getParent();
-      if (!Files.isDirectory(folder)) {
-        Files.createDirectories(folder, PosixFilePermissions.asFileAttribute(OWNER_ONLY));
-      }
-      // Where the file is a link, what it leads to is replaced.
-      Path target = Files.exists(file) ? file.toRealPath() : file;
-      // Such a file is its owner's only.
-      Path whole = Files.createTempFile(target.getParent(), "contexts", ".new");
-      try {
-        Files.writeString(whole, text);
-        Files.move(whole, target, StandardCopyOption.ATOMIC_MOVE);
-      } finally {
-        Files.deleteIfExists(whole);
-      }
+      WholeFile.write(
+          file,
+          Optional.of(FileAccess.OWNER_ONLY),
+          out -> {
+            out.write(text.toString().getBytes(StandardCharsets.UTF_8));
+            return text;
+          });
     } catch (IOException failure) {
       throw CliException.file(file, failure);
     }

@@ -165,7 +165,9 @@ public abstract class StoreCommand implements Callable<Integer> {
       try {
         return target.tls().isEmpty()
             ? terminal.stores().open(target.endpoints(), timeout)
-            : terminal.stores().open(target.endpoints(), target.tls().get(), timeout);
+            : terminal
+                .stores()
+                .open(target.endpoints(), target.tls().get().withoutPipes(terminal), timeout);
       } catch (IllegalArgumentException outOfRange) {
         String message = String.valueOf(outOfRange.getMessage());
         throw CliException.badInput(

@@ -9,19 +9,27 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.Optional;
 
 /**
  * Writes files so that they are complete or do not exist, even if the process or the machine dies.
  * It writes and syncs a file beside the target, and then renames it.
+ *
+ * <p>A replaced file keeps its mode, owner and group. Symbolic links are followed and stay. A pipe
+ * or a device cannot be replaced, so it is written directly.
  */
 public final class WholeFile {
   /** The end of the name of an unfinished file. If one was left behind, it can be deleted. */
   public static final String PART_SUFFIX = ".part";
 
   private static final int BUFFER_BYTES = 256 << 10;
+
+  private static final int MAX_LINKS = 40;
 
   private WholeFile() {}
 
@@ -34,39 +42,71 @@ public final class WholeFile {
 
   /**
    * Replaces {@code target} with what {@code content} writes. If that fails, {@code target} stays
-   * as it is. Blocks on the disk. Only one writer at a time.
+   * as it is. Blocks on the disk. Of concurrent writers, the last to finish wins.
    *
    * @throws FileSystemException if the disk is full or fails; it names the file and the cause
    */
   public static <T> T write(Path target, Content<T> content) throws IOException {
-    Path folder = target.toAbsolutePath().getParent();
-    Path part = folder.resolve(target.getFileName() + PART_SUFFIX);
-    try {
-      T result;
-      try (FileChannel channel =
-          FileChannel.open(
-              part,
-              StandardOpenOption.CREATE,
-              StandardOpenOption.TRUNCATE_EXISTING,
-              StandardOpenOption.WRITE)) {
-        OutputStream out =
-            new BufferedOutputStream(
-                new Named(target, Channels.newOutputStream(channel)), BUFFER_BYTES);
-        result = content.writeTo(out);
-        out.flush();
-        force(target, channel);
+    return write(target, Optional.empty(), content);
+  }
+
+  /** The same; a file that does not exist yet gets {@code ifNew} instead of the default mode. */
+  public static <T> T write(Path target, Optional<FileAccess> ifNew, Content<T> content)
+      throws IOException {
+    if (isStream(target)) {
+      try (OutputStream out = Files.newOutputStream(target, StandardOpenOption.APPEND)) {
+        return writeTo(target, out, content);
       }
-      Files.move(part, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-      DirectorySync.sync(folder);
-      return result;
-    } catch (IOException | RuntimeException | Error e) {
-      try {
-        Files.deleteIfExists(part);
-      } catch (IOException notDeleted) {
-        e.addSuppressed(notDeleted);
-      }
-      throw e;
     }
+    Path file = destination(target);
+    Optional<FileAccess> access = FileAccess.of(file).or(() -> ifNew);
+    try (PartFile part = PartFile.beside(file, access)) {
+      T result = writeTo(target, Channels.newOutputStream(part.channel()), content);
+      force(target, part.channel());
+      Files.move(part.path(), file, StandardCopyOption.ATOMIC_MOVE);
+      DirectorySync.sync(file.getParent());
+      return result;
+    }
+  }
+
+  /** Whether {@code path} is a pipe, a device, or an open descriptor such as /dev/stdout. */
+  public static boolean isStream(Path path) throws IOException {
+    try {
+      // Also lets the kernel refuse a link that another user has planted in a directory like /tmp.
+      if (Files.readAttributes(path, BasicFileAttributes.class).isOther()) {
+        return true;
+      }
+    } catch (NoSuchFileException absent) {
+      return false;
+    }
+    return isDescriptor(destination(path));
+  }
+
+  private static boolean isDescriptor(Path path) {
+    return path.startsWith("/proc") || path.startsWith("/dev/fd");
+  }
+
+  /** Follows symbolic links, also to a file that does not exist yet, but not past a descriptor. */
+  private static Path destination(Path path) throws IOException {
+    Path at = path.toAbsolutePath();
+    for (int links = 0; links <= MAX_LINKS; links++) {
+      Path parent = at.getParent();
+      if (parent != null && Files.isDirectory(parent)) {
+        at = parent.toRealPath().resolve(at.getFileName());
+      }
+      if (isDescriptor(at) || !Files.isSymbolicLink(at)) {
+        return at;
+      }
+      at = at.resolveSibling(Files.readSymbolicLink(at));
+    }
+    throw new FileSystemException(path.toString(), null, "too many levels of symbolic links");
+  }
+
+  private static <T> T writeTo(Path name, OutputStream to, Content<T> content) throws IOException {
+    OutputStream out = new BufferedOutputStream(new Named(name, to), BUFFER_BYTES);
+    T result = content.writeTo(out);
+    out.flush();
+    return result;
   }
 
   private static void force(Path target, FileChannel channel) throws IOException {

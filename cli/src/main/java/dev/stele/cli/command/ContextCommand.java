@@ -4,6 +4,7 @@ package dev.stele.cli.command;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
+import dev.stele.cli.ClientFiles;
 import dev.stele.cli.ClientFiles.TlsOptions;
 import dev.stele.cli.Contexts;
 import dev.stele.cli.Contexts.Target;
@@ -14,6 +15,7 @@ import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Table;
 import dev.stele.client.StoreClient;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -42,8 +44,16 @@ public final class ContextCommand {
 
     @Override
     public final Integer call() {
-      run(Contexts.of(terminal));
+      if (changes()) {
+        Contexts.change(terminal, this::run);
+      } else {
+        run(Contexts.of(terminal));
+      }
       return ExitCode.OK;
+    }
+
+    boolean changes() {
+      return true;
     }
 
     abstract void run(Contexts contexts);
@@ -102,7 +112,12 @@ public final class ContextCommand {
       } catch (IllegalArgumentException noEndpoint) {
         throw CliException.badInput("--endpoints", String.valueOf(noEndpoint.getMessage()));
       }
-      contexts.put(name, endpoints, tls.files(terminal, key));
+      Optional<ClientFiles> files = tls.files(terminal, key);
+      if (files.isPresent() && files.get().hasPipe(terminal)) {
+        throw CliException.badInput(
+            "FILE", "a context stores paths, and a pipe can be read only once; save it to a file");
+      }
+      contexts.put(name, endpoints, files);
       print("context " + name + ": " + endpoints);
     }
   }
@@ -157,6 +172,11 @@ public final class ContextCommand {
     }
 
     @Override
+    boolean changes() {
+      return false;
+    }
+
+    @Override
     void run(Contexts contexts) {
       Target target = new StoreOptions().target(terminal);
       if (output.isJson()) {
@@ -196,6 +216,11 @@ public final class ContextCommand {
     /** For this terminal. */
     public ContextShowCommand(Terminal terminal) {
       super(terminal);
+    }
+
+    @Override
+    boolean changes() {
+      return false;
     }
 
     @Override

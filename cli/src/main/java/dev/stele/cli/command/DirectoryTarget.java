@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.command.ReplicaOutput.ReplicaJson;
 import dev.stele.cli.command.ReplicaOutput.StatusFile;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Fact;
 import dev.stele.client.replica.ReplicaView;
+import dev.stele.snapshot.FileAccess;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileVisitResult;
@@ -27,6 +30,7 @@ import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.Iterator;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -67,7 +71,7 @@ final class DirectoryTarget implements ReplicaOutput {
     StatusFile status = new StatusFile(real.resolve(STATUS));
     if (!status.isOurs()) {
       try (Stream<Path> files = Files.list(real)) {
-        if (files.findAny().isPresent()) {
+        if (files.anyMatch(file -> !file.endsWith(OutputLock.NAME))) {
           throw CliException.badInput(
               "--to-dir", folder + " has files that are no replica's: take an empty folder");
         }
@@ -79,8 +83,18 @@ final class DirectoryTarget implements ReplicaOutput {
   }
 
   @Override
-  public StatusFile status() {
-    return status;
+  public void writeStatus(ObjectNode now) throws IOException {
+    if (Files.isSymbolicLink(status.file())) {
+      // Nothing is written outside the directory.
+      Files.delete(status.file());
+    }
+    status.write(now);
+  }
+
+  @Override
+  public void repair(ReplicaView view) throws IOException {
+    shown = null;
+    show(view);
   }
 
   @Override
@@ -163,7 +177,13 @@ final class DirectoryTarget implements ReplicaOutput {
       makeFolder(file.getParent());
       Path part = file.resolveSibling(PART);
       Files.deleteIfExists(part);
-      Files.write(part, text, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+      try (OutputStream out = Files.newOutputStream(part, StandardOpenOption.CREATE_NEW)) {
+        Optional<FileAccess> access = FileAccess.of(file);
+        if (access.isPresent() && !Files.isSymbolicLink(file)) {
+          access.get().giveTo(part, file);
+        }
+        out.write(text);
+      }
       Files.move(part, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     }
   }

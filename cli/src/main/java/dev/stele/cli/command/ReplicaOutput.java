@@ -2,49 +2,99 @@
 package dev.stele.cli.command;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.CliException;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.Terminal;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Fact;
 import dev.stele.client.replica.ReplicaStatus;
 import dev.stele.client.replica.ReplicaView;
+import dev.stele.snapshot.FileAccess;
 import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
 
 /** Files that show a state. Not thread-safe. */
 interface ReplicaOutput {
   /** Writes {@code view} into them. */
   void show(ReplicaView view) throws IOException;
 
-  /** The file that says how old the state is. */
-  StatusFile status();
+  /** Restores what was deleted or changed since they were made to show {@code view}. */
+  void repair(ReplicaView view) throws IOException;
 
-  /**
-   * All facts in one file, replaced as a whole.
-   *
-   * @param file in a folder that is there
-   */
-  record FileTarget(Path file) implements ReplicaOutput {
+  /** Says how old the state is. */
+  void writeStatus(ObjectNode status) throws IOException;
+
+  /** All facts in one file, replaced as a whole. */
+  final class FileTarget implements ReplicaOutput {
+    private final Path file;
+    private Optional<FileAccess> access = Optional.empty();
+    private List<Object> written = List.of();
+
+    FileTarget(Path file) {
+      this.file = file;
+    }
+
     @Override
     public void show(ReplicaView view) throws IOException {
-      WholeFile.write(
-          file,
-          out -> {
-            ReplicaJson.write(view, out);
-            return view;
-          });
+      // A file that was deleted comes back with the mode and owner that it had.
+      WholeFile.write(file, access, out -> ReplicaJson.write(view, out));
+      access = FileAccess.of(file);
+      written = stamp();
     }
 
     @Override
-    public StatusFile status() {
-      return new StatusFile(file.resolveSibling(file.getFileName() + ".status"));
+    public void repair(ReplicaView view) throws IOException {
+      if (stamp().equals(written)) {
+        access = FileAccess.of(file);
+      } else {
+        show(view);
+      }
     }
+
+    private List<Object> stamp() throws IOException {
+      try {
+        BasicFileAttributes now = Files.readAttributes(file, BasicFileAttributes.class);
+        return List.of(String.valueOf(now.fileKey()), now.size(), now.lastModifiedTime());
+      } catch (NoSuchFileException deleted) {
+        return List.of("deleted");
+      }
+    }
+
+    @Override
+    public void writeStatus(ObjectNode status) throws IOException {
+      new StatusFile(file.resolveSibling(file.getFileName() + ".status")).write(status);
+    }
+  }
+
+  /** Standard output or a pipe, which gets one document for each state and has no status file. */
+  record StreamTarget(Terminal terminal, Path given) implements ReplicaOutput {
+    @Override
+    public void show(ReplicaView view) {
+      try {
+        FileArguments.write(terminal, given, Optional.empty(), out -> ReplicaJson.write(view, out));
+      } catch (IOException e) {
+        // A retry would append to half a document.
+        throw CliException.file(given, e);
+      }
+    }
+
+    @Override
+    public void repair(ReplicaView view) {}
+
+    @Override
+    public void writeStatus(ObjectNode status) {}
   }
 
   /**
@@ -115,7 +165,7 @@ interface ReplicaOutput {
     }
 
     /** All facts in one document, a line each. */
-    static void write(ReplicaView view, OutputStream out) throws IOException {
+    static ReplicaView write(ReplicaView view, OutputStream out) throws IOException {
       String head = Json.write(head(view));
       out.write(
           (head.substring(0, head.length() - 1) + ",\"facts\":[").getBytes(StandardCharsets.UTF_8));
@@ -125,6 +175,7 @@ interface ReplicaOutput {
         split = ",\n";
       }
       out.write("\n]}\n".getBytes(StandardCharsets.UTF_8));
+      return view;
     }
 
     /**

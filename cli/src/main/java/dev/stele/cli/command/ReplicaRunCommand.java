@@ -5,11 +5,15 @@ import dev.stele.cli.CallersLocale;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Converters.Durations;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.FileProblem;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.Terminal.ShutdownHook;
 import dev.stele.cli.command.ReplicaOutput.FileTarget;
 import dev.stele.cli.command.ReplicaOutput.ReplicaJson;
+import dev.stele.cli.command.ReplicaOutput.StreamTarget;
+import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table.Printable;
 import dev.stele.client.Keys;
 import dev.stele.client.Selector;
@@ -19,10 +23,12 @@ import dev.stele.client.replica.Replica;
 import dev.stele.client.replica.ReplicaBuilder;
 import dev.stele.client.replica.ReplicaView;
 import dev.stele.client.replica.Verdict;
+import dev.stele.snapshot.WholeFile;
 import dev.stele.snapshot.place.SnapshotPlace;
 import dev.stele.snapshot.place.SnapshotPlaces;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.PrintStream;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -31,6 +37,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +51,8 @@ import picocli.CommandLine.Option;
     header = "Keep a folder or a file of JSON up to date, for programs of any language.",
     description = {
       "Runs until it is stopped. The files stay readable while the store is away; status.json in"
-          + " the folder, or FILE.status, says every few seconds how old they are.",
+          + " the folder, or FILE.status, says every few seconds how old they are. Files that are"
+          + " deleted or edited are restored.",
       "With --to-dir each fact has a file, desired/prod/web.json, which is replaced when the fact"
           + " changes and deleted with it. With --to-file all facts are in one file, which is"
           + " replaced as a whole, so that it always shows one revision."
@@ -100,7 +108,11 @@ public final class ReplicaRunCommand extends StoreCommand {
             "A folder with a file for each fact: an empty one, or that of an earlier run.")
     private @Nullable Path directory;
 
-    @Option(names = "--to-file", paramLabel = "FILE", description = "One file with all facts.")
+    @Option(
+        names = "--to-file",
+        paramLabel = "FILE",
+        description =
+            "One file with all facts. Standard output (-) or a pipe gets one document per state.")
     private @Nullable Path file;
   }
 
@@ -143,6 +155,8 @@ public final class ReplicaRunCommand extends StoreCommand {
 
   private String complaint = "";
   private long startedNanos;
+  private long repairNanos = System.nanoTime();
+  private @Nullable OutputLock lock;
 
   /** For this terminal. */
   public ReplicaRunCommand(Terminal terminal) {
@@ -153,14 +167,20 @@ public final class ReplicaRunCommand extends StoreCommand {
   protected int run(StoreClient client) throws Exception {
     ReplicaOutput output = output();
     ReplicaBuilder draft = draft(client);
-    try (SnapshotPlace place = place()) {
+    try (SnapshotPlace place = place();
+        OutputLock held = lock) {
+      if (held != null) {
+        held.hold();
+      }
       if (place != null) {
         draft.place(place);
       }
       return ShutdownHook.run(
           () -> {
             startedNanos = System.nanoTime();
-            try (Replica replica = draft.start()) {
+            // Also closed here, because the process may exit as soon as this returns.
+            try (held;
+                Replica replica = draft.start()) {
               return follow(replica, output);
             }
           });
@@ -169,12 +189,18 @@ public final class ReplicaRunCommand extends StoreCommand {
 
   private ReplicaOutput output() throws IOException {
     if (where.directory != null) {
-      return DirectoryTarget.open(terminal().resolve(where.directory));
+      Path directory = terminal().resolve(where.directory);
+      DirectoryTarget target = DirectoryTarget.open(directory);
+      lock = OutputLock.ofDirectory(directory.toRealPath());
+      return target;
     }
-    Path file = terminal().resolve(where.file == null ? Path.of("") : where.file);
-    if (Files.isDirectory(file) || !Files.isDirectory(file.getParent())) {
-      throw CliException.badInput("--to-file", file + " is no file in a folder that is there");
+    Path given = Objects.requireNonNull(where.file);
+    FileArguments.checkOutput(terminal(), "--to-file", given);
+    Path file = terminal().resolve(given);
+    if (FileArguments.isStandardOutput(given) || WholeFile.isStream(file)) {
+      return new StreamTarget(terminal(), given);
     }
+    lock = OutputLock.ofFile(file);
     return new FileTarget(file);
   }
 
@@ -224,13 +250,16 @@ public final class ReplicaRunCommand extends StoreCommand {
       Optional<ReplicaView> next = next(replica, shown);
       long startedNanos = System.nanoTime();
       try {
+        if (lock != null) {
+          lock.hold();
+        }
         if (next.isPresent()) {
           output.show(next.get());
           shown = next.get();
           tell(shown);
         }
         if (shown != null) {
-          output.status().write(ReplicaJson.status(newest(replica, shown), replica.status()));
+          output.writeStatus(ReplicaJson.status(newest(replica, shown), replica.status()));
         }
         if (once) {
           return ExitCode.OK;
@@ -238,9 +267,27 @@ public final class ReplicaRunCommand extends StoreCommand {
       } catch (IOException e) {
         complain(e);
       }
-      pause(System.nanoTime() - startedNanos);
+      long tookNanos = System.nanoTime() - startedNanos;
+      if (shown != null) {
+        repair(output, shown);
+      }
+      pause(tookNanos);
     }
     return ExitCode.OK;
+  }
+
+  /** Every few seconds, or less often if that would take more than a fiftieth of the time. */
+  private void repair(ReplicaOutput output, ReplicaView shown) {
+    long began = System.nanoTime();
+    if (began - repairNanos < 0) {
+      return;
+    }
+    try {
+      output.repair(shown);
+    } catch (IOException e) {
+      complain(e);
+    }
+    repairNanos = began + Math.max(STATUS_EVERY.toNanos() / 2, 50 * (System.nanoTime() - began));
   }
 
   /** Other facts than {@code shown}; empty when there are none for now. */
@@ -292,19 +339,21 @@ public final class ReplicaRunCommand extends StoreCommand {
    * Files that can't be written stay as they are, and are tried again: the next run can't either.
    */
   private void complain(IOException failure) {
+    String problem = FileProblem.of(failure);
     if (once) {
-      throw CliException.unavailable("can't write: " + failure);
+      throw CliException.unavailable("can't write: " + problem);
     }
-    terminal().err().println("stele: can't write, and tries again: " + failure);
+    terminal().err().println("stele: can't write, and tries again: " + problem);
   }
 
   private void tell(ReplicaView view) {
-    if (isJson()) {
-      print(ReplicaJson.head(view).put("facts", view.size()));
-    } else {
-      print(String.format(Locale.ROOT, "revision %d: %,d facts", view.revision(), view.size()));
-    }
-    terminal().out().flush();
+    PrintStream report =
+        where.file == null ? terminal().out() : FileArguments.reports(terminal(), where.file);
+    report.println(
+        isJson()
+            ? Json.write(ReplicaJson.head(view).put("facts", view.size()))
+            : String.format(Locale.ROOT, "revision %d: %,d facts", view.revision(), view.size()));
+    report.flush();
   }
 
   /** So that no more than a tenth of the time goes into writing, however much changes. */

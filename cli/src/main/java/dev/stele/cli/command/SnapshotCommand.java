@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.command.SnapshotPublishCommand.PublisherEvents;
@@ -23,6 +24,7 @@ import dev.stele.snapshot.place.PublishedSnapshot;
 import dev.stele.snapshot.place.SnapshotPlace;
 import dev.stele.snapshot.place.SnapshotPlaces;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -55,11 +57,12 @@ public final class SnapshotCommand {
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele snapshot save backup.snapshot",
+        "  stele snapshot save - | gpg --encrypt --recipient backups >backup.gpg",
         "  stele snapshot save desired.snapshot --kind desired --kind endpoint",
         "  stele snapshot save rescued.snapshot --local --endpoints 10.0.0.2:7400"
       })
   public static final class SnapshotSaveCommand extends StoreCommand {
-    @Parameters(paramLabel = "FILE", description = "Where it is written.")
+    @Parameters(paramLabel = "FILE", description = "A file, a pipe, or - for standard output.")
     private Path file = Path.of("");
 
     @Option(names = "--kind", paramLabel = "KIND", description = "Only this one. May be repeated.")
@@ -79,28 +82,24 @@ public final class SnapshotCommand {
 
     @Override
     protected void prepare() {
-      Path path = terminal().resolve(file);
-      if (Files.isDirectory(path)) {
-        throw CliException.badInput("FILE", path + " is a folder");
-      }
-      if (!Files.isDirectory(path.getParent())) {
-        throw CliException.badInput("FILE", "there is no folder " + path.getParent());
-      }
+      FileArguments.checkBinaryOutput(terminal(), "FILE", file);
     }
 
     @Override
     protected int run(StoreClient client) {
       Saved saved = save(client, terminal().resolve(file));
+      PrintStream report = FileArguments.reports(terminal(), file);
       if (isJson()) {
-        ObjectNode document = SnapshotJson.of(saved.header());
-        print(
-            document
-                .put("file", terminal().resolve(file).toString())
+        Path written = FileArguments.isStandardOutput(file) ? file : terminal().resolve(file);
+        ObjectNode document =
+            SnapshotJson.of(saved.header())
+                .put("file", written.toString())
                 .put("facts", saved.summary().facts())
                 .put("bytes", saved.summary().bytes())
-                .put("sha256", saved.summary().sha256()));
+                .put("sha256", saved.summary().sha256());
+        report.println(Json.write(document));
       } else {
-        print(
+        report.println(
             String.format(
                 Locale.ROOT,
                 "saved %,d facts at revision %d, %,d bytes: %s",
@@ -115,11 +114,15 @@ public final class SnapshotCommand {
     private Saved save(StoreClient client, Path path) {
       ProgressLine progress = new ProgressLine(terminal().err(), terminal().interactive());
       try {
-        SnapshotSaver saver = SnapshotSaver.of(client);
-        return (local ? saver.local() : saver)
-            .kinds(kinds.toArray(String[]::new))
-            .progress(facts -> progress.show(String.format(Locale.ROOT, "saved %,d facts", facts)))
-            .saveTo(path);
+        SnapshotSaver all = SnapshotSaver.of(client);
+        SnapshotSaver saver =
+            (local ? all.local() : all)
+                .kinds(kinds.toArray(String[]::new))
+                .progress(
+                    facts -> progress.show(String.format(Locale.ROOT, "saved %,d facts", facts)));
+        return FileArguments.isStandardOutput(file)
+            ? FileArguments.write(terminal(), file, Optional.empty(), saver::save)
+            : saver.saveTo(path);
       } catch (IOException e) {
         throw CliException.file(path, e);
       } finally {
@@ -239,7 +242,7 @@ public final class SnapshotCommand {
 
     @Mixin private OutputOption output = new OutputOption();
 
-    @Parameters(paramLabel = "FILE", description = "The snapshot.")
+    @Parameters(paramLabel = "FILE", description = "The snapshot, or - for standard input.")
     private Path file = Path.of("");
 
     /** For this terminal. */
@@ -249,10 +252,7 @@ public final class SnapshotCommand {
 
     @Override
     public Integer call() throws IOException {
-      Path path = terminal.resolve(file);
-      if (!Files.isRegularFile(path)) {
-        throw CliException.badInput("FILE", path + " is no file");
-      }
+      Path path = FileArguments.readable(terminal, "FILE", file, Long.MAX_VALUE);
       Verification verified = verify(path, Math.max(1, Files.size(path)));
       if (output.isJson()) {
         terminal.out().println(Json.write(json(verified)));

@@ -21,7 +21,6 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.snapshot.SnapshotSaver;
-import dev.stele.snapshot.WholeFile;
 import dev.stele.snapshot.place.PublishedSnapshot;
 import dev.stele.snapshot.place.PublisherEvent;
 import dev.stele.snapshot.place.PublisherEvent.Failed;
@@ -40,7 +39,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -412,6 +413,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
     @Override
     public void saveTo(Path file) throws IOException {
       try {
+        WorkFile.repair(file.getParent());
         saver.saveTo(file);
       } catch (SteleException e) {
         throw noticed(e);
@@ -455,6 +457,15 @@ public final class SnapshotPublishCommand extends StoreCommand {
       return new WorkFile(folder);
     }
 
+    /** Creates the directory again if a cleaner of /tmp has removed it between two snapshots. */
+    static void repair(Path folder) throws IOException {
+      if (Files.notExists(folder, LinkOption.NOFOLLOW_LINKS)) {
+        Files.createDirectory(
+            folder,
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+      }
+    }
+
     private static boolean isLeft(Path folder) {
       Matcher name = FOLDER.matcher(folder.getFileName().toString());
       return name.matches()
@@ -463,8 +474,12 @@ public final class SnapshotPublishCommand extends StoreCommand {
     }
 
     private static void delete(Path folder) throws IOException {
-      for (String name : List.of(NAME, NAME + WholeFile.PART_SUFFIX)) {
-        Files.deleteIfExists(folder.resolve(name));
+      try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, NAME + "*")) {
+        for (Path file : files) {
+          Files.deleteIfExists(file);
+        }
+      } catch (NoSuchFileException gone) {
+        return;
       }
       Files.deleteIfExists(folder);
     }

@@ -4,6 +4,7 @@ package dev.stele.cli.command;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
@@ -44,11 +45,12 @@ import picocli.CommandLine.Parameters;
           + " sessions are dropped and leases are ended; what was bound to them follows its"
           + " kind's policy.",
       "",
-      "The directory must be empty or absent. It is there whole or not at all."
+      "The data directory must be empty or absent. If the restore is interrupted, run it again."
     },
     footerHeading = "%nExamples:%n",
     footer = {
       "  stele snapshot restore backup.snapshot --config /etc/stele/server.yaml",
+      "  sudo -u stele stele snapshot restore - --config /etc/stele/server.yaml <backup.snapshot",
       "  stele snapshot restore backup.snapshot --data data --set node.id=n1",
       "  stele snapshot restore backup.snapshot --config server.yaml --epoch 3"
     })
@@ -58,7 +60,9 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
   @Mixin private OutputOption output = new OutputOption();
   @Mixin private ConfigOptions config = new ConfigOptions();
 
-  @Parameters(paramLabel = "FILE", description = "The snapshot, with all kinds in it.")
+  @Parameters(
+      paramLabel = "FILE",
+      description = "A snapshot of all kinds, or - for standard input.")
   private Path file = Path.of("");
 
   @Option(
@@ -84,7 +88,8 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
   public Integer call() throws IOException {
     StoreConfig node = node();
     OptionalLong wanted = epoch == null ? OptionalLong.empty() : OptionalLong.of(epoch);
-    Restored restored = new RestoreWithProgress(terminal).run(terminal.resolve(file), wanted, node);
+    Path snapshot = FileArguments.readable(terminal, "FILE", file, Long.MAX_VALUE);
+    Restored restored = new RestoreWithProgress(terminal).run(snapshot, wanted, node);
     if (output.isJson()) {
       terminal.out().println(json(node, restored));
     } else {
@@ -186,14 +191,7 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
      * @throws IOException when it can't be restored, as far as that tells
      */
     public static void check(Path file) throws IOException {
-      requireFile(file);
       SnapshotRestore.open(file, OptionalLong.empty()).close();
-    }
-
-    private static void requireFile(Path file) {
-      if (!Files.isRegularFile(file)) {
-        throw CliException.badInput("FILE", file + " is no file");
-      }
     }
 
     /**
@@ -203,7 +201,6 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
      * @throws IOException when the snapshot can't be restored
      */
     public Restored run(Path file, OptionalLong epoch, StoreConfig config) throws IOException {
-      requireFile(file);
       long size = Math.max(1, Files.size(file));
       ProgressLine progress = new ProgressLine(terminal.err(), terminal.interactive());
       String node = config.node().id();

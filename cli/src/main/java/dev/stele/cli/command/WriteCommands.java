@@ -4,6 +4,7 @@ package dev.stele.cli.command;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Converters.LeaseArgument;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
 import dev.stele.cli.FileProblem;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.StoreCommand;
@@ -319,7 +320,7 @@ public final class WriteCommands {
     /** The same, whatever it holds. */
     static byte[] readBytes(Terminal terminal, String option, String file) {
       try (InputStream in =
-          file.equals("-")
+          FileArguments.isStandardInput(Path.of(file))
               ? terminal.in()
               : Files.newInputStream(terminal.resolve(Path.of(file)))) {
         byte[] bytes = in.readNBytes(MAX_BYTES + 1);

@@ -6,6 +6,7 @@ import dev.stele.cli.Converters.Durations;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.dev.DevConfig.DevNode;
 import dev.stele.cli.dev.DevConfig.DevPlan;
+import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.net.BindException;
@@ -247,6 +248,9 @@ public final class DevCluster {
 
     /** Whether {@link #wipe} deletes {@code file}, by whatever path that is named. */
     boolean wipes(Path file) throws IOException {
+      if (WholeFile.isStream(file)) {
+        return false;
+      }
       Path real = file.toRealPath();
       for (Path written : DevPlan.written(data.toRealPath())) {
         if (real.startsWith(written)) {

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
 import dev.stele.cli.StoreCommand.StoreOptions;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.FirstGrants;
@@ -126,15 +127,12 @@ public final class DevCommand implements Callable<Integer> {
     if (stop && detach) {
       throw CliException.badInput("--stop", "does not go with --detach");
     }
-    if (restore != null) {
-      // Before --fresh drops anything.
-      RestoreWithProgress.check(terminal.resolve(restore));
-    }
+    Path snapshot = snapshot();
     Path directory = terminal.resolve(data);
     List<NodeProcess> processes;
     DevPlan running;
     try (DevDirectory taken = DevDirectory.open(directory)) {
-      if (restore != null && taken.wipes(terminal.resolve(restore))) {
+      if (snapshot != null && taken.wipes(snapshot)) {
         throw CliException.badInput(
             "--restore",
             restore + " lies among the nodes' data, which go first: move it elsewhere");
@@ -156,8 +154,8 @@ public final class DevCommand implements Callable<Integer> {
         throw CliException.badInput(
             "--data", "the cluster in " + directory + " runs already; 'stele dev --stop' stops it");
       }
-      if (restore != null) {
-        restore(terminal.resolve(restore), taken, cluster.plan(), saved);
+      if (snapshot != null) {
+        restore(snapshot, taken, cluster.plan(), saved);
       }
       say("starting " + cluster.plan().nodes() + " nodes in " + directory);
       processes = cluster.start(settings, !detach);
@@ -187,6 +185,16 @@ public final class DevCommand implements Callable<Integer> {
   }
 
   /** All nodes or none: the plan is written down when they are started, and counts from then on. */
+  /** What --restore names. It is checked before --fresh drops anything. */
+  private @Nullable Path snapshot() throws IOException {
+    if (restore == null) {
+      return null;
+    }
+    Path snapshot = FileArguments.readable(terminal, "--restore", restore, Long.MAX_VALUE);
+    RestoreWithProgress.check(snapshot);
+    return snapshot;
+  }
+
   private void restore(Path snapshot, DevDirectory taken, DevPlan plan, Optional<DevPlan> saved)
       throws IOException {
     if (saved.isPresent()) {
@@ -354,7 +362,7 @@ public final class DevCommand implements Callable<Integer> {
       Restored restored = restorer.run(snapshot, OptionalLong.empty(), config);
       permissions = SnapshotRestoreCommand.permissions(config, restored);
     }
-    say("restored " + snapshot + " into " + plan.nodes() + " nodes");
+    say("restored " + restore + " into " + plan.nodes() + " nodes");
     permissions.ifPresent(this::say);
   }
 }

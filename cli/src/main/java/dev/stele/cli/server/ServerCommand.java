@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Contexts;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
@@ -29,7 +30,6 @@ import dev.stele.server.boot.config.ConfigLoader.LoadedConfig;
 import dev.stele.server.testing.LocalCluster;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -250,7 +250,10 @@ public final class ServerCommand implements Callable<Integer> {
 
   /** Where a node's configuration is from: {@code --config}, variables, {@code --set}. */
   public static final class ConfigOptions {
-    @Option(names = "--config", paramLabel = "FILE", description = "YAML, as config/server.yaml.")
+    @Option(
+        names = "--config",
+        paramLabel = "FILE",
+        description = "YAML, as config/server.yaml; - for standard input.")
     private @Nullable Path file;
 
     @Option(
@@ -282,10 +285,7 @@ public final class ServerCommand implements Callable<Integer> {
       if (file == null) {
         return ConfigLoader.load(sources);
       }
-      Path resolved = terminal.resolve(file);
-      if (!Files.isReadable(resolved)) {
-        throw CliException.badInput("--config", "can't read " + resolved);
-      }
+      Path resolved = FileArguments.readable(terminal, "--config", file, FileArguments.SMALL_BYTES);
       return ConfigLoader.load(sources.withFile(resolved));
     }
   }

@@ -122,7 +122,7 @@ final class ContextCommandTest {
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file.getParent())))
         .isEqualTo("rwx------");
     try (Stream<Path> files = Files.list(file.getParent())) {
-      assertThat(files).containsExactly(file);
+      assertThat(files).containsExactlyInAnyOrder(file, file.resolveSibling(".contexts.lock"));
     }
     ok("context", "remove", "prod");
     assertThat(Files.readString(file)).doesNotContain("token");

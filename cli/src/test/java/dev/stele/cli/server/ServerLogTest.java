@@ -74,15 +74,15 @@ final class ServerLogTest {
   }
 
   private static void warn() {
-      LoggerFactory.getLogger("x.Any")
-          .atWarn()
-          .addKeyValue("node", "n7")
-          .addKeyValue("term", 3L)
-          .addKeyValue("revision", 9)
-          .addKeyValue("said", "a \"b\" c=d")
-          .addKeyValue("empty", "")
-          .log("one\ntwo");
-      LoggerFactory.getLogger("org.apache.ratis.Chatty").info("what nobody needs");
-      LoggerFactory.getLogger("x.Any").debug("too little");
+    LoggerFactory.getLogger("x.Any")
+        .atWarn()
+        .addKeyValue("node", "n7")
+        .addKeyValue("term", 3L)
+        .addKeyValue("revision", 9)
+        .addKeyValue("said", "a \"b\" c=d")
+        .addKeyValue("empty", "")
+        .log("one\ntwo");
+    LoggerFactory.getLogger("org.apache.ratis.Chatty").info("what nobody needs");
+    LoggerFactory.getLogger("x.Any").debug("too little");
   }
 }

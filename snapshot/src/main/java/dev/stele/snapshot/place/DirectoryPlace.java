@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot.place;
 
+import dev.stele.snapshot.FileAccess;
 import dev.stele.snapshot.FileFailure;
 import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
@@ -112,6 +113,10 @@ public final class DirectoryPlace implements SnapshotPlace {
     Path part = folder.resolve(".stele-" + UUID.randomUUID() + ".part");
     try {
       content.writeTo(part);
+      Optional<FileAccess> access = FileAccess.of(folder.resolve(name));
+      if (access.isPresent()) {
+        access.get().giveTo(part, folder.resolve(name));
+      }
       disk.sync(part);
       disk.rename(part, folder.resolve(name));
     } catch (IOException e) {

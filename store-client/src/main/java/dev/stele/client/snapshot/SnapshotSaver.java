@@ -115,7 +115,8 @@ public final class SnapshotSaver {
       try {
         return WholeFile.write(file, this::save);
       } catch (CompactedException e) {
-        if (attempt == ATTEMPTS) {
+        // What a pipe has delivered cannot be taken back.
+        if (attempt == ATTEMPTS || WholeFile.isStream(file)) {
           throw e;
         }
       }

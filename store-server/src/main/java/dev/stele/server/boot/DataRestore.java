@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
-import java.nio.file.AccessDeniedException;
-import java.nio.file.LinkOption;
-import java.util.ArrayList;
-import java.util.Map;
-import java.util.HashSet;
-import java.util.Set;
 import dev.stele.server.boot.DataDirectory.DataParts;
 import dev.stele.server.boot.DataMarker.Belonging;
 import dev.stele.server.boot.NodeStarter.PartSettings;
@@ -21,17 +15,20 @@ import dev.stele.server.restore.SnapshotRestore.Restored;
 import dev.stele.server.storage.NativeLibrary;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
-import java.nio.file.AtomicMoveNotSupportedException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;

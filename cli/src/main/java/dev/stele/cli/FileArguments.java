@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli;
+
+import dev.stele.cli.output.Results;
+import dev.stele.snapshot.FileAccess;
+import dev.stele.snapshot.WholeFile;
+import dev.stele.snapshot.WholeFile.Content;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/** Arguments that name a file. Each may also be {@code -}, a named pipe or {@code <(command)}. */
+public final class FileArguments {
+  /** For configuration, certificates, keys and tokens. */
+  public static final long SMALL_BYTES = 1 << 20;
+
+  private static final Set<String> STDIN = Set.of("-", "/dev/stdin", "/dev/fd/0");
+  private static final Set<String> STDOUT = Set.of("-", "/dev/stdout", "/dev/fd/1");
+  private static final Path DESCRIPTORS = Path.of("/proc/self/fd");
+  private static final int BUFFER_BYTES = 1 << 16;
+
+  /** A copy without a name exists for as long as it is open. */
+  private static final List<OutputStream> COPIES = new CopyOnWriteArrayList<>();
+
+  private FileArguments() {}
+
+  /** Whether this argument, as input, means standard input. */
+  public static boolean isStandardInput(Path given) {
+    return STDIN.contains(given.toString());
+  }
+
+  /** Whether this argument, as output, means standard output. */
+  public static boolean isStandardOutput(Path given) {
+    return STDOUT.contains(given.toString());
+  }
+
+  /** The path from where the command was called; standard input stays recognizable. */
+  public static Path resolveInput(Terminal terminal, Path given) {
+    return isStandardInput(given) ? Path.of("/dev/stdin") : terminal.resolve(given);
+  }
+
+  /** Whether this input can be read only once. */
+  public static boolean isPiped(Terminal terminal, Path given) {
+    try {
+      return isStandardInput(given) || WholeFile.isStream(terminal.resolve(given));
+    } catch (IOException unreachable) {
+      return false;
+    }
+  }
+
+  /**
+   * A file that can be read any number of times: the named one, or a private copy of what a pipe
+   * delivers. The copy lasts until the process exits.
+   *
+   * @param field the option, for messages
+   * @param maxBytes of a copy
+   */
+  public static Path readable(Terminal terminal, String field, Path given, long maxBytes) {
+    Path path = resolveInput(terminal, given);
+    try {
+      if (isStandardInput(given)) {
+        return copy(terminal.in(), field, maxBytes);
+      }
+      if (Files.readAttributes(path, BasicFileAttributes.class).isDirectory()) {
+        throw CliException.badInput(field, path + " is a directory, not a file");
+      }
+      try (InputStream in = Files.newInputStream(path)) {
+        return isPiped(terminal, given) ? copy(in, field, maxBytes) : path;
+      }
+    } catch (IOException unreadable) {
+      throw CliException.badInput(field, "can't read " + FileProblem.of(path, unreadable));
+    }
+  }
+
+  private static Path copy(InputStream in, String field, long maxBytes) throws IOException {
+    Path copy;
+    OutputStream out;
+    try {
+      Path named = Files.createTempFile("stele-input-", "").toRealPath();
+      out = Files.newOutputStream(named);
+      COPIES.add(out);
+      copy = withoutName(named);
+    } catch (IOException e) {
+      throw noCopy(field, e);
+    }
+    byte[] buffer = new byte[BUFFER_BYTES];
+    long bytes = 0;
+    for (int count = in.read(buffer); count >= 0; count = in.read(buffer)) {
+      bytes += count;
+      if (bytes > maxBytes) {
+        throw CliException.badInput(field, "the input is larger than " + maxBytes + " bytes");
+      }
+      try {
+        out.write(buffer, 0, count);
+      } catch (IOException e) {
+        throw noCopy(field, e);
+      }
+    }
+    return copy;
+  }
+
+  private static CliException noCopy(String field, IOException failure) {
+    return CliException.badInput(
+        field,
+        "cannot buffer the pipe in %s (%s); name a file, or set TMPDIR to another directory"
+            .formatted(System.getProperty("java.io.tmpdir"), FileProblem.of(failure)));
+  }
+
+  /** Unlinks an open file where /proc still reaches it, so that not even SIGKILL leaves it. */
+  private static Path withoutName(Path open) throws IOException {
+    if (Files.isDirectory(DESCRIPTORS)) {
+      try (DirectoryStream<Path> all = Files.newDirectoryStream(DESCRIPTORS)) {
+        for (Path descriptor : all) {
+          if (target(descriptor).equals(open.toString())) {
+            Files.delete(open);
+            return descriptor;
+          }
+        }
+      }
+    }
+    open.toFile().deleteOnExit();
+    return open;
+  }
+
+  private static String target(Path descriptor) {
+    try {
+      return Files.readSymbolicLink(descriptor).toString();
+    } catch (IOException closed) {
+      return "";
+    }
+  }
+
+  /** Rejects an output file that is a directory, or whose directory does not exist. */
+  public static void checkOutput(Terminal terminal, String field, Path given) {
+    if (isStandardOutput(given)) {
+      return;
+    }
+    Path path = terminal.resolve(given);
+    if (Files.isDirectory(path)) {
+      throw CliException.badInput(field, path + " is a directory, not a file");
+    }
+    if (Files.notExists(path.getParent())) {
+      throw CliException.badInput(field, "the directory " + path.getParent() + " does not exist");
+    }
+  }
+
+  /** Rejects binary output to a terminal. */
+  public static void checkBinaryOutput(Terminal terminal, String field, Path given) {
+    checkOutput(terminal, field, given);
+    if (isStandardOutput(given)
+        && terminal.interactive()
+        && target(DESCRIPTORS.resolve("1")).matches("/dev/(pts/|tty).*")) {
+      throw CliException.badInput(
+          field, "standard output is a terminal; redirect it, or name a file");
+    }
+  }
+
+  /** Where a command reports what it did: standard error, if standard output carries the data. */
+  public static PrintStream reports(Terminal terminal, Path output) {
+    return isStandardOutput(output) ? terminal.err() : terminal.out();
+  }
+
+  /**
+   * Writes to standard output, or as {@link WholeFile} does.
+   *
+   * @throws IOException also when the reader of a pipe has gone, since it did not get everything
+   */
+  public static <T> T write(
+      Terminal terminal, Path given, Optional<FileAccess> ifNew, Content<T> content)
+      throws IOException {
+    if (!isStandardOutput(given)) {
+      return WholeFile.write(terminal.resolve(given), ifNew, content);
+    }
+    OutputStream out = new BufferedOutputStream(new Checked(terminal.out()), BUFFER_BYTES);
+    T result = content.writeTo(out);
+    out.flush();
+    return result;
+  }
+
+  /** Throws what a {@link PrintStream} swallows. */
+  private static final class Checked extends OutputStream {
+    private final PrintStream out;
+
+    Checked(PrintStream out) {
+      this.out = out;
+    }
+
+    @Override
+    public void write(int octet) throws IOException {
+      write(new byte[] {(byte) octet}, 0, 1);
+    }
+
+    @Override
+    public void write(byte[] bytes, int from, int length) throws IOException {
+      out.write(bytes, from, length);
+      if (out.checkError()) {
+        String why = Results.lost(out).orElse("its reader has exited");
+        throw new FileSystemException("standard output", null, why);
+      }
+    }
+  }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.snapshot;
+
+import java.io.IOException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * The mode, owner and group of a file, which its replacement inherits.
+ *
+ * @param uid -1 for the user of this process
+ * @param gid -1 for the default group
+ */
+public record FileAccess(int mode, int uid, int gid) {
+  /** For secrets. */
+  public static final FileAccess OWNER_ONLY = new FileAccess(0600, -1, -1);
+
+  private static final int PERMISSIONS = 0777;
+  private static final int GROUP_READS = 0040;
+  private static final int OTHERS_READ = 0004;
+
+  /** Of a regular file; empty if there is none, or if its file system has no modes. */
+  public static Optional<FileAccess> of(Path file) throws IOException {
+    if (!isSupported(file) || !Files.isRegularFile(file)) {
+      return Optional.empty();
+    }
+    try {
+      Map<String, Object> all = Files.readAttributes(file, "unix:mode,uid,gid");
+      return Optional.of(
+          new FileAccess(
+              (Integer) all.getOrDefault("mode", 0) & PERMISSIONS,
+              (Integer) all.getOrDefault("uid", -1),
+              (Integer) all.getOrDefault("gid", -1)));
+    } catch (NoSuchFileException deleted) {
+      return Optional.empty();
+    }
+  }
+
+  static boolean isSupported(Path file) {
+    return file.getFileSystem().supportedFileAttributeViews().contains("unix");
+  }
+
+  /**
+   * Gives them to {@code replacement}. Only root can give a file away. Any other user becomes the
+   * owner, provided that the readers of the file can still read it.
+   *
+   * @param replaced is named in the exception
+   * @throws FileSystemException if the replacement would lock out the readers of the file
+   */
+  public void giveTo(Path replacement, Path replaced) throws IOException {
+    boolean group = set(replacement, "unix:gid", gid);
+    boolean owner = set(replacement, "unix:uid", uid);
+    boolean readable = (mode & OTHERS_READ) != 0 || ((mode & GROUP_READS) == 0 ? owner : group);
+    if (!readable) {
+      throw new FileSystemException(
+          replaced.toString(),
+          null,
+          "cannot keep its owner and group ("
+              + uid
+              + ":"
+              + gid
+              + "); run as its owner or as root, or delete the file first");
+    }
+    if (!Optional.of(mode).equals(of(replacement).map(FileAccess::mode))) {
+      Files.setAttribute(replacement, "unix:mode", mode, LinkOption.NOFOLLOW_LINKS);
+    }
+  }
+
+  private static boolean set(Path file, String attribute, int id) throws IOException {
+    if (id == -1 || Files.getAttribute(file, attribute).equals(id)) {
+      return true;
+    }
+    try {
+      Files.setAttribute(file, attribute, id, LinkOption.NOFOLLOW_LINKS);
+      return true;
+    } catch (FileSystemException notPermitted) {
+      return false;
+    }
+  }
+}
