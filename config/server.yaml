@@ -219,6 +219,12 @@ compaction:
   # STELE_COMPACTION_KEEP_REVISIONS: a whole number from 0 to 999999999
   keep-revisions: 1000000
 
+  # The most disk space for readable history. Beyond it, the oldest revisions are compacted. 0B: no
+  # size limit. Has no effect if keep-age and keep-revisions are both 0, which turns automatic
+  # compaction off.
+  # STELE_COMPACTION_KEEP_SIZE: a size from 0B to 1024GiB
+  keep-size: 4GiB
+
 # How often it is written what members report of themselves. The leader's settings count.
 members:
   # The capacity that a member reports is written only if it differs by more than this from what was

@@ -77,6 +77,12 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
     Gauge.builder("stele.store.unsettled.bytes", store, RocksStateStore::unwrittenBytes)
         .description("of the heap, what applied entries left and RocksDB was not told yet")
         .register(registry);
+    Gauge.builder("stele.store.files", store, RocksStateStore::files)
+        .description("Number of RocksDB data files")
+        .register(registry);
+    Gauge.builder("stele.store.history.bytes", store, all -> all.historyBytesAfter(0))
+        .description("Disk space of history, above and below the compaction revision")
+        .register(registry);
     FunctionCounter.builder("stele.store.waits", store, RocksStateStore::waits)
         .description("entries that waited because RocksDB did not keep up")
         .register(registry);

@@ -253,7 +253,7 @@ final class NodeStarter {
     return LeaderTasks.start(
         new LeaderTasks.Setup(
             feed,
-            new CompactionPolicy(history.keepAge(), history.keepRevisions()),
+            new CompactionPolicy(history.keepAge(), history.keepRevisions(), history.keepBytes()),
             log,
             consensus.leadership(),
             store,

@@ -94,7 +94,12 @@ record StorageComponents(
     WatchFeed feed = new WatchFeed(watches, options.ticker(), store.meta().revision());
     SpaceReclaimer reclaimer =
         SpaceReclaimer.start(
-            store, feed, () -> alarms.isRaised(Alarm.DISK_LOW), options.ticker(), faults);
+            store,
+            feed,
+            config.compaction().keepBytes(),
+            () -> alarms.isRaised(Alarm.DISK_LOW),
+            options.ticker(),
+            faults);
     opened.first(reclaimer::close);
     return new StorageComponents(
         directory, metrics, alarms, disk, store, flushes, reclaimer, feed, durable);

@@ -21,12 +21,13 @@ import java.util.Locale;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compacts history that is older than the {@link AutoCompactor.CompactionPolicy} keeps. Only the
+ * Compacts history that exceeds a limit of the {@link AutoCompactor.CompactionPolicy}. Only the
  * leader proposes compactions. But every node regularly records its revision, so that a new leader
  * knows how old its history is. These records start with the process, and ages are measured by its
  * monotonic clock. So after a restart history may be kept too long, but never too short. One
@@ -51,6 +52,7 @@ public final class AutoCompactor implements Task {
   private final CompactionPolicy policy;
   private final CommandLog log;
   private final Supplier<StoreMeta> meta;
+  private final LongUnaryOperator bytesAfter;
   private final Ticker ticker;
   private final TaskMeters meters;
   private final long notePauseNanos;
@@ -64,20 +66,32 @@ public final class AutoCompactor implements Task {
 
   private long dueNanos;
 
+  /** When the size of history is measured next. */
+  private long measureNanos;
+
+  /** Whether reaching the size limit was logged, and history has not shrunk to half since. */
+  private boolean oversized;
+
+  /**
+   * @param bytesAfter the size on disk of the history after a revision
+   */
   AutoCompactor(
       CompactionPolicy policy,
       CommandLog log,
       Supplier<StoreMeta> meta,
+      LongUnaryOperator bytesAfter,
       Ticker ticker,
       MeterRegistry registry) {
     this.policy = policy;
     this.log = log;
     this.meta = meta;
+    this.bytesAfter = bytesAfter;
     this.ticker = ticker;
     this.meters = new TaskMeters(registry, "history");
     this.notePauseNanos =
         Math.max(NOTE_PAUSE.toNanos(), policy.keepAge().dividedBy(NOTES).toNanos());
     this.dueNanos = ticker.nanos();
+    this.measureNanos = dueNanos;
   }
 
   @Override
@@ -96,6 +110,10 @@ public final class AutoCompactor implements Task {
       return Step.NONE;
     }
     long floor = Math.max(byAge(now), byCount(standing.revision()));
+    if (policy.limitsSize() && now - measureNanos >= 0) {
+      measureNanos = now + PAUSE.toNanos();
+      floor = bySize(Math.max(floor, standing.floor()), standing.revision());
+    }
     if (floor <= standing.floor()) {
       return Step.NONE;
     }
@@ -129,6 +147,34 @@ public final class AutoCompactor implements Task {
 
   private long byCount(long revision) {
     return policy.keepRevisions() == 0 ? 0 : Math.max(0, revision - policy.keepRevisions());
+  }
+
+  /** The lowest floor from {@code least} on that leaves no more history than the size limit. */
+  private long bySize(long least, long revision) {
+    long bytes = bytesAfter.applyAsLong(least);
+    if (bytes <= policy.keepBytes()) {
+      oversized &= bytes > policy.keepBytes() / 2;
+      return least;
+    }
+    if (!oversized) {
+      oversized = true;
+      LOG.atWarn()
+          .addKeyValue("keepBytes", policy.keepBytes())
+          .log(
+              "history exceeds compaction.keep-size and is compacted earlier than keep-age and"
+                  + " keep-revisions require");
+    }
+    long tooLow = least;
+    long enough = revision;
+    while (enough - tooLow > 1) {
+      long middle = tooLow + (enough - tooLow) / 2;
+      if (bytesAfter.applyAsLong(middle) > policy.keepBytes()) {
+        tooLow = middle;
+      } else {
+        enough = middle;
+      }
+    }
+    return enough;
   }
 
   private void propose(long floor, Command compact, long now) {
@@ -169,19 +215,21 @@ public final class AutoCompactor implements Task {
   private record Note(long nanos, long revision) {}
 
   /**
-   * How much history a leader keeps. History is compacted when it exceeds either of the two.
+   * How much history a leader keeps. History is compacted when it exceeds any of the limits.
    *
    * @param keepAge the age up to which history stays readable, up to a year; zero for no limit by
    *     age
    * @param keepRevisions how many of the latest revisions stay readable; 0 for no limit by their
    *     number
+   * @param keepBytes the most disk space for readable history; 0 for no limit by size
    */
-  public record CompactionPolicy(Duration keepAge, long keepRevisions) {
+  public record CompactionPolicy(Duration keepAge, long keepRevisions, long keepBytes) {
     /** The greatest age. */
     public static final Duration AGE_MAX = Duration.ofDays(366);
 
     private static final Duration STANDARD_AGE = Duration.ofHours(1);
     private static final long STANDARD_REVISIONS = 1_000_000;
+    private static final long STANDARD_BYTES = 4L << 30;
 
     /**
      * Checks each part.
@@ -200,11 +248,19 @@ public final class AutoCompactor implements Task {
       if (keepRevisions < 0) {
         throw new IllegalArgumentException("keepRevisions: " + keepRevisions + " is negative");
       }
+      if (keepBytes < 0) {
+        throw new IllegalArgumentException("keepBytes: " + keepBytes + " is negative");
+      }
+    }
+
+    /** Configurations turn automatic compaction off by setting the two other limits to zero. */
+    boolean limitsSize() {
+      return keepBytes > 0 && (keepRevisions > 0 || !keepAge.isZero());
     }
 
     /** The policy if the configuration says nothing. */
     public static CompactionPolicy standard() {
-      return new CompactionPolicy(STANDARD_AGE, STANDARD_REVISIONS);
+      return new CompactionPolicy(STANDARD_AGE, STANDARD_REVISIONS, STANDARD_BYTES);
     }
   }
 }

@@ -83,7 +83,8 @@ public final class LeaderTasks implements AutoCloseable {
     MeterRegistry meters = setup.meters();
     tasks =
         List.of(
-            new AutoCompactor(setup.history(), log, store::meta, ticker, meters),
+            new AutoCompactor(
+                setup.history(), log, store::meta, store::historyBytesAfter, ticker, meters),
             new SessionExpiry(log, store, ticker, meters),
             new DrainTimeouts(setup.drains(), log, store, ticker, meters, thread::wake));
   }

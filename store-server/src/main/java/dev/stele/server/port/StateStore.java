@@ -80,6 +80,12 @@ public interface StateStore extends AutoCloseable {
   long sizeBytes();
 
   /**
+   * The approximate size on disk of the history after {@code revision}. Changes that are not
+   * flushed yet do not count. Any thread.
+   */
+  long historyBytesAfter(long revision);
+
+  /**
    * Waits for open snapshots to be closed. Does not flush. Later calls throw {@link
    * IllegalStateException}.
    */

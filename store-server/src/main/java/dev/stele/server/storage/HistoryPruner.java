@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage;
 
-import dev.stele.server.core.model.BinaryWriter;
-import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Change.HistoryDistance;
 import dev.stele.server.core.model.Position;
-import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.Row.Tombstone;
 import dev.stele.server.storage.RocksDatabase.ColumnFamily;
 import dev.stele.server.storage.RowCodec.ChangeCodec;
@@ -15,17 +12,15 @@ import dev.stele.server.storage.WriteBatches.ReclaimBatch;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.LiveFileMetaData;
 import org.rocksdb.ReadOptions;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Deletes history that nobody may read any more: row by row, and in whole files. */
+/** Deletes tombstones and whole files of history that can no longer be read. */
 final class HistoryPruner {
   private HistoryPruner() {}
 
@@ -119,118 +114,14 @@ final class HistoryPruner {
       if (!isWorthwhile(through - dropped)) {
         return;
       }
-      BinaryWriter end = new BinaryWriter(12);
-      ChangeCodec.writeKey(Position.behind(through), end);
-      database.dropFiles(ColumnFamily.HISTORY, new byte[0], end.toBytes());
+      byte[] end = ChangeCodec.key(Position.behind(through));
+      database.dropFiles(ColumnFamily.HISTORY, new byte[0], end);
       dropped = through;
       LOG.atDebug().addKeyValue("through", through).log("deleted files of history");
     }
 
     private static boolean isWorthwhile(long revisions) {
       return revisions >= STRIDE_REVISIONS;
-    }
-  }
-
-  /**
-   * Finds single changes that nobody can read any more, in history that is reclaimed but too young
-   * for {@link HistoryFiles}. This reads all of that history, so it is only done when the disk is
-   * low.
-   *
-   * <p>Once history is reclaimed through some revision, a change up to that revision can only be
-   * reached from the next change of the same key. So it is needed in two cases: the next change is
-   * after that revision, or there is no next change yet, because the row still exists. Both are
-   * decided on one snapshot. This is safe while others write: a later write replaced either the row
-   * of the snapshot or a younger one, and older states have snapshots of their own.
-   *
-   * <p>One thread uses it.
-   */
-  static final class RowPruner {
-    /**
-     * If there are more changes after the reclaimed revision, nothing is pruned: each of them may
-     * need one before it, and these are kept in memory.
-     */
-    static final int YOUNG_CHANGES_MAX = 100_000;
-
-    /** The changes that one step checks. */
-    static final int STEP_CHANGES = 256;
-
-    private final RocksView view;
-    private final long reclaimed;
-    private final int historyId;
-    private final Set<Position> needed;
-    private final WriteBatches batch = new WriteBatches();
-    private Position from = Position.NONE;
-
-    private RowPruner(RocksView view, long reclaimed, int historyId, Set<Position> needed) {
-      this.view = view;
-      this.reclaimed = reclaimed;
-      this.historyId = historyId;
-      this.needed = needed;
-    }
-
-    /**
-     * Begins, by reading the changes after the reclaimed revision. Empty if there are too many.
-     *
-     * @param base in use by the caller until the last step
-     * @param historyId RocksDB's number of the family
-     */
-    static Optional<RowPruner> begin(BaseSnapshot base, int historyId) {
-      long reclaimed = base.reclaimed().revision();
-      Set<Position> needed = new HashSet<>();
-      int[] young = new int[1];
-      boolean all =
-          base.view()
-              .scanChanges(
-                  Position.behind(reclaimed),
-                  change -> {
-                    boolean isFar = HistoryDistance.isFar(change.at(), change.previous());
-                    if (!isFar && change.previous().revision() <= reclaimed) {
-                      needed.add(change.previous());
-                    }
-                    young[0]++;
-                    return young[0] <= YOUNG_CHANGES_MAX;
-                  });
-      return all
-          ? Optional.of(new RowPruner(base.view(), reclaimed, historyId, needed))
-          : Optional.empty();
-    }
-
-    /** The deletions of the next step as a write batch. Empty after the last step. */
-    Optional<byte[]> next() {
-      List<Position> unneeded = new ArrayList<>();
-      int[] seen = new int[1];
-      Position begun = from;
-      boolean unused =
-          view.scanChanges(
-              begun,
-              change -> {
-                if (change.at().revision() > reclaimed) {
-                  return false;
-                }
-                if (!isNeeded(change)) {
-                  unneeded.add(change.at());
-                }
-                from = new Position(change.at().revision(), change.at().index() + 1);
-                seen[0]++;
-                return seen[0] < STEP_CHANGES;
-              });
-      return seen[0] == 0 ? Optional.empty() : Optional.of(encode(unneeded));
-    }
-
-    private boolean isNeeded(Change change) {
-      Optional<Row> standing = view.row(change.key());
-      return (standing.isPresent() && standing.get().modified().equals(change.at()))
-          || needed.contains(change.at());
-    }
-
-    private byte[] encode(List<Position> positions) {
-      batch.begin();
-      for (Position position : positions) {
-        BinaryWriter key = new BinaryWriter(12);
-        ChangeCodec.writeKey(position, key);
-        batch.delete(historyId, key);
-      }
-      return batch.end();
     }
   }
 
@@ -250,24 +141,39 @@ final class HistoryPruner {
 
     private final List<LiveFileMetaData> files;
 
-    FileRewriter(List<LiveFileMetaData> all, ColumnFamily family) {
+    private final byte @Nullable [] first;
+    private final byte @Nullable [] last;
+
+    /** Covers the keys from {@code first} through {@code last}. Null stands for no bound. */
+    FileRewriter(
+        List<LiveFileMetaData> all,
+        ColumnFamily family,
+        byte @Nullable [] first,
+        byte @Nullable [] last) {
+      this.first = first;
+      this.last = last;
       files =
           all.stream()
               .filter(file -> Arrays.equals(file.columnFamilyName(), family.nameBytes()))
+              .filter(
+                  file -> first == null || Arrays.compareUnsigned(file.largestKey(), first) >= 0)
+              .filter(file -> !isAfterLast(file.smallestKey()))
               .sorted(Comparator.comparing(LiveFileMetaData::smallestKey, Arrays::compareUnsigned))
               .toList();
+    }
+
+    private boolean isAfterLast(byte[] key) {
+      return last != null && Arrays.compareUnsigned(key, last) > 0;
     }
 
     /** A range of keys. Null stands for the first key, and for the end. */
     static final class Part {
       private final byte @Nullable [] from;
       private final byte @Nullable [] to;
-      private final boolean deletes;
 
-      private Part(byte @Nullable [] from, byte @Nullable [] to, boolean deletes) {
+      private Part(byte @Nullable [] from, byte @Nullable [] to) {
         this.from = from;
         this.to = to;
-        this.deletes = deletes;
       }
 
       byte @Nullable [] from() {
@@ -277,38 +183,34 @@ final class HistoryPruner {
       byte @Nullable [] to() {
         return to;
       }
-
-      /**
-       * Whether files below level 0 contain deletes. Deletes reach the last level when an older
-       * state was read during a merge. RocksDB would leave them there, with everything that they
-       * delete.
-       */
-      boolean hasDeletes() {
-        return deletes;
-      }
     }
 
-    /** The parts in the order of their keys. Together they cover all keys. */
+    /**
+     * Whether files below level 0 contain deletes. Deletes reach the last level when an older state
+     * was read during a merge. RocksDB would leave them there, with everything that they delete.
+     */
+    boolean hasDeletes() {
+      return files.stream().anyMatch(file -> file.level() > 0 && file.numDeletions() > 0);
+    }
+
+    /** The parts in the order of their keys. Together they cover the whole range. */
     List<Part> parts() {
       List<Part> parts = new ArrayList<>();
-      byte[] from = null;
+      byte[] from = first;
       long bytes = 0;
-      boolean deletes = false;
       for (LiveFileMetaData file : files) {
         // A file of level 0 may cover any range of keys.
         if (file.level() > 0) {
           bytes += file.size();
-          deletes |= file.numDeletions() > 0;
         }
-        if (bytes >= PART_BYTES) {
-          parts.add(new Part(from, file.largestKey(), deletes));
+        if (bytes >= PART_BYTES && !isAfterLast(file.largestKey())) {
+          parts.add(new Part(from, file.largestKey()));
           from = file.largestKey();
           bytes = 0;
-          deletes = false;
         }
       }
       if (!files.isEmpty()) {
-        parts.add(new Part(from, null, deletes));
+        parts.add(new Part(from, last));
       }
       return parts;
     }

@@ -8,8 +8,6 @@ import dev.stele.server.core.model.Row.Tombstone;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.storage.HistoryPruner.HistoryFiles;
-import dev.stele.server.storage.HistoryPruner.RowPruner;
-import dev.stele.server.storage.HistoryPruner.Throttle;
 import dev.stele.server.storage.HistoryPruner.TombstonePruner;
 import dev.stele.server.storage.MemTable.VersionedRows;
 import dev.stele.server.storage.RocksDatabase.ColumnFamily;
@@ -22,7 +20,6 @@ import dev.stele.server.storage.WriteBatches.MemTableBatch;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.ReentrantLock;
@@ -286,36 +283,25 @@ final class MemTables {
   }
 
   /**
-   * Deletes single changes that nobody can read any more from reclaimed history.
+   * Writes a batch of old history rows into a file of its own. A file that also had new changes
+   * would overlap all files in between, and RocksDB would rewrite them all.
    *
-   * @return false if {@code pace} ended it early
+   * @return RocksDB's sequence number after the batch
    */
-  boolean pruneHistory(Throttle pace) throws InterruptedException {
-    StateVersion pinned = use();
-    try {
-      Optional<RowPruner> rowPruner =
-          RowPruner.begin(pinned.base(), database.id(ColumnFamily.HISTORY));
-      Optional<byte[]> step = rowPruner.flatMap(RowPruner::next);
-      while (step.isPresent()) {
-        synchronized (writingBack) {
-          database.write(step.get());
-        }
-        if (!pace.next()) {
-          return false;
-        }
-        step = rowPruner.flatMap(RowPruner::next);
-      }
-    } finally {
-      pinned.uses().done();
-    }
+  long writeApart(byte[] rows) {
+    // Most of the flushing happens here, where it blocks no write-back.
+    database.flush();
     synchronized (writingBack) {
+      database.flush();
+      database.write(rows);
+      database.flush();
       // Take a new snapshot, or an idle store would keep the deleted rows in its files.
       BaseSnapshot base = current.base();
       put(
           new BaseSnapshot(database, base.applied(), base.floor(), base.reclaimed(), open),
           current.sealed());
+      return current.base().number();
     }
-    return true;
   }
 
   /** How many entries had to wait for a write-back. */

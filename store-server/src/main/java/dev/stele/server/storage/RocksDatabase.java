@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage;
 
+import dev.stele.server.core.model.Position;
 import dev.stele.server.port.StoreFault;
 import dev.stele.server.storage.HistoryPruner.FileRewriter;
 import dev.stele.server.storage.HistoryPruner.Throttle;
+import dev.stele.server.storage.RowCodec.ChangeCodec;
 import dev.stele.server.storage.StoreVerifier.DataFiles.DataFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -31,17 +33,23 @@ import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.ColumnFamilyOptions;
 import org.rocksdb.CompactRangeOptions;
 import org.rocksdb.CompactRangeOptions.BottommostLevelCompaction;
+import org.rocksdb.CompactionOptions;
 import org.rocksdb.CompressionType;
 import org.rocksdb.DBOptions;
 import org.rocksdb.FlushOptions;
 import org.rocksdb.IndexType;
 import org.rocksdb.LRUCache;
+import org.rocksdb.LevelMetaData;
 import org.rocksdb.Options;
+import org.rocksdb.Range;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
+import org.rocksdb.SizeApproximationFlag;
+import org.rocksdb.Slice;
 import org.rocksdb.Snapshot;
+import org.rocksdb.SstFileMetaData;
 import org.rocksdb.Status;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
@@ -241,26 +249,80 @@ final class RocksDatabase implements AutoCloseable {
    * Rewrites the files of {@code family}, a few at a time, without the rows that were overwritten
    * or deleted. Needs extra disk space meanwhile, and stops if there is not enough. Blocks for
    * long.
+   *
+   * @param first the first key to cover; null for no bound
+   * @param last the last key to cover; null for no bound
+   * @return false if it stopped early
    */
-  void rewrite(ColumnFamily family, Throttle pace) throws InterruptedException {
-    FileRewriter rewriter = new FileRewriter(rocks.getLiveFilesMetaData(), family);
+  boolean rewrite(
+      ColumnFamily family, byte @Nullable [] first, byte @Nullable [] last, Throttle pace)
+      throws InterruptedException {
+    FileRewriter rewriter = new FileRewriter(rocks.getLiveFilesMetaData(), family, first, last);
     try (CompactRangeOptions options =
         new CompactRangeOptions().setExclusiveManualCompaction(false)) {
       for (FileRewriter.Part part : rewriter.parts()) {
         if (usableBytes() < rewriter.roomBytes()) {
-          return;
+          return false;
         }
-        options.setBottommostLevelCompaction(
-            part.hasDeletes()
-                ? BottommostLevelCompaction.kForceOptimized
-                : BottommostLevelCompaction.kIfHaveCompactionFilter);
+        options.setBottommostLevelCompaction(BottommostLevelCompaction.kIfHaveCompactionFilter);
         rocks.compactRange(handle(family), part.from(), part.to(), options);
+        // Check afterwards: a background compaction may just have moved deletes to the last level.
+        if (new FileRewriter(rocks.getLiveFilesMetaData(), family, part.from(), part.to())
+            .hasDeletes()) {
+          options.setBottommostLevelCompaction(BottommostLevelCompaction.kForceOptimized);
+          rocks.compactRange(handle(family), part.from(), part.to(), options);
+        }
         if (!pace.next()) {
-          return;
+          return false;
         }
       }
+      return true;
     } catch (RocksDBException e) {
       throw fault("rewrite " + family.label() + " of", directory, e);
+    }
+  }
+
+  /** The files of {@code family} by level. Below level 0 they are in key order. */
+  List<List<SstFileMetaData>> levels(ColumnFamily family) {
+    return rocks.getColumnFamilyMetaData(handle(family)).levels().stream()
+        .map(LevelMetaData::files)
+        .toList();
+  }
+
+  /**
+   * Merges adjacent files of one level. Blocks.
+   *
+   * @return false if nothing was done, because the disk lacks the space or RocksDB has started to
+   *     compact, move or delete one of the files
+   */
+  boolean merge(ColumnFamily family, int level, List<SstFileMetaData> files) {
+    if (usableBytes() < 2 * files.stream().mapToLong(SstFileMetaData::size).sum()) {
+      return false;
+    }
+    List<String> names = files.stream().map(SstFileMetaData::fileName).toList();
+    // This constant selects the compression of the column family.
+    try (CompactionOptions options =
+        new CompactionOptions().setCompression(CompressionType.DISABLE_COMPRESSION_OPTION)) {
+      rocks.compactFiles(options, handle(family), names, level, 0, null);
+      return true;
+    } catch (RocksDBException e) {
+      Status.Code code = e.getStatus() == null ? null : e.getStatus().getCode();
+      if (code == Status.Code.Aborted || code == Status.Code.InvalidArgument) {
+        return false;
+      }
+      throw fault("merge files of " + family.label() + " of", directory, e);
+    }
+  }
+
+  /** The approximate size in files of the history from {@code from} to before {@code to}. */
+  long historyBytes(Position from, Position to) {
+    try (Slice start = new Slice(ChangeCodec.key(from));
+        Slice limit = new Slice(ChangeCodec.key(to))) {
+      return rocks
+          .getApproximateSizes(
+              handle(ColumnFamily.HISTORY),
+              List.of(new Range(start, limit)),
+              SizeApproximationFlag.INCLUDE_FILES)[0];
     }
   }
 
@@ -375,6 +437,14 @@ final class RocksDatabase implements AutoCloseable {
     private static final int OPEN_FILES = 512;
     private static final int INFO_LOG_FILES = 3;
     private static final long INFO_LOG_BYTES = 4L << 20;
+
+    /**
+     * Each flush appends to the MANIFEST, which is read at every start and sent with every
+     * snapshot. RocksDB starts a new one at this size, or at six times the size of its live records
+     * if that is more.
+     */
+    static final long MANIFEST_BYTES = 256L << 10;
+
     private static final long BYTES_PER_SYNC = 1L << 20;
     private static final double BLOOM_BITS_PER_KEY = 10;
     private static final int INDEX_PART_BYTES = 4096;
@@ -403,6 +473,8 @@ final class RocksDatabase implements AutoCloseable {
           // Sync files while they are written. One large sync at the end would delay those of the
           // Raft log.
           .setBytesPerSync(BYTES_PER_SYNC)
+          .setMaxManifestFileSize(MANIFEST_BYTES)
+          .setManifestPreallocationSize(MANIFEST_BYTES)
           .setKeepLogFileNum(INFO_LOG_FILES)
           .setMaxLogFileSize(INFO_LOG_BYTES)
           .setStatsDumpPeriodSec(0)

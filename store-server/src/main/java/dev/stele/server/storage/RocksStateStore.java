@@ -62,6 +62,8 @@ public final class RocksStateStore implements StateStore {
   private final Checkpoints checkpoints;
   private final Receiver intake;
   private final MemTables memTables;
+  private final FileMerger merger;
+  private final RowPruner pruner;
   private final long memTableBytes;
   private final LatestView latest;
   private final PermissionsCache permissions = new PermissionsCache();
@@ -91,6 +93,8 @@ public final class RocksStateStore implements StateStore {
             settings.writeBufferBytes() / BUFFERS_SHARE,
             Runtime.getRuntime().maxMemory() / HEAP_SHARE);
     memTables = new MemTables(database, standing, reclaimed, MEM_TABLES_MAX * memTableBytes);
+    merger = new FileMerger(database);
+    pruner = new RowPruner(database, memTables);
     durable = standing.applied();
     latest = new LatestView(settings.rowCacheBytes(), uses, memTables);
   }
@@ -289,15 +293,54 @@ public final class RocksStateStore implements StateStore {
     uses.beginOrThrow(NAME);
     try {
       flush();
-      if (!memTables.pruneHistory(pace)) {
+      if (!pruner.prune(pace)) {
         return OptionalLong.empty();
       }
-      flush();
       long number = memTables.current().base().number();
       boolean kept = database.isReadBefore(number);
-      database.rewrite(ColumnFamily.HISTORY, pace);
-      database.rewrite(ColumnFamily.FACTS, pace);
+      database.rewrite(ColumnFamily.HISTORY, null, null, pace);
+      database.rewrite(ColumnFamily.FACTS, null, null, pace);
       return kept ? OptionalLong.of(number) : OptionalLong.empty();
+    } finally {
+      uses.done();
+    }
+  }
+
+  /** See {@link FileMerger#merge}. For the thread of the {@link SpaceReclaimer}. */
+  boolean mergeFiles(Throttle pace) throws InterruptedException {
+    uses.beginOrThrow(NAME);
+    try {
+      return merger.merge(pace);
+    } finally {
+      uses.done();
+    }
+  }
+
+  /** See {@link RowPruner#limit}. For the thread of the {@link SpaceReclaimer}. */
+  void limitReclaimed(long allowanceBytes, Throttle pace) throws InterruptedException {
+    uses.beginOrThrow(NAME);
+    try {
+      pruner.limit(allowanceBytes, pace);
+    } finally {
+      uses.done();
+    }
+  }
+
+  @Override
+  public long historyBytesAfter(long revision) {
+    uses.beginOrThrow(NAME);
+    try {
+      return database.historyBytes(Position.behind(revision), Position.endOf(Long.MAX_VALUE));
+    } finally {
+      uses.done();
+    }
+  }
+
+  /** The number of RocksDB's data files. Any thread. */
+  public int files() {
+    uses.beginOrThrow(NAME);
+    try {
+      return database.files().size();
     } finally {
       uses.done();
     }

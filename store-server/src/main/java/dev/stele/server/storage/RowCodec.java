@@ -150,6 +150,12 @@ final class RowCodec {
       out.putInt(position.index());
     }
 
+    static byte[] key(Position position) {
+      BinaryWriter key = new BinaryWriter(12);
+      writeKey(position, key);
+      return key.toBytes();
+    }
+
     static Position readKey(byte[] key) throws MalformedException {
       BinaryReader in = new BinaryReader(key);
       Position position = new Position(in.readLong(), in.readInt());

@@ -3,19 +3,23 @@ package dev.stele.server.storage;
 
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.FaultPolicy;
+import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore.ReclaimHolds;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Frees the space of history below the floor, on a thread of its own.
+ * Keeps the store's files from growing with age, on a thread of its own: it frees the space of
+ * history below the floor, and merges small files ({@link FileMerger}).
  *
- * <p>It deletes that history in small steps with rests between them, so that writes hardly notice.
- * After a restart it continues where it was.
+ * <p>It deletes history in small steps with rests between them, so that writes hardly notice. After
+ * a restart it continues where it was. Large revisions are also pruned from their files ({@link
+ * RowPruner}).
  *
  * <p>RocksDB keeps deleted rows in its files until it has a reason to rewrite them, and without
  * writes it has none. So while the disk is low, this thread rewrites the files too, and deletes
@@ -37,10 +41,17 @@ public final class SpaceReclaimer implements AutoCloseable {
   /** How often it checks whether the disk is low. */
   static final Duration DISK_PAUSE = Duration.ofSeconds(1);
 
+  /** The most disk space for history below the floor that is no longer needed. */
+  private static final long ALLOWANCE_MAX_BYTES = 256L << 20;
+
+  /** With a size limit for history above the floor, at most this fraction of it. */
+  private static final int ALLOWANCE_FRACTION = 8;
+
   private static final Logger LOG = LoggerFactory.getLogger(SpaceReclaimer.class);
 
   private final RocksStateStore store;
   private final ReclaimHolds holds;
+  private final long allowanceBytes;
   private final BooleanSupplier diskIsLow;
   private final Ticker ticker;
   private final WorkerThread thread;
@@ -51,16 +62,24 @@ public final class SpaceReclaimer implements AutoCloseable {
   /** What {@link RocksStateStore#isReadBefore} is asked for if readers kept rows in the files. */
   private OptionalLong keptForReaders = OptionalLong.empty();
 
+  /** The durable position at which there was last nothing to merge. */
+  private Optional<LogPosition> mergedAt = Optional.empty();
+
   private long stepBeganNanos;
 
   private SpaceReclaimer(
       RocksStateStore store,
       ReclaimHolds holds,
+      long keepBytes,
       BooleanSupplier diskIsLow,
       Ticker ticker,
       FaultPolicy faults) {
     this.store = store;
     this.holds = holds;
+    allowanceBytes =
+        keepBytes == 0
+            ? ALLOWANCE_MAX_BYTES
+            : Math.min(ALLOWANCE_MAX_BYTES, keepBytes / ALLOWANCE_FRACTION);
     this.diskIsLow = diskIsLow;
     this.ticker = ticker;
     thread = new WorkerThread("stele-reclaim", this::step, faults, "reclaiming history failed");
@@ -70,16 +89,19 @@ public final class SpaceReclaimer implements AutoCloseable {
    * Starts the thread.
    *
    * @param holds who still reads history below the floor
+   * @param keepBytes the size limit for history above the floor; 0 if there is none
    * @param diskIsLow cheap; asked about once a second
    * @param faults told when a step fails; no step follows
    */
   public static SpaceReclaimer start(
       RocksStateStore store,
       ReclaimHolds holds,
+      long keepBytes,
       BooleanSupplier diskIsLow,
       Ticker ticker,
       FaultPolicy faults) {
-    SpaceReclaimer reclaimer = new SpaceReclaimer(store, holds, diskIsLow, ticker, faults);
+    SpaceReclaimer reclaimer =
+        new SpaceReclaimer(store, holds, keepBytes, diskIsLow, ticker, faults);
     store.onFloor(reclaimer.thread::wake);
     reclaimer.thread.start();
     return reclaimer;
@@ -90,6 +112,9 @@ public final class SpaceReclaimer implements AutoCloseable {
     if (canFreeFiles() && diskIsLow.getAsBoolean()) {
       rewriteFiles();
     }
+    stepBeganNanos = ticker.nanos();
+    store.limitReclaimed(allowanceBytes, this::betweenFiles);
+    mergeFiles();
     // A reader that has let go meanwhile did so after the last step, so the pause is short anyway.
     boolean isBehind = store.reclaimed() < store.meta().floor();
     return (isBehind ? HELD_PAUSE : DISK_PAUSE).toNanos();
@@ -119,6 +144,14 @@ public final class SpaceReclaimer implements AutoCloseable {
           .addKeyValue("from", from)
           .addKeyValue("through", store.reclaimed())
           .log("reclaimed history");
+    }
+  }
+
+  /** Only flushes add files, so an idle store is not examined again. */
+  private void mergeFiles() throws InterruptedException {
+    Optional<LogPosition> durable = Optional.of(store.durable());
+    if (!durable.equals(mergedAt) && !store.mergeFiles(this::betweenFiles)) {
+      mergedAt = durable;
     }
   }
 

@@ -116,7 +116,7 @@ final class CrashProcess {
                 store, settings, Ticker.SYSTEM, CrashProcess::fault, this::published);
         SpaceReclaimer reclaimer =
             SpaceReclaimer.start(
-                store, ReclaimHolds.NONE, () -> false, Ticker.SYSTEM, CrashProcess::fault)) {
+                store, ReclaimHolds.NONE, 0, () -> false, Ticker.SYSTEM, CrashProcess::fault)) {
       for (long index = replica.next(); index < Workload.LENGTH; index = replica.next()) {
         apply(index);
         if (flushesOften && index % ENTRIES_AT_ONCE == 0) {

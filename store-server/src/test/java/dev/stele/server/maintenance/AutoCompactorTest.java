@@ -58,6 +58,26 @@ final class AutoCompactorTest {
   }
 
   @Test
+  void historyBeyondTheSizeLimitIsCompacted() {
+    AutoCompactor compactor = start(HOUR, 1_000_000, 10_500);
+    revision(10);
+    tend(compactor);
+    assertThat(proposed).isEmpty();
+    revision(500);
+    ticker.advanceMillis(PAUSE_MILLIS);
+    tend(compactor);
+    assertThat(proposed).containsExactly(new Compact(490));
+  }
+
+  @Test
+  void theSizeLimitDoesNotApplyWhenAutomaticCompactionIsOff() {
+    AutoCompactor compactor = start(Duration.ZERO, 0, 10_500);
+    revision(500);
+    tend(compactor);
+    assertThat(proposed).isEmpty();
+  }
+
+  @Test
   void whicheverReachesFurtherCounts() {
     AutoCompactor compactor = start(HOUR, 10);
     revision(20);
@@ -168,27 +188,33 @@ final class AutoCompactorTest {
 
   @Test
   void aPolicyOutOfRangeIsRefused() {
-    assertThat(new CompactionPolicy(CompactionPolicy.AGE_MAX, 0).keepRevisions()).isZero();
+    assertThat(new CompactionPolicy(CompactionPolicy.AGE_MAX, 0, 0).keepRevisions()).isZero();
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> new CompactionPolicy(CompactionPolicy.AGE_MAX.plusMillis(1), 0))
+        .isThrownBy(() -> new CompactionPolicy(CompactionPolicy.AGE_MAX.plusMillis(1), 0, 0))
         .withMessageContaining("keepAge");
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> new CompactionPolicy(Duration.ofMillis(-1), 0))
+        .isThrownBy(() -> new CompactionPolicy(Duration.ofMillis(-1), 0, 0))
         .withMessageContaining("keepAge");
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> new CompactionPolicy(HOUR, -1))
+        .isThrownBy(() -> new CompactionPolicy(HOUR, -1, 0))
         .withMessageContaining("keepRevisions");
   }
 
   private AutoCompactor start(Duration keepAge, long keepRevisions) {
+    return start(keepAge, keepRevisions, 0);
+  }
+
+  /** Every revision takes 1,000 bytes. */
+  private AutoCompactor start(Duration keepAge, long keepRevisions, long keepBytes) {
     return new AutoCompactor(
-        new CompactionPolicy(keepAge, keepRevisions),
+        new CompactionPolicy(keepAge, keepRevisions, keepBytes),
         (command, deadline) -> {
           proposed.add(command);
           outcome = new CompletableFuture<>();
           return outcome;
         },
         () -> meta,
+        after -> (meta.revision() - after) * 1_000,
         ticker,
         meters);
   }

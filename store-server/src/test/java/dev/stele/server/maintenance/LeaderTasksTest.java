@@ -29,7 +29,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 final class LeaderTasksTest {
-  private static final CompactionPolicy TWO_REVISIONS = new CompactionPolicy(Duration.ZERO, 2);
+  private static final CompactionPolicy TWO_REVISIONS = new CompactionPolicy(Duration.ZERO, 2, 0);
 
   private final ManualTicker ticker = new ManualTicker();
   private final SimpleMeterRegistry meters = new SimpleMeterRegistry();

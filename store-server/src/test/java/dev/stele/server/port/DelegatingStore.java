@@ -61,6 +61,11 @@ public class DelegatingStore implements StateStore {
   }
 
   @Override
+  public long historyBytesAfter(long revision) {
+    return store.historyBytesAfter(revision);
+  }
+
+  @Override
   public long sizeBytes() {
     return store.sizeBytes();
   }

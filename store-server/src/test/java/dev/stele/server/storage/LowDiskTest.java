@@ -133,7 +133,7 @@ final class LowDiskTest {
 
   private SpaceReclaimer start(AtomicBoolean low, ReclaimHolds holds) {
     return SpaceReclaimer.start(
-        store, holds, low::get, Ticker.SYSTEM, (what, cause) -> fault.set(cause));
+        store, holds, 0, low::get, Ticker.SYSTEM, (what, cause) -> fault.set(cause));
   }
 
   /** Compares the store with a twin that keeps all history, in the present and in the past. */

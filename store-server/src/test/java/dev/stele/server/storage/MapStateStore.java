@@ -253,6 +253,11 @@ public final class MapStateStore implements StateStore {
   }
 
   @Override
+  public long historyBytesAfter(long revision) {
+    return 0;
+  }
+
+  @Override
   public synchronized long sizeBytes() {
     requireOpen();
     return current.meta().usage().bytes();

@@ -142,7 +142,7 @@ final class SpaceReclaimerTest {
 
   private SpaceReclaimer start(ReclaimHolds holds) {
     return SpaceReclaimer.start(
-        store, holds, () -> false, Ticker.SYSTEM, (what, cause) -> fault.set(cause));
+        store, holds, 0, () -> false, Ticker.SYSTEM, (what, cause) -> fault.set(cause));
   }
 
   private void compact(long revision) {

@@ -89,6 +89,11 @@ final class SimStore implements StateStore {
   }
 
   @Override
+  public long historyBytesAfter(long revision) {
+    return 0;
+  }
+
+  @Override
   public long sizeBytes() {
     return 0;
   }

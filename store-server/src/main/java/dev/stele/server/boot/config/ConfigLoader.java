@@ -318,7 +318,9 @@ public final class ConfigLoader {
               get(Settings.STORAGE_SCRUB_RATE),
               get(Settings.STORAGE_RESERVE)),
           new StoreConfig.Compaction(
-              get(Settings.COMPACTION_KEEP_AGE), get(Settings.COMPACTION_KEEP_REVISIONS)),
+              get(Settings.COMPACTION_KEEP_AGE),
+              get(Settings.COMPACTION_KEEP_REVISIONS),
+              get(Settings.COMPACTION_KEEP_SIZE)),
           new StoreConfig.Members(
               get(Settings.MEMBERS_REPORT_THRESHOLD_PERCENT),
               get(Settings.MEMBERS_REPORT_INTERVAL),

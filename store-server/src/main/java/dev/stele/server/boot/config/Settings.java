@@ -367,6 +367,15 @@ public final class Settings {
           "How many revisions of history are kept. Older ones are removed, however young"
               + " they are. 0: no history is removed because of its length.");
 
+  static final Setting<Long> COMPACTION_KEEP_SIZE =
+      new Setting<>(
+          "compaction.keep-size",
+          size(0, 1024 * GIB),
+          COMPACTION.keepBytes(),
+          "The most disk space for readable history. Beyond it, the oldest revisions are"
+              + " compacted. 0B: no size limit. Has no effect if keep-age and keep-revisions are"
+              + " both 0, which turns automatic compaction off.");
+
   static final Setting<Integer> MEMBERS_REPORT_THRESHOLD_PERCENT =
       new Setting<>(
           "members.report-threshold-percent",
@@ -479,6 +488,7 @@ public final class Settings {
           STORAGE_RESERVE,
           COMPACTION_KEEP_AGE,
           COMPACTION_KEEP_REVISIONS,
+          COMPACTION_KEEP_SIZE,
           MEMBERS_REPORT_THRESHOLD_PERCENT,
           MEMBERS_REPORT_INTERVAL,
           MEMBERS_REPORT_WRITES_PER_SECOND,

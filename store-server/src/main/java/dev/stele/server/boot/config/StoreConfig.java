@@ -5,6 +5,7 @@ import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.kind.KindPolicy;
 import dev.stele.server.core.model.Limits;
+import dev.stele.server.maintenance.AutoCompactor.CompactionPolicy;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.storage.StorageSettings.Compression;
 import dev.stele.tls.TlsFiles;
@@ -283,11 +284,18 @@ public record StoreConfig(
    *
    * @param keepAge zero: age is no reason to give any up
    * @param keepRevisions 0: their number is none
+   * @param keepBytes 0: no size limit
    */
-  public record Compaction(Duration keepAge, int keepRevisions) {
+  public record Compaction(Duration keepAge, int keepRevisions, long keepBytes) {
     public Compaction {
       keepAge = Settings.COMPACTION_KEEP_AGE.require(keepAge);
       keepRevisions = Settings.COMPACTION_KEEP_REVISIONS.require(keepRevisions);
+      keepBytes = Settings.COMPACTION_KEEP_SIZE.require(keepBytes);
+    }
+
+    /** With the default size limit. */
+    public Compaction(Duration keepAge, int keepRevisions) {
+      this(keepAge, keepRevisions, CompactionPolicy.standard().keepBytes());
     }
   }
 

@@ -104,6 +104,7 @@ final class SettingsTest {
         row("storage.flush-interval", List.of("100ms", "1h"), List.of("99ms", "61m")),
         row("storage.reserve", List.of("0B", "1024GiB"), List.of("1025GiB", "-1B")),
         row("compaction.keep-age", List.of("0s", "1h", "8784h"), List.of("-1s", "8785h", "1")),
+        row("compaction.keep-size", List.of("0B", "1024GiB"), List.of("1025GiB", "-1B")),
         row(
             "compaction.keep-revisions",
             List.of("0", "1000000", "999999999"),
