@@ -50,7 +50,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
+import java.util.function.IntSupplier;
 
 /**
  * This node's part in consensus, behind the ports. It takes writes into the log, confirms reads,
@@ -148,8 +148,8 @@ public final class ConsensusNode implements AutoCloseable {
   private Proposer proposer(Leadership leadership, Ticker ticker, MeterRegistry meters) {
     StoreClock clock =
         new StoreClock(ticker, () -> raft.meta().storeTimeMillis(), System::currentTimeMillis);
-    BooleanSupplier formed = () -> raft.meta().identity().isPresent();
-    return new Proposer(leadership, formed, raft, clock, ticker, sweeper, faults, meters);
+    IntSupplier level = () -> raft.meta().featureLevel();
+    return new Proposer(leadership, level, raft, clock, ticker, sweeper, faults, meters);
   }
 
   private CheckpointDownloader downloader(

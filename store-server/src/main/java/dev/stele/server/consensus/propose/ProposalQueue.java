@@ -6,6 +6,7 @@ import dev.stele.server.consensus.propose.Proposer.ProposedEntry;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.Deferred;
 import dev.stele.server.core.command.Command.Result;
+import dev.stele.server.core.command.Weight;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.CommandLog.Origin;
@@ -23,7 +24,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
@@ -44,6 +44,9 @@ final class ProposalQueue {
 
   /** Encoded bytes of the commands that may wait. */
   static final long MAX_BYTES = 32L << 20;
+
+  /** With fewer commands, an entry grows beyond {@link Weight#SAFE} instead of ending there. */
+  static final int MIN_BATCH = 32;
 
   private final Object lock = new Object();
   private final NavigableSet<Pending> line = new TreeSet<>(Pending.BY_TURN);
@@ -99,13 +102,34 @@ final class ProposalQueue {
         }
         displaced.forEach(this::remove);
       }
-      Flow joined = flows.computeIfAbsent(pending.origin(), unused -> new Flow());
-      joined.waiting++;
-      joined.lastTurn = pending.turn();
-      line.add(pending);
-      commands.incrementAndGet();
-      bytes.addAndGet(pending.bytes());
+      add(pending);
       return displaced;
+    }
+  }
+
+  private void add(Pending pending) {
+    Flow flow = flows.computeIfAbsent(pending.origin(), unused -> new Flow());
+    flow.waiting++;
+    flow.lastTurn = Math.max(flow.lastTurn, pending.turn());
+    line.add(pending);
+    commands.incrementAndGet();
+    bytes.addAndGet(pending.bytes());
+  }
+
+  /**
+   * Returns deferred commands to their old places, which may overfill the queue by one entry. Then
+   * all commands of {@code spender}, which used up the entry's budget, move to the back, so that it
+   * cannot starve the others. The commands of each origin stay in order.
+   */
+  void restore(List<Pending> deferred, Origin spender) {
+    synchronized (lock) {
+      deferred.forEach(this::add);
+      long turn = line.last().turn();
+      for (Pending pending : takeOut(waiting -> waiting.origin().equals(spender))) {
+        turn += cost(pending);
+        pending.line(turn, arrivals++);
+        add(pending);
+      }
     }
   }
 
@@ -143,14 +167,22 @@ final class ProposalQueue {
    * answers of an entry are in memory at the same time. Late commands, and those whose callers are
    * gone, are put into {@code dropped} instead.
    *
+   * <p>An entry ends where its next command might be deferred, because only then can others follow
+   * it at once. Heavy commands would get an entry each that way, so a short entry continues.
+   *
    * @param maxBytes of the entry; a first command that is larger goes alone
+   * @param maxWeight the entry ends with the command that reaches it
    */
-  List<Pending> gather(long nowNanos, int maxBytes, List<Pending> dropped) {
+  List<Pending> gather(long nowNanos, int maxBytes, long maxWeight, List<Pending> dropped) {
     synchronized (lock) {
       List<Pending> gathered = new ArrayList<>(Math.min(commands(), Limits.ENTRY_MAX_COMMANDS));
       int room = maxBytes - EntryCodec.overheadBytes();
       long answerRoom = Limits.ENTRY_MAX_ANSWER_BYTES;
-      while (!line.isEmpty() && gathered.size() < Limits.ENTRY_MAX_COMMANDS) {
+      long weight = 0;
+      long weightRoom = maxWeight;
+      while (!line.isEmpty()
+          && gathered.size() < Limits.ENTRY_MAX_COMMANDS
+          && weight < weightRoom) {
         Pending head = line.first();
         long answerBytes = head.command().maxAnswerBytes();
         if ((head.bytes() > room || answerBytes > answerRoom) && !gathered.isEmpty()) {
@@ -164,6 +196,10 @@ final class ProposalQueue {
           gathered.add(head);
           room -= head.bytes();
           answerRoom -= answerBytes;
+          if (gathered.size() >= MIN_BATCH && weight <= Weight.SAFE) {
+            weightRoom = Weight.SAFE + 1L;
+          }
+          weight += head.command().weight();
         }
       }
       return gathered;
@@ -379,9 +415,14 @@ final class ProposalQueue {
 
   /** An entry that was handed to the log, with the commands that wait for its outcome. */
   static final class InFlight {
+    private static final Proposal OVER_BUDGET =
+        new Proposal.NotProposed(
+            Reason.OVERLOADED, "earlier requests used up the entry's work budget", Duration.ZERO);
+
     private final List<Pending> commands;
     private final int bytes;
     private final long submittedNanos;
+    private final boolean mayDefer;
     private long earliestDeadlineNanos;
 
     InFlight(List<Pending> commands, int bytes, long submittedNanos) {
@@ -389,11 +430,21 @@ final class ProposalQueue {
       this.bytes = bytes;
       this.submittedNanos = submittedNanos;
       earliestDeadlineNanos = submittedNanos + Long.MAX_VALUE / 2;
+      long weight = 0;
+      long weightBeforeLast = 0;
       for (Pending command : commands) {
         if (command.deadlineNanos() - earliestDeadlineNanos < 0) {
           earliestDeadlineNanos = command.deadlineNanos();
         }
+        weightBeforeLast = weight;
+        weight += command.command().weight();
       }
+      mayDefer = weightBeforeLast > Weight.SAFE;
+    }
+
+    /** Whether the entry may run out of budget before its last command. */
+    boolean mayDefer() {
+      return mayDefer;
     }
 
     int size() {
@@ -428,20 +479,24 @@ final class ProposalQueue {
       earliestDeadlineNanos = next;
     }
 
-    /**
-     * Answers all commands of the entry.
-     *
-     * @param later takes the commands that the entry put off
-     */
-    void finish(ProposedEntry.Outcome outcome, Consumer<Pending> later) {
+    /** Returns the commands that the entry deferred to {@code queue}. They are its last ones. */
+    void restoreDeferred(List<Result> results, ProposalQueue queue) {
+      int first = results.indexOf(new Deferred());
+      if (first > 0) {
+        queue.restore(commands.subList(first, commands.size()), commands.get(first - 1).origin());
+      }
+    }
+
+    /** Answers all commands of the entry that were not restored. */
+    void finish(ProposedEntry.Outcome outcome) {
       if (outcome instanceof ProposedEntry.Decided decided) {
         List<Result> results = decided.results();
         for (int i = 0; i < commands.size(); i++) {
-          Pending command = commands.get(i);
-          if (results.get(i) instanceof Deferred) {
-            later.accept(command);
-          } else {
-            command.complete(new Proposal.Decided(results.get(i)));
+          if (!(results.get(i) instanceof Deferred)) {
+            commands.get(i).complete(new Proposal.Decided(results.get(i)));
+          } else if (!mayDefer) {
+            // A weight was too low. Later commands may be in the log, so a retry could swap them.
+            commands.get(i).complete(OVER_BUDGET);
           }
         }
       } else if (outcome instanceof ProposedEntry.NotAppended notAppended) {

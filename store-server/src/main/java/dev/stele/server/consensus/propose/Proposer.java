@@ -12,7 +12,9 @@ import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Weight;
 import dev.stele.server.core.model.Limits;
+import dev.stele.server.core.model.Limits.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.port.CommandLog;
@@ -38,7 +40,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
+import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -53,6 +55,9 @@ import org.slf4j.LoggerFactory;
  * are on average. Otherwise, commands that arrive one by one would fill the pipeline with entries
  * of one command. While many write, an entry also waits some moments for all of them ({@link
  * Linger}).
+ *
+ * <p>An entry that may defer commands is the last in flight until it is decided. Otherwise, a later
+ * command could overtake a deferred one of the same origin.
  *
  * <p>A command that still waits at its deadline is dropped, and nothing has happened. Its caller
  * gets NO_QUORUM if no entry was decided since the command arrived (the log is stuck), and
@@ -79,7 +84,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Proposer.class);
 
   private final Leadership leadership;
-  private final BooleanSupplier formed;
+  private final IntSupplier featureLevel;
   private final EntryLog log;
   private final StoreClock clock;
   private final Ticker ticker;
@@ -102,16 +107,19 @@ public final class Proposer implements CommandLog, AutoCloseable {
   private final Thread thread = new Thread(this::run, "stele-proposer");
   private volatile boolean closed;
 
+  /** Whether an entry that may defer commands is in flight. */
+  private volatile boolean awaitsDeferrals;
+
   /** Never changes back. */
   private volatile boolean isFormed;
 
   /**
-   * @param formed whether the cluster has an identity. Until then the log takes only {@link
-   *     FormCluster}
+   * @param featureLevel of the applied state. It is 0 until the cluster has an identity, and until
+   *     then the log takes only {@link FormCluster}
    */
   public Proposer(
       Leadership leadership,
-      BooleanSupplier formed,
+      IntSupplier featureLevel,
       EntryLog log,
       StoreClock clock,
       Ticker ticker,
@@ -119,7 +127,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
       FaultPolicy faults,
       MeterRegistry meters) {
     this.leadership = leadership;
-    this.formed = formed;
+    this.featureLevel = featureLevel;
     this.log = log;
     this.clock = clock;
     this.ticker = ticker;
@@ -178,7 +186,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
   @Override
   public CompletableFuture<Proposal> propose(Command command, long deadlineNanos, Origin origin) {
     if (!isFormed && !(command instanceof FormCluster)) {
-      isFormed = formed.getAsBoolean();
+      isFormed = featureLevel.getAsInt() > 0;
       if (!isFormed) {
         return CompletableFuture.completedFuture(NOT_FORMED);
       }
@@ -191,7 +199,10 @@ public final class Proposer implements CommandLog, AutoCloseable {
       return CompletableFuture.completedFuture(new Proposal.Decided(tooLarge(command, bytes)));
     }
     Pending pending = new Pending(command, bytes, deadlineNanos, entriesDecided.get(), origin);
-    await(pending);
+    for (Pending displaced : queue.offer(pending)) {
+      displaced.complete(overloaded("too many commands wait"));
+    }
+    queued();
     return pending;
   }
 
@@ -206,11 +217,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
     return Refusal.of(Reason.BODY_TOO_LARGE, field, message);
   }
 
-  /** Adds a command to the queue: a new one, or one that an earlier entry put off. */
-  private void await(Pending pending) {
-    for (Pending displaced : queue.offer(pending)) {
-      displaced.complete(overloaded("too many commands wait"));
-    }
+  private void queued() {
     sweeper.arm();
     if (asleep.get() && worthSending()) {
       wake();
@@ -287,7 +294,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
 
   private boolean worthSending() {
     int entries = entriesInFlight.get();
-    if (entries >= MAX_IN_FLIGHT) {
+    if (entries >= MAX_IN_FLIGHT || awaitsDeferrals) {
       return false;
     }
     if (queue.bytes() >= entrySize.bytes()) {
@@ -306,7 +313,10 @@ public final class Proposer implements CommandLog, AutoCloseable {
   private void send(long term) {
     long now = ticker.nanos();
     List<Pending> dropped = new ArrayList<>(0);
-    List<Pending> gathered = queue.gather(now, entrySize.bytes(), dropped);
+    // Older rules do not limit rows or changes, so an entry gets one scan or its equivalent.
+    long maxWeight =
+        featureLevel.getAsInt() >= FeatureLevels.METERED_WORK ? Long.MAX_VALUE : Weight.SCAN;
+    List<Pending> gathered = queue.gather(now, entrySize.bytes(), maxWeight, dropped);
     dropped.forEach(this::drop);
     if (gathered.isEmpty()) {
       return;
@@ -316,6 +326,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
     Stamp stamp = clock.next(term);
     ProposedEntry batch = new ProposedEntry(stamp, commands, EntryCodec.encode(stamp, commands));
     InFlight entry = new InFlight(gathered, batch.encoded().length, now);
+    awaitsDeferrals = entry.mayDefer();
     entriesInFlight.incrementAndGet();
     commandsInFlight.addAndGet(entry.size());
     inFlight.add(entry);
@@ -333,6 +344,13 @@ public final class Proposer implements CommandLog, AutoCloseable {
   }
 
   private void told(InFlight entry, ProposedEntry.Outcome outcome) {
+    if (entry.mayDefer()) {
+      if (outcome instanceof ProposedEntry.Decided decided) {
+        entry.restoreDeferred(decided.results(), queue);
+        queued();
+      }
+      awaitsDeferrals = false;
+    }
     inFlight.remove(entry);
     commandsInFlight.addAndGet(-entry.size());
     entriesInFlight.decrementAndGet();
@@ -349,7 +367,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
     if (!queue.isEmpty()) {
       wake();
     }
-    entry.finish(outcome, this::await);
+    entry.finish(outcome);
   }
 
   private boolean sweep(long nowNanos) {

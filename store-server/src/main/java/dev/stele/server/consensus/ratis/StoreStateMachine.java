@@ -6,10 +6,12 @@ import dev.stele.server.consensus.entry.EntryCodec.DecodedEntry;
 import dev.stele.server.consensus.entry.EntryCodec.UnsupportedLevelException;
 import dev.stele.server.consensus.propose.Proposer.ProposedEntry;
 import dev.stele.server.consensus.readindex.AppliedIndex.StateHashes.AfterCommit;
-import dev.stele.server.core.command.Command.EntryApplier;
-import dev.stele.server.core.command.Command.EntryApplier.Decided;
+import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
 import dev.stele.server.core.command.Command.Result;
+import dev.stele.server.core.command.EntryRun;
+import dev.stele.server.core.model.EntryProgress;
+import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.LogPosition;
@@ -20,11 +22,13 @@ import io.micrometer.core.instrument.Timer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.Message;
@@ -199,20 +203,24 @@ final class StoreStateMachine extends BaseStateMachine {
 
   private void applyCommands(LogPosition position, TransactionContext context) {
     if (context.getStateMachineContext() instanceof ProposedEntry batch) {
-      Decided decided = EntryApplier.decide(store.latest(), batch.stamp(), batch.commands());
-      commit(position, decided.effects());
-      batch.decided(decided.results());
+      List<Result> results = new ArrayList<>(batch.commands().size());
+      decide(position, batch.stamp(), batch.commands(), results::add);
+      batch.decided(results);
     } else {
       DecodedEntry entry =
           EntryBytes.decode(context.getLogEntry().getStateMachineLogEntry().getLogData());
-      commit(
-          position,
-          EntryApplier.apply(
-              store.latest(),
-              entry.stamp(),
-              entry.commands(),
-              StoreStateMachine::answeredElsewhere));
+      decide(position, entry.stamp(), entry.commands(), StoreStateMachine::answeredElsewhere);
     }
+  }
+
+  private void decide(
+      LogPosition position, Stamp stamp, List<Command> commands, Consumer<Result> told) {
+    EntryRun run = new EntryRun(store.latest(), stamp, EntryProgress.NONE);
+    boolean isComplete;
+    do {
+      isComplete = run.decide(commands, told);
+    } while (!isComplete);
+    commit(position, run.effects());
   }
 
   /** Nobody here waits for the results, and all of an entry's may be large: none is kept. */

@@ -50,6 +50,11 @@ public record CallerCommand(Principal caller, Command command) implements Comman
   }
 
   @Override
+  public long weight() {
+    return command.weight();
+  }
+
+  @Override
   public long sizeBytes() {
     return command.sizeBytes();
   }

@@ -21,6 +21,7 @@ import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
+import dev.stele.server.core.model.Limits.FeatureLevels;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Row;
@@ -28,8 +29,10 @@ import dev.stele.server.core.model.Row.Tombstone;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.model.StoreMeta.Usage;
 import dev.stele.server.core.view.OverlayView;
+import dev.stele.server.core.view.RecordLookup.Members;
 import dev.stele.server.core.view.View;
 import dev.stele.server.core.view.View.Kinds;
+import dev.stele.server.core.view.WorkMeter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -182,7 +185,42 @@ final class ChangeSet {
     Optional<LeaseRef> lease = step.after.lease();
     return wrong.isPresent() || lease.isEmpty()
         ? wrong
-        : bondRefusal(step, lease.get(), field + "lease");
+        : bondRefusal(step, lease.get(), field + "lease")
+            .or(() -> rewriteRefusal(step.after, lease.get(), field + "body"));
+  }
+
+  /**
+   * The end of a lease rewrites the members and claims that are bound to it, and cannot be refused.
+   * So their size is limited when they are bound: see {@link Limits#LEASE_REWRITE_BYTES}.
+   */
+  private Optional<Refusal> rewriteRefusal(Fact fact, LeaseRef lease, String field) {
+    Key key = fact.key();
+    boolean isOtherMember =
+        key.kind().equals(KindNames.MEMBER) && !lease.name().equals(Members.leaseName(key.name()));
+    if (base.featureLevel() < FeatureLevels.METERED_WORK
+        || !(isOtherMember || key.kind().equals(KindNames.CLAIM))) {
+      return Optional.empty();
+    }
+    long bound = view.leaseState(lease.name()).boundFacts();
+    long most = Limits.LEASE_REWRITE_BYTES / (bound + 1);
+    if (fact.body().length() <= most) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        Refusal.of(
+            Reason.LIMIT_REACHED,
+            field,
+            "lease "
+                + lease.name()
+                + " has "
+                + bound
+                + " bound facts, so a "
+                + key.kind()
+                + " bound to it may have at most "
+                + most
+                + " bytes, but this one has "
+                + fact.body().length()
+                + ": use another lease"));
   }
 
   private static Optional<Refusal> sizeRefusal(KindPolicy policy, Fact fact, String field) {
@@ -299,6 +337,9 @@ final class ChangeSet {
   }
 
   private void record(Change change) {
+    long bytes =
+        change.row() instanceof Fact fact ? fact.sizeBytes() : change.key().bytes().length();
+    view.meter().retained(WorkMeter.CHANGE_BYTES + bytes);
     if (change.key().kind().equals(KindNames.KIND)) {
       kindsRevision = revision;
       // Later steps look for policies only if the store has ever changed one.
@@ -423,6 +464,7 @@ final class ChangeSet {
     }
 
     private void bind(String lease, Key key, boolean bound) {
+      view.meter().retained((long) WorkMeter.RECORD_BYTES + lease.length() + key.bytes().length());
       view.lay(new LeaseChanges.Binding(lease, key, bound));
       set(lease, view.leaseState(lease).plusBound(bound ? 1 : -1));
     }
@@ -431,6 +473,9 @@ final class ChangeSet {
     void set(String lease, LeaseState after) {
       LeaseState before = view.leaseState(lease);
       if (!after.equals(before)) {
+        if (!view.coversLeaseState(lease)) {
+          view.meter().retained((long) WorkMeter.RECORD_BYTES + lease.length());
+        }
         hashChange += after.hash(lease) - before.hash(lease);
         view.lay(new LeaseChanges.StateChange(lease, after));
       }

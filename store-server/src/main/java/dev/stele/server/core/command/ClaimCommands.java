@@ -78,6 +78,11 @@ public final class ClaimCommands {
     }
 
     @Override
+    public long weight() {
+      return Weight.REWRITE;
+    }
+
+    @Override
     public long sizeBytes() {
       return (long) pool.length() + lease.name().length() + Long.BYTES;
     }
@@ -135,6 +140,11 @@ public final class ClaimCommands {
       }
       return fact.filter(claim -> standing.isOwned() && claim.lease().isPresent())
           .map(claim -> ClaimRule.owned(view, claim, ClaimChecks.CLAIM));
+    }
+
+    @Override
+    public long weight() {
+      return Weight.REWRITE;
     }
 
     @Override
@@ -200,6 +210,11 @@ public final class ClaimCommands {
     }
 
     @Override
+    public long weight() {
+      return Weight.REWRITE;
+    }
+
+    @Override
     public long sizeBytes() {
       return key.bytes().length() + 2L * Long.BYTES;
     }
@@ -251,6 +266,11 @@ public final class ClaimCommands {
     }
 
     @Override
+    public long weight() {
+      return Weight.REWRITE;
+    }
+
+    @Override
     public long sizeBytes() {
       return key.bytes().length() + 2L * Long.BYTES;
     }
@@ -289,6 +309,11 @@ public final class ClaimCommands {
           : Optional.of(
               Refusal.of(
                   Reason.FENCED, "lease", key + " is not owned under lease " + lease.name()));
+    }
+
+    @Override
+    public long weight() {
+      return Weight.REWRITE;
     }
 
     @Override

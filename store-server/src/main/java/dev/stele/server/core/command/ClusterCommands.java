@@ -104,6 +104,11 @@ public final class ClusterCommands {
     }
 
     @Override
+    public long weight() {
+      return kinds.size() + 1L;
+    }
+
+    @Override
     public long sizeBytes() {
       long bytes = (long) identity.clusterId().length() + authMode.length();
       for (Map.Entry<String, KindPolicy> kind : kinds.entrySet()) {
@@ -153,6 +158,11 @@ public final class ClusterCommands {
     }
 
     @Override
+    public long weight() {
+      return Weight.ONE_FACT;
+    }
+
+    @Override
     public long sizeBytes() {
       return Integer.BYTES;
     }
@@ -192,6 +202,11 @@ public final class ClusterCommands {
     }
 
     @Override
+    public long weight() {
+      return Weight.ONE_FACT;
+    }
+
+    @Override
     public long sizeBytes() {
       return Long.BYTES;
     }
@@ -217,6 +232,8 @@ public final class ClusterCommands {
 
     @Override
     public Decision decide(View view, Stamp stamp) {
+      // A refusal would keep these sessions forever. Their number bounds the work.
+      view.meter().unlimit();
       StoreMeta meta = view.meta();
       SessionUsage usage = meta.sessions();
       long hash = meta.contentHash();
@@ -236,6 +253,11 @@ public final class ClusterCommands {
           LeaseChanges.NONE,
           meta.withSessions(usage, hash),
           0);
+    }
+
+    @Override
+    public long weight() {
+      return ids.size();
     }
 
     @Override

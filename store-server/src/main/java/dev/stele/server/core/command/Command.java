@@ -26,22 +26,18 @@ import dev.stele.server.core.command.MemberCommands.UpdateMember;
 import dev.stele.server.core.kind.LeaseState.LeaseChanges;
 import dev.stele.server.core.kind.Session.SessionChange;
 import dev.stele.server.core.model.Change;
-import dev.stele.server.core.model.KindNames;
-import dev.stele.server.core.model.Limits;
-import dev.stele.server.core.model.Limits.FeatureLevels;
+import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.core.view.OverlayView;
 import dev.stele.server.core.view.View;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Consumer;
 
 /**
  * A command in the log: its data, and the rule that decides it.
  *
- * <p>Every replica runs every rule, so a rule must be a pure function. To change a rule, add a new
- * version of the command and never edit the old one: logs still contain entries of the old version.
+ * <p>Every replica runs every rule, so a rule must be a pure function. A changed rule applies only
+ * from a new feature level on: logs still contain entries that were decided by the old rule.
  */
 public sealed interface Command
     permits FormCluster,
@@ -74,6 +70,9 @@ public sealed interface Command
    * bytes.
    */
   long sizeBytes();
+
+  /** An upper bound on the work of this command on any state: see {@link Weight}. */
+  long weight();
 
   /** Approximately the most bytes of keys and bodies that the answer can have. */
   default long maxAnswerBytes() {
@@ -137,14 +136,15 @@ public sealed interface Command
           Deferred {}
 
   /**
-   * The command was not decided, because the commands before it in the entry already read as much
-   * as an entry may. Nothing happened. The leader proposes it again in a later entry, and its
-   * caller is not told.
+   * The command was not decided, because the commands before it used up the work budget of the
+   * entry. Nothing happened. The leader proposes it again in a later entry, and its caller is not
+   * told.
    */
   record Deferred() implements Result {}
 
   /**
-   * Decides the commands of one log entry, one after the other. Every replica runs this function.
+   * Decides a whole log entry in memory. Replicas use {@link EntryRun}, which can store it in
+   * parts.
    */
   final class EntryApplier {
     private EntryApplier() {}
@@ -156,61 +156,12 @@ public sealed interface Command
      */
     public static Decided decide(View base, Stamp stamp, List<Command> commands) {
       List<Result> results = new ArrayList<>(commands.size());
-      return new Decided(results, apply(base, stamp, commands, results::add));
-    }
-
-    /**
-     * Decides {@code commands} without keeping their results. A replica without callers uses this,
-     * so that only one result is in memory at a time.
-     *
-     * @param told receives one result for each command, in order
-     * @return what to store, in one step
-     */
-    public static EntryEffects apply(
-        View base, Stamp stamp, List<Command> commands, Consumer<Result> told) {
-      OverlayView view = new OverlayView(base);
-      view.setMeta(advanced(base.meta(), stamp));
-      List<Change> changes = new ArrayList<>(commands.size());
-      long loadedBytes = 0;
-      for (Command command : commands) {
-        if (loadedBytes > Limits.ENTRY_LOADED_BYTES
-            && view.meta().featureLevel() >= FeatureLevels.BOUNDED_ENTRIES) {
-          told.accept(new Deferred());
-          continue;
-        }
-        Decision outcome =
-            isFree(command, view.meta())
-                ? command.decide(view, stamp)
-                : CommandRights.decide(view, stamp, command);
-        view.lay(outcome.changes(), outcome.sessions(), outcome.leases(), outcome.meta());
-        told.accept(outcome.result());
-        loadedBytes += outcome.loadedBytes();
-        // Most lists have one element or none; addAll would first copy them.
-        for (int i = 0; i < outcome.changes().size(); i++) {
-          changes.add(outcome.changes().get(i));
-        }
-      }
-      return new EntryEffects(view.meta(), changes, view.sessionChanges(), view.leaseChanges());
-    }
-
-    /**
-     * Whether anybody may do this. Before the first permission is written, that holds for all puts,
-     * except for those of permissions.
-     */
-    private static boolean isFree(Command command, StoreMeta meta) {
-      return meta.authRevision() == 0
-          && command instanceof Put put
-          && !put.key().kind().equals(KindNames.AUTH);
-    }
-
-    /**
-     * Store time never goes back, and one stamp advances it by at most a second. So a wrong clock
-     * can't make anything expire.
-     */
-    private static StoreMeta advanced(StoreMeta meta, Stamp stamp) {
-      long now = meta.storeTimeMillis();
-      long bounded = Math.min(stamp.storeTimeMillis(), now + Limits.STAMP_MAX_ADVANCE_MILLIS);
-      return bounded > now ? meta.withStoreTimeMillis(bounded) : meta;
+      EntryRun run = new EntryRun(base, stamp, EntryProgress.NONE);
+      boolean isComplete;
+      do {
+        isComplete = run.decide(commands, results::add);
+      } while (!isComplete);
+      return new Decided(results, run.effects());
     }
 
     /**

@@ -56,6 +56,11 @@ public final class FactCommands {
     }
 
     @Override
+    public long weight() {
+      return Weight.ofWrite(key);
+    }
+
+    @Override
     public long sizeBytes() {
       return (long) key.bytes().length() + body.length();
     }
@@ -111,6 +116,11 @@ public final class FactCommands {
         return Optional.empty();
       }
       return new Expect.AtRevision(ifRevision.getAsLong()).refusal(view, Key.trusted(range.from()));
+    }
+
+    @Override
+    public long weight() {
+      return Weight.ofDelete(range);
     }
 
     @Override

@@ -35,6 +35,7 @@ import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.model.StoreMeta.SessionUsage;
 import dev.stele.server.core.view.View;
+import dev.stele.server.core.view.WorkMeter.OverBudgetException;
 import java.util.List;
 import java.util.Optional;
 
@@ -158,7 +159,13 @@ public record IdempotentWrite(SessionTag tag, Command write) implements Command 
 
   private Decision decideNew(
       View view, Stamp stamp, Optional<Session> known, Session session, long fingerprint) {
-    Decision outcome = write.decide(view, stamp);
+    Decision outcome;
+    try {
+      outcome = write.decide(view, stamp);
+    } catch (OverBudgetException e) {
+      // The session keeps this refusal, or a delayed duplicate could succeed after a compaction.
+      outcome = EntryRun.overBudget(e, view);
+    }
     Bytes reply = ResultCodec.encode(outcome.result());
     if (reply.length() > Limits.SESSION_REPLY_MAX_BYTES) {
       outcome = Decision.unchanged(tooLarge(reply.length()), view.meta(), outcome.loadedBytes());
@@ -204,6 +211,11 @@ public record IdempotentWrite(SessionTag tag, Command write) implements Command 
 
   private static Optional<Refusal> refusal(Reason reason, String field, String message) {
     return Optional.of(Refusal.of(reason, field, message));
+  }
+
+  @Override
+  public long weight() {
+    return write.weight();
   }
 
   @Override

@@ -117,6 +117,11 @@ public final class LeaseCommands {
     }
 
     @Override
+    public long weight() {
+      return Weight.ONE_FACT;
+    }
+
+    @Override
     public long sizeBytes() {
       return (long) name.length() + holder.length() + metadata.length();
     }
@@ -130,6 +135,11 @@ public final class LeaseCommands {
     @Override
     public Decision decide(View view, Stamp stamp) {
       return LeaseEnd.decide(view, lease);
+    }
+
+    @Override
+    public long weight() {
+      return Weight.LEASE_END;
     }
 
     @Override
@@ -216,6 +226,11 @@ public final class LeaseCommands {
     }
 
     @Override
+    public long weight() {
+      return Weight.LEASE_END;
+    }
+
+    @Override
     public long sizeBytes() {
       return (long) lease.name().length() + Long.BYTES + to.length();
     }
@@ -237,6 +252,11 @@ public final class LeaseCommands {
       return OwnTerm.refusal(view, stamp, term, lease)
           .map(no -> Decision.refused(no, view.meta()))
           .orElseGet(() -> LeaseEnd.decide(view, lease));
+    }
+
+    @Override
+    public long weight() {
+      return Weight.LEASE_END;
     }
 
     @Override
@@ -265,6 +285,11 @@ public final class LeaseCommands {
       LeaseState standing = view.leaseState(lease.name());
       changeSet.setLeaseState(lease.name(), standing.withCheckpoint(remainingMillis));
       return changeSet.done(new Checkpointed());
+    }
+
+    @Override
+    public long weight() {
+      return Weight.ONE_FACT;
     }
 
     @Override
@@ -309,6 +334,8 @@ public final class LeaseCommands {
      * state.
      */
     static void followAll(ChangeSet changeSet, String name, Predicate<Key> except) {
+      // A refusal would keep the lease forever. The limits on bound facts bound the work.
+      changeSet.view().meter().unlimit();
       List<Key> bound = new ArrayList<>();
       changeSet
           .view()

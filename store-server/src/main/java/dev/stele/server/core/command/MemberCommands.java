@@ -221,6 +221,11 @@ public final class MemberCommands {
     }
 
     @Override
+    public long weight() {
+      return Weight.LEASE_END;
+    }
+
+    @Override
     public long sizeBytes() {
       long bytes = (long) name.length() + MemberCodec.encode(member).length() + Long.BYTES;
       for (Endpoint endpoint : endpoints) {
@@ -299,6 +304,11 @@ public final class MemberCommands {
     }
 
     @Override
+    public long weight() {
+      return Weight.REWRITE;
+    }
+
+    @Override
     public long sizeBytes() {
       long bytes = lease.name().length() + 2L * Long.BYTES;
       for (String name : capacity.orElseGet(TreeMap::new).keySet()) {
@@ -341,6 +351,11 @@ public final class MemberCommands {
       LeaseEnd.followAll(changeSet, lease.name(), key -> false);
       changeSet.setLeaseState(lease.name(), LeaseState.NONE);
       return changeSet.done(new LeaseEnded(changeSet.revisionAfter()));
+    }
+
+    @Override
+    public long weight() {
+      return Weight.LEASE_END;
     }
 
     @Override

@@ -74,6 +74,19 @@ public record Txn(
   }
 
   @Override
+  public long weight() {
+    return Math.max(Weight.ONE_FACT, compares.size() + Math.max(weight(then), weight(orElse)));
+  }
+
+  private static long weight(List<Operation> branch) {
+    long weight = 0;
+    for (Operation operation : branch) {
+      weight += operation.weight();
+    }
+    return weight;
+  }
+
+  @Override
   public long sizeBytes() {
     long bytes = 0;
     for (Compare compare : compares) {
@@ -285,7 +298,15 @@ public record Txn(
     /** The bytes of the keys and bodies in the operation. */
     long sizeBytes();
 
+    /** See {@link Command#weight}. */
+    long weight();
+
     record PutFact(Key key, Bytes body, Optional<LeaseRef> lease) implements Operation {
+      @Override
+      public long weight() {
+        return Weight.ofWrite(key);
+      }
+
       @Override
       public long sizeBytes() {
         return (long) key.bytes().length() + body.length();
@@ -294,12 +315,22 @@ public record Txn(
 
     record DeleteFacts(KeyRange range) implements Operation {
       @Override
+      public long weight() {
+        return Weight.ofDelete(range);
+      }
+
+      @Override
       public long sizeBytes() {
         return range.from().length();
       }
     }
 
     record GetFact(Key key) implements Operation {
+      @Override
+      public long weight() {
+        return Weight.ONE_FACT;
+      }
+
       @Override
       public long sizeBytes() {
         return key.bytes().length();
@@ -310,6 +341,11 @@ public record Txn(
      * @param limit 1 to {@link dev.stele.server.core.model.Limits#PAGE_MAX_FACTS}
      */
     record ListFacts(KeyRange range, int limit, boolean keysOnly) implements Operation {
+      @Override
+      public long weight() {
+        return Weight.SCAN;
+      }
+
       @Override
       public long sizeBytes() {
         return range.from().length();

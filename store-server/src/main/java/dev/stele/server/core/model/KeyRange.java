@@ -26,6 +26,14 @@ public record KeyRange(Bytes from, Optional<Bytes> to) {
     return to.isPresent() && to.get().compareTo(from) <= 0;
   }
 
+  /** Whether the range holds exactly one key, {@code from}. */
+  public boolean isSingle() {
+    return to.isPresent()
+        && to.get().length() == from.length() + 1
+        && to.get().at(from.length()) == 0
+        && to.get().startsWith(from);
+  }
+
   public boolean contains(Key key) {
     return from.compareTo(key.bytes()) <= 0
         && (to.isEmpty() || key.bytes().compareTo(to.get()) < 0);

@@ -64,6 +64,30 @@ public final class Limits {
    */
   public static final long ENTRY_LOADED_BYTES = 64L << 20;
 
+  /**
+   * Rows that the commands of one entry may visit before the rest are deferred. This and the next
+   * five limits apply from feature level {@link FeatureLevels#METERED_WORK} on.
+   */
+  public static final long ENTRY_ROWS = 100_000;
+
+  /** The same for the bytes of these rows. A row counts each time it is read. */
+  public static final long ENTRY_READ_BYTES = 256L << 20;
+
+  /** The same for the heap that the changes retain. */
+  public static final long ENTRY_RETAINED_BYTES = 24L << 20;
+
+  /** Rows that one command may visit, tombstones included. */
+  public static final long COMMAND_MAX_ROWS = 1_000_000;
+
+  /** Heap that the changes of one command may retain. */
+  public static final long COMMAND_MAX_RETAINED_BYTES = 72L << 20;
+
+  /**
+   * A member or claim that a put binds to a lease with n facts may have 1/(n + 1) of this. All of
+   * them together then have less than ten times this. The lease's own member is exempt.
+   */
+  public static final long LEASE_REWRITE_BYTES = 4L << 20;
+
   /** Bytes of keys and bodies in all answers to the commands of one entry. */
   public static final long ENTRY_MAX_ANSWER_BYTES = 16L << 20;
 
@@ -214,6 +238,9 @@ public final class Limits {
      * any that users make.
      */
     public static final int PERMISSIONS = 3;
+
+    /** Limits the rows and the memory of commands and entries: {@link Limits#ENTRY_ROWS}. */
+    public static final int METERED_WORK = 4;
 
     private FeatureLevels() {}
   }

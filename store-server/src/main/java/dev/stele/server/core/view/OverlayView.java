@@ -23,6 +23,7 @@ import dev.stele.server.core.view.RecordLookup.Pools;
 import dev.stele.server.core.view.View.PoolTally;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,6 +39,9 @@ import org.jspecify.annotations.Nullable;
 /** A view with changes on top of another view, which stays as it is. One thread uses it. */
 public final class OverlayView implements View {
   private final View base;
+
+  /** The base view charges its own rows, and this view those that it adds. */
+  private final WorkMeter meter;
 
   private final LaidRows rows = new LaidRows();
 
@@ -59,6 +63,7 @@ public final class OverlayView implements View {
 
   public OverlayView(View base) {
     this.base = base;
+    this.meter = base.meter();
     this.meta = base.meta();
     this.caller = base.caller();
   }
@@ -164,6 +169,16 @@ public final class OverlayView implements View {
     return rows.get(key) != null;
   }
 
+  /** The same for the state of the lease {@code name}. */
+  public boolean coversLeaseState(String name) {
+    return leaseStates.containsKey(name);
+  }
+
+  @Override
+  public WorkMeter meter() {
+    return meter;
+  }
+
   public void setMeta(StoreMeta newMeta) {
     meta = newMeta;
   }
@@ -195,7 +210,11 @@ public final class OverlayView implements View {
   @Override
   public Optional<Row> row(Key key) {
     Row laid = rows.get(key);
-    return laid != null ? Optional.of(laid) : base.row(key);
+    if (laid == null) {
+      return base.row(key);
+    }
+    meter.visited(laid);
+    return Optional.of(laid);
   }
 
   @Override
@@ -228,6 +247,7 @@ public final class OverlayView implements View {
     base.scanBound(name, keys::add);
     laid.forEach(
         (key, bound) -> {
+          meter.visited(key.bytes().length());
           if (bound) {
             keys.add(key);
           } else {
@@ -283,7 +303,7 @@ public final class OverlayView implements View {
       base.scan(range, visitor);
       return;
     }
-    Merge merge = new Merge(new TreeMap<>(laid), visitor);
+    Merge merge = new Merge(laid.values().iterator(), visitor);
     base.scan(range, merge);
     merge.finish();
   }
@@ -292,32 +312,41 @@ public final class OverlayView implements View {
    * Merges the rows of the base view with those of the overlay. If both have a key, the overlay's
    * row counts.
    */
-  private static final class Merge implements RowVisitor {
-    private final NavigableMap<Key, Row> laid;
+  private final class Merge implements RowVisitor {
+    private final Iterator<Row> laid;
     private final RowVisitor visitor;
+    private @Nullable Row next;
     private boolean wantsMore = true;
 
-    Merge(NavigableMap<Key, Row> laid, RowVisitor visitor) {
+    Merge(Iterator<Row> laid, RowVisitor visitor) {
       this.laid = laid;
       this.visitor = visitor;
+      next = laid.next();
     }
 
     @Override
     public boolean visit(Row row) {
-      while (wantsMore && !laid.isEmpty() && laid.firstKey().compareTo(row.key()) < 0) {
-        wantsMore = visitor.visit(laid.pollFirstEntry().getValue());
+      while (wantsMore && next != null && next.key().compareTo(row.key()) < 0) {
+        show(next);
       }
-      if (wantsMore) {
-        Row covering = laid.remove(row.key());
-        wantsMore = visitor.visit(covering != null ? covering : row);
+      if (wantsMore && next != null && next.key().equals(row.key())) {
+        show(next);
+      } else if (wantsMore) {
+        wantsMore = visitor.visit(row);
       }
       return wantsMore;
     }
 
     void finish() {
-      while (wantsMore && !laid.isEmpty()) {
-        wantsMore = visitor.visit(laid.pollFirstEntry().getValue());
+      while (wantsMore && next != null) {
+        show(next);
       }
+    }
+
+    private void show(Row row) {
+      next = laid.hasNext() ? laid.next() : null;
+      meter.visited(row);
+      wantsMore = visitor.visit(row);
     }
   }
 

@@ -38,6 +38,11 @@ public interface View {
     return Principal.ANONYMOUS;
   }
 
+  /** The meter that pays for the work on this view. */
+  default WorkMeter meter() {
+    return WorkMeter.NONE;
+  }
+
   /**
    * What callers may do. This default reads all facts that say so; implementations that keep the
    * result return that.

@@ -45,7 +45,7 @@ final class ProposalQueueTest {
   private List<Pending> gatherAll() {
     List<Pending> all = new ArrayList<>();
     while (!queue.isEmpty()) {
-      all.addAll(queue.gather(0, Limits.ENTRY_MAX_BYTES, dropped));
+      all.addAll(queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped));
     }
     return all;
   }
@@ -66,7 +66,8 @@ final class ProposalQueueTest {
       add(new Origin("n0/" + (100 + i)), LARGE);
     }
     Pending small = offer(MODEST, SMALL);
-    assertThat(queue.gather(0, Limits.ENTRY_MAX_BYTES, dropped).get(0)).isSameAs(small);
+    assertThat(queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped).get(0))
+        .isSameAs(small);
   }
 
   @Test
@@ -76,7 +77,7 @@ final class ProposalQueueTest {
       add(FLOOD, LARGE);
       add(OTHER_FLOOD, 2 * LARGE);
     }
-    List<Pending> entry = queue.gather(0, Limits.ENTRY_MAX_BYTES, dropped);
+    List<Pending> entry = queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped);
     long flood = entry.stream().filter(p -> p.origin().equals(FLOOD)).count();
     long other = entry.stream().filter(p -> p.origin().equals(OTHER_FLOOD)).count();
     assertThat(flood).isBetween(2 * other - 2, 2 * other + 2);
@@ -89,7 +90,7 @@ final class ProposalQueueTest {
     while (!large.isDone()) {
       add(MODEST, SMALL);
       add(MODEST, SMALL);
-      List<Pending> entry = queue.gather(0, Limits.ENTRY_MAX_BYTES, dropped);
+      List<Pending> entry = queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped);
       overtook += entry.size();
       if (entry.contains(large)) {
         break;
@@ -102,7 +103,8 @@ final class ProposalQueueTest {
   void theStoresOwnWorkGoesBeforeEverything() {
     add(MODEST, SMALL);
     Pending own = offer(Origin.STORE, LARGE);
-    assertThat(queue.gather(0, Limits.ENTRY_MAX_BYTES, dropped).get(0)).isSameAs(own);
+    assertThat(queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped).get(0))
+        .isSameAs(own);
   }
 
   @Test
@@ -146,10 +148,11 @@ final class ProposalQueueTest {
     Pending gone = offer(FLOOD, SMALL);
     gone.cancel(false);
     Pending waiting = offer(FLOOD, SMALL);
-    assertThat(queue.gather(99, Limits.ENTRY_MAX_BYTES, dropped)).containsExactly(waiting);
+    assertThat(queue.gather(99, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped))
+        .containsExactly(waiting);
     assertThat(dropped).containsExactly(gone);
     Pending late = offer(FLOOD, SMALL);
-    assertThat(queue.gather(100, Limits.ENTRY_MAX_BYTES, dropped)).isEmpty();
+    assertThat(queue.gather(100, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped)).isEmpty();
     assertThat(dropped).containsExactly(gone, late);
   }
 
@@ -164,14 +167,14 @@ final class ProposalQueueTest {
     assertThat(gatherAll()).hasSize(10);
     assertThat(queue.bytes()).isZero();
     assertThat(queue.isEmpty()).isTrue();
-    assertThat(queue.gather(0, Limits.ENTRY_MAX_BYTES, dropped)).isEmpty();
+    assertThat(queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped)).isEmpty();
   }
 
   @Test
   void aCommandThatIsLargerThanASmallEntryGoesAlone() {
     Pending large = offer(FLOOD, LARGE);
     add(FLOOD, LARGE);
-    assertThat(queue.gather(0, SMALL, dropped)).containsExactly(large);
+    assertThat(queue.gather(0, SMALL, Long.MAX_VALUE, dropped)).containsExactly(large);
   }
 
   @Test
@@ -180,7 +183,9 @@ final class ProposalQueueTest {
       add(FLOOD, LARGE);
     }
     int bytes =
-        queue.gather(0, Limits.ENTRY_MAX_BYTES, dropped).stream().mapToInt(Pending::bytes).sum();
+        queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped).stream()
+            .mapToInt(Pending::bytes)
+            .sum();
     assertThat(bytes).isBetween(Limits.ENTRY_MAX_BYTES - 2 * LARGE, Limits.ENTRY_MAX_BYTES);
   }
 }

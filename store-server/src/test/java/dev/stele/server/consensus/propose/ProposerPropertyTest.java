@@ -14,6 +14,7 @@ import dev.stele.server.core.command.FactCommands.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.Limits;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Leadership.Role;
@@ -105,7 +106,7 @@ final class ProposerPropertyTest {
         Proposer proposer =
             new Proposer(
                 standing::get,
-                () -> true,
+                () -> Limits.FEATURE_LEVEL_MAX,
                 log::add,
                 new StoreClock(Ticker.SYSTEM, () -> 0, () -> 0),
                 Ticker.SYSTEM,
@@ -181,7 +182,7 @@ final class ProposerPropertyTest {
   private static Proposer proposer(EntryLog log, StoreClock clock, DeadlineSweeper sweep) {
     return new Proposer(
         () -> LEADER,
-        () -> true,
+        () -> Limits.FEATURE_LEVEL_MAX,
         log,
         clock,
         Ticker.SYSTEM,

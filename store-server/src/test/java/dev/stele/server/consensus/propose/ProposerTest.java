@@ -15,6 +15,7 @@ import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.Deferred;
 import dev.stele.server.core.command.Command.Result;
+import dev.stele.server.core.command.FactCommands.Delete;
 import dev.stele.server.core.command.FactCommands.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.MemberCommands.RegisterMember;
@@ -22,6 +23,7 @@ import dev.stele.server.core.command.MemberCommands.UpdateMember;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Txn;
 import dev.stele.server.core.command.Txn.Operation;
+import dev.stele.server.core.command.Weight;
 import dev.stele.server.core.kind.MemberRecord;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
@@ -39,6 +41,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -58,12 +61,12 @@ final class ProposerTest {
   private final List<ProposedEntry> submitted = new ArrayList<>();
   private final SimpleMeterRegistry meters = new SimpleMeterRegistry();
   private Standing standing = LEADER;
-  private boolean formed = true;
+  private int level = Limits.FEATURE_LEVEL_MAX;
   private EntryLog log = submitted::add;
   private final Proposer proposer =
       new Proposer(
           () -> standing,
-          () -> formed,
+          () -> level,
           batch -> log.submit(batch),
           new StoreClock(ticker, () -> 500, () -> 9),
           ticker,
@@ -87,7 +90,7 @@ final class ProposerTest {
 
   @Test
   void onlyAnIdentityEntersTheLogOfANewCluster() {
-    formed = false;
+    level = 0;
     assertThat(propose(put(1)).join())
         .isInstanceOfSatisfying(
             Proposal.NotProposed.class, no -> assertThat(no.reason()).isEqualTo(Reason.NO_QUORUM));
@@ -96,7 +99,7 @@ final class ProposerTest {
     send(form);
     work();
     assertThat(submitted.get(0).commands()).containsExactly(form);
-    formed = true;
+    level = 1;
     decide(submitted.get(0));
     send(put(1));
     work();
@@ -182,7 +185,9 @@ final class ProposerTest {
 
   @Test
   void anEntryHasAtMostFiveHundredAndTwelveCommands() {
-    for (int i = 0; i < Limits.ENTRY_MAX_COMMANDS + 1; i++) {
+    // Light commands alone would end the entry earlier, where it cannot defer any.
+    send(wideDelete(0));
+    for (int i = 1; i < Limits.ENTRY_MAX_COMMANDS + 1; i++) {
       send(put(i));
     }
     work();
@@ -220,27 +225,94 @@ final class ProposerTest {
   }
 
   @Test
-  void whatAnEntryPutOffGoesIntoALaterOne() {
-    CompletableFuture<Proposal> first = propose(put(1));
-    CompletableFuture<Proposal> second = propose(put(2));
+  void aDeferredCommandIsNotOvertakenByALaterOneOfItsOrigin() {
+    CompletableFuture<Proposal> first = propose(wideDelete(0));
+    CompletableFuture<Proposal> deferred = propose(put(1));
     work();
-    submitted.get(0).decided(List.of(new Put.Written(1, 1, 1), new Deferred()));
+    send(put(2));
+    send(put(3));
+    work();
+    assertThat(submitted).hasSize(1);
+    deferAllButTheFirst(submitted.get(0));
     assertThat(first).isCompleted();
-    assertThat(second).isNotDone();
+    assertThat(deferred).isNotDone();
     work();
-    assertThat(submitted.get(1).commands()).containsExactly(put(2));
-    submitted.get(1).decided(List.of(new Put.Written(2, 2, 1)));
-    assertThat(second).isCompletedWithValue(new Proposal.Decided(new Put.Written(2, 2, 1)));
+    assertThat(submitted.get(1).commands()).containsExactly(put(1), put(2), put(3));
+    decide(submitted.get(1));
+    assertThat(deferred).isCompletedWithValue(new Proposal.Decided(new Put.Written(1, 1, 1)));
   }
 
   @Test
-  void whatWasPutOffAndIsTooLateWasNotDone() {
+  void originsThatExhaustTheBudgetTakeTurnsWithOthers() {
+    for (int i = 0; i < 40; i++) {
+      sent.add(proposer.propose(wideDelete(i), ticker.in(60_000), new Origin("heavy" + i % 2)));
+    }
+    work();
+    Command other = large(10_000);
+    sent.add(proposer.propose(other, ticker.in(60_000), new Origin("other")));
+    for (int entry = 0; entry < 2; entry++) {
+      deferAllButTheFirst(submitted.get(entry));
+      work();
+    }
+    assertThat(submitted.get(2).commands().get(0)).isEqualTo(other);
+  }
+
+  @Test
+  void lightCommandsFillEntriesThatCannotDeferAndStayPipelined() {
+    for (int i = 0; i < 3 * (Weight.SAFE + 1); i++) {
+      send(put(i));
+    }
+    work();
+    assertThat(submitted).hasSize(3);
+    assertThat(submitted).allMatch(entry -> entry.commands().size() == Weight.SAFE + 1);
+  }
+
+  @Test
+  void belowLevelFourAnEntryEndsWithItsFirstScan() {
+    level = 3;
+    send(put(1));
+    send(wideDelete(1));
+    send(wideDelete(2));
+    work();
+    decide(submitted.get(0));
+    work();
+    assertThat(submitted)
+        .extracting(ProposedEntry::commands)
+        .containsExactly(List.of(put(1), wideDelete(1)), List.of(wideDelete(2)));
+  }
+
+  @Test
+  void anUnexpectedDeferralIsRefusedRatherThanReordered() {
+    send(put(1));
+    CompletableFuture<Proposal> second = propose(put(2));
+    work();
+    deferAllButTheFirst(submitted.get(0));
+    work();
+    notProposed(second, Reason.OVERLOADED);
+    assertThat(submitted).hasSize(1);
+  }
+
+  @Test
+  void aDeferredCommandOfAFormerLeaderWasNotDone() {
+    send(wideDelete(0));
     CompletableFuture<Proposal> late = propose(put(1));
     work();
     standing = standing(Role.FOLLOWER, false);
-    submitted.get(0).decided(List.of(new Deferred()));
+    deferAllButTheFirst(submitted.get(0));
     work();
-    assertThat(late.join()).isInstanceOf(Proposal.NotProposed.class);
+    notProposed(late, Reason.NOT_LEADER);
+  }
+
+  private static void deferAllButTheFirst(ProposedEntry entry) {
+    List<Result> results =
+        new ArrayList<>(Collections.<Result>nCopies(entry.commands().size(), new Deferred()));
+    results.set(0, new Delete.Deleted(1, 1));
+    entry.decided(results);
+  }
+
+  private static Command wideDelete(int number) {
+    KeyRange range = KeyRange.prefix(Bytes.utf8("desired/" + number + "/"));
+    return new Delete(range, OptionalLong.empty(), List.of());
   }
 
   @Test

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.core.command;
+
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.model.Limits;
+
+/**
+ * The scale of {@link Command#weight}. One unit is the worst case of writing one fact. The leader
+ * packs entries by weight; no rule depends on it, so it may change in any release.
+ */
+public final class Weight {
+  /** Commands of this total weight cannot exhaust the budget of an entry, on any state. */
+  public static final int SAFE =
+      (int) (Limits.ENTRY_LOADED_BYTES / (Limits.KEY_MAX_BYTES + Limits.BODY_MAX_BYTES));
+
+  /** A command that scans a range. */
+  public static final int SCAN = Limits.DELETE_MAX_FACTS;
+
+  /** A command that may change everything that is bound to a lease. */
+  static final int LEASE_END = (int) Limits.LEASE_MAX_BOUND_FACTS;
+
+  /** A command that reads several facts, or rewrites a body that it does not carry. */
+  static final int REWRITE = 4;
+
+  static final int ONE_FACT = 1;
+
+  private Weight() {}
+
+  static int ofWrite(Key key) {
+    return switch (key.kind()) {
+      case KindNames.POOL -> SCAN; // It may count the claims of the pool.
+      case KindNames.CLAIM -> REWRITE;
+      default -> ONE_FACT;
+    };
+  }
+
+  static int ofDelete(KeyRange range) {
+    return range.isSingle() ? ofWrite(Key.trusted(range.from())) : SCAN;
+  }
+}
