@@ -76,10 +76,13 @@ public class ClientFuture<T> extends CompletableFuture<T> {
   }
 
   /** Makes the same exception again, on this thread. */
-  private static RuntimeException here(RuntimeException thrown) {
+  private RuntimeException here(RuntimeException thrown) {
     if (thrown instanceof CancellationException) {
-      CancellationException cancelled = new CancellationException(thrown.getMessage());
-      cancelled.initCause(thrown);
+      // JDK 25 throws a new exception whose message is only "join" or "get". A dependent stage
+      // receives the original, which has the reason, on every JDK.
+      Throwable original = handle((value, failure) -> failure).join();
+      CancellationException cancelled = new CancellationException(original.getMessage());
+      cancelled.initCause(original);
       return cancelled;
     }
     return thrown.getCause() == null ? thrown : new CompletionException(thrown.getCause());

@@ -4,10 +4,12 @@ package dev.stele.client.internal.call;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import dev.stele.client.Calls;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** Tests the exceptions that a waiting thread gets. */
@@ -43,9 +45,17 @@ final class ClientFutureTest {
   @Test
   void soDoesACancellation() throws InterruptedException {
     CompletableFuture<String> future = new ClientFuture<>();
-    endElsewhere(() -> future.completeExceptionally(new CancellationException("lost")));
-    for (Throwable thrown : List.of(catchThrowable(future::join), catchThrowable(future::get))) {
+    CancellationException lost = new CancellationException("lost");
+    endElsewhere(() -> future.completeExceptionally(lost));
+    for (Throwable thrown :
+        List.of(
+            catchThrowable(future::join),
+            catchThrowable(future::get),
+            catchThrowable(() -> future.get(1, TimeUnit.MINUTES)),
+            catchThrowable(() -> future.getNow("")),
+            catchThrowable(() -> Calls.await(future)))) {
       assertThat(thrown).isInstanceOf(CancellationException.class).hasMessage("lost");
+      assertThat(thrown.getCause()).isSameAs(lost);
       tellsOfThisLine(thrown);
     }
   }
