@@ -154,7 +154,7 @@ final class PretendedNode implements AutoCloseable {
       return send(Optional.of(last), last.getIndex(), List.of());
     }
 
-    private Leadership send(
+    Leadership send(
         Optional<TermIndexProto> previous, long committed, List<LogEntryProto> entries)
         throws IOException {
       AppendEntriesRequestProto.Builder request =

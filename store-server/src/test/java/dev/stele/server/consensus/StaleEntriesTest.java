@@ -2,6 +2,7 @@
 package dev.stele.server.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.stele.server.consensus.PretendedNode.Leadership;
 import dev.stele.server.consensus.entry.EntryCodec;
@@ -25,7 +26,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Entries of a leader that was deposed before they were committed. */
+/** Appends that reach a follower together, as they do when it resumes after a pause. */
 final class StaleEntriesTest {
   private static final int ROUNDS = 50;
 
@@ -60,6 +61,36 @@ final class StaleEntriesTest {
       }
     }
     assertThat(applied).isNotEmpty().allMatch(position -> position.term() % 2 == 0);
+  }
+
+  /**
+   * A leader resends an unanswered entry together with the next one, and a follower that resumes
+   * after a pause receives both appends at once. Ratis's composition of appends took the second for
+   * a duplicate because it starts at the same index, and acknowledged an entry that it had dropped.
+   */
+  @Test
+  void anEntryThatIsResentWithItsSuccessorLeavesNoGap() throws Exception {
+    TestCluster.Plan plan = new TestCluster.Plan(directory).wrapping((id, store) -> noting(store));
+    try (TestCluster cluster = plan.build()) {
+      cluster.node("n1").start();
+      String raft = cluster.node("n1").settings().self().raft();
+      try (PretendedNode others = new PretendedNode("test", "n2", "n1", raft)) {
+        Leadership leadership = others.lead(1);
+        // Ratis completes entry 0 before it is flushed, so the node may answer with a failure.
+        assertThat(leadership.append(entry(1, 0), Optional.empty(), -1).answer()).isNotNull();
+        Optional<TermIndexProto> previous = Optional.of(position(1, 0));
+        for (int index = 1; index < 2 * ROUNDS; index += 2) {
+          leadership
+              .append(entry(1, index), previous, index - 1)
+              .send(previous, index - 1, List.of(entry(1, index), entry(1, index + 1)));
+          assertTaken(leadership);
+          assertTaken(leadership);
+          previous = Optional.of(position(1, index + 1));
+          assertTaken(leadership.commit(previous.get()));
+        }
+        await().atMost(TestNode.PATIENCE).until(() -> applied.size() == 2 * ROUNDS + 1);
+      }
+    }
   }
 
   private StateStore noting(StateStore store) {
