@@ -64,13 +64,15 @@
     <tests.left-out>long</tests.left-out>
     <tests.simulations>1</tests.simulations>
     <tests.tries>300</tests.tries>
-    <!-- Error Prone takes minutes to read the tests, so only -Plong has it do that. -->
+    <!-- Error Prone takes minutes to check the tests, so only .ci/run and -Plong include them. -->
     <errorprone.left-out>target/generated-|src/test/</errorprone.left-out>
     <!--
       No test runs the same code long enough to gain from the second compiler, or from a collector with threads. That
       collector leaves no garbage behind here, since tests of leaks measure the heap.
     -->
-    <tests.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MarkSweepDeadRatio=0 ${jvm.pages}</tests.jvm>
+    <tests.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MarkSweepDeadRatio=0 ${jvm.pages} ${tests.common-pool}</tests.jvm>
+    <!-- Tests make blocking calls with supplyAsync. On JDK 25 with two CPUs, these would share a single thread. -->
+    <tests.common-pool>-Djava.util.concurrent.ForkJoinPool.common.parallelism=64</tests.common-pool>
     <!-- For tests and compilers. .ci/run asks for large pages where the kernel has them; elsewhere the JVM would complain. -->
     <jvm.pages>-XX:-UseLargePages</jvm.pages>
     <!-- Each module names its own. -->
@@ -723,6 +725,48 @@
         <tests.tries>10000</tests.tries>
         <errorprone.left-out>target/generated-</errorprone.left-out>
       </properties>
+    </profile>
+    <!--
+      -Dtests.second-java=JDK/bin/java repeats the tests that depend most on the runtime, those of the client and of TLS,
+      with that JVM and the same classes. .ci/run builds on 17 and names 25, the runtime that the archives ship.
+    -->
+    <profile>
+      <id>second-java</id>
+      <activation>
+        <property>
+          <name>tests.second-java</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>second-java</id>
+                <goals>
+                  <goal>test</goal>
+                </goals>
+                <configuration>
+                  <jvm>${tests.second-java}</jvm>
+                  <reportsDirectory>${project.build.directory}/second-java-reports</reportsDirectory>
+                  <includes>
+                    <include>dev/stele/client/**/*Test.java</include>
+                    <include>dev/stele/tls/**/*Test.java</include>
+                    <include>**/*Tls*Test.java</include>
+                  </includes>
+                  <excludes>
+                    <!-- These are slow and independent of the runtime: simulations use one thread and a virtual clock. -->
+                    <exclude>**/*ArchitectureTest.java</exclude>
+                    <exclude>**/*SimulationTest.java</exclude>
+                  </excludes>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <!-- What Maven Central wants beside each jar. -->
     <profile>

@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -35,6 +36,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 final class ReopeningNodeTest {
   private static final Duration SOON = Duration.ofSeconds(30);
+
+  /** On JDK 25 with two CPUs, the default executor has a single thread. */
+  private static final Executor OWN_THREAD = task -> new Thread(task).start();
 
   private final List<String> faults = new CopyOnWriteArrayList<>();
   @TempDir private Path data;
@@ -109,11 +113,12 @@ final class ReopeningNodeTest {
             .build();
     try {
       CompletableFuture<Refused> refused =
-          CompletableFuture.supplyAsync(() -> Refused.by(() -> readAtRevision(channel, 1_000)));
+          CompletableFuture.supplyAsync(
+              () -> Refused.by(() -> readAtRevision(channel, 1_000)), OWN_THREAD);
       Gauge calls = node.last().storage().metrics().registry().get("stele.api.calls").gauge();
       await().atMost(SOON).until(() -> calls.value() > 0);
 
-      CompletableFuture<Void> reopening = CompletableFuture.runAsync(node::reopen);
+      CompletableFuture<Void> reopening = CompletableFuture.runAsync(node::reopen, OWN_THREAD);
 
       assertThat(reopening).succeedsWithin(SOON);
       assertThat(refused)

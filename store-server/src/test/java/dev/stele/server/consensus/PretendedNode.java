@@ -154,8 +154,7 @@ final class PretendedNode implements AutoCloseable {
       return send(Optional.of(last), last.getIndex(), List.of());
     }
 
-    Leadership send(
-        Optional<TermIndexProto> previous, long committed, List<LogEntryProto> entries)
+    Leadership send(Optional<TermIndexProto> previous, long committed, List<LogEntryProto> entries)
         throws IOException {
       AppendEntriesRequestProto.Builder request =
           AppendEntriesRequestProto.newBuilder()
