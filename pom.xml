@@ -80,6 +80,8 @@
 
     <!-- What runs -->
     <ratis.version>3.3.0</ratis.version>
+    <!-- The one that this Ratis is built with. -->
+    <ratis-thirdparty.version>1.1.0</ratis-thirdparty.version>
     <grpc.version>1.85.1</grpc.version>
     <protobuf.version>4.36.2</protobuf.version>
     <google-common-protos.version>2.79.0</google-common-protos.version>
@@ -282,6 +284,11 @@
         <groupId>org.apache.ratis</groupId>
         <artifactId>ratis-server-api</artifactId>
         <version>${ratis.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-thirdparty-misc</artifactId>
+        <version>${ratis-thirdparty.version}</version>
       </dependency>
       <dependency>
         <groupId>org.rocksdb</groupId>

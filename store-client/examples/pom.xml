@@ -29,6 +29,12 @@
       <classifier>plain</classifier>
     </dependency>
 
+    <!-- Your project needs only stele-testing. It contains the server once it is packaged, which `mvn test` does not do. -->
+    <dependency>
+      <groupId>dev.stele</groupId>
+      <artifactId>stele-server</artifactId>
+      <scope>test</scope>
+    </dependency>
     <dependency>
       <groupId>dev.stele</groupId>
       <artifactId>stele-testing</artifactId>

@@ -1,8 +1,8 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <!--
-  One dependency for who tests against Stele. The clusters themselves are in the server's jar, where projects found them
-  before there was this one, and `stele rehearse` needs them too: so it lies below that module.
+  One dependency for projects that test against Stele. Its jar contains the server, with the server's libraries relocated so
+  that they cannot conflict with the project's. The cluster classes belong to stele-server, because `stele rehearse` uses them.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
@@ -21,12 +21,28 @@
 
   <properties>
     <automatic.module.name>dev.stele.testing</automatic.module.name>
+    <inside>dev.stele.testing.inside</inside>
   </properties>
 
   <dependencies>
+    <!-- Inside the jar. -->
     <dependency>
       <groupId>dev.stele</groupId>
       <artifactId>stele-server</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <!-- Beside it: shared with the client, bound to native code, or relocated already. -->
+    <dependency>
+      <groupId>dev.stele</groupId>
+      <artifactId>stele-snapshot</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.rocksdb</groupId>
+      <artifactId>rocksdbjni</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.ratis</groupId>
+      <artifactId>ratis-thirdparty-misc</artifactId>
     </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
@@ -59,4 +75,240 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <!-- The previous build left the shaded jar in its place. -->
+          <forceCreation>true</forceCreation>
+        </configuration>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-shade-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>relocate</id>
+            <phase>package</phase>
+            <goals>
+              <goal>shade</goal>
+            </goals>
+            <configuration>
+              <!-- stele-server is optional above, so no project gets it or its libraries twice. -->
+              <createDependencyReducedPom>false</createDependencyReducedPom>
+              <!-- Everything else goes in. IsolationIT fails if a new library has no relocation. -->
+              <artifactSet>
+                <excludes>
+                  <exclude>dev.stele:stele-snapshot</exclude>
+                  <exclude>com.github.luben:*</exclude>
+                  <exclude>org.rocksdb:*</exclude>
+                  <exclude>org.apache.ratis:ratis-thirdparty-misc</exclude>
+                  <exclude>org.junit.*:*</exclude>
+                  <exclude>org.opentest4j:*</exclude>
+                  <exclude>ch.qos.logback:*</exclude>
+                  <!-- Nodes serve metrics as text only. -->
+                  <exclude>io.prometheus:prometheus-metrics-exposition-formats</exclude>
+                  <!-- Only annotations. -->
+                  <exclude>org.jspecify:*</exclude>
+                  <exclude>org.apiguardian:*</exclude>
+                  <exclude>com.google.android:*</exclude>
+                  <exclude>com.google.code.findbugs:*</exclude>
+                  <exclude>com.google.errorprone:*</exclude>
+                  <exclude>com.google.j2objc:*</exclude>
+                  <exclude>org.codehaus.mojo:*</exclude>
+                </excludes>
+              </artifactSet>
+              <relocations>
+                <relocation>
+                  <pattern>com.ethlo</pattern>
+                  <shadedPattern>${inside}.com.ethlo</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>com.fasterxml</pattern>
+                  <shadedPattern>${inside}.com.fasterxml</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>com.google</pattern>
+                  <shadedPattern>${inside}.com.google</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>com.networknt</pattern>
+                  <shadedPattern>${inside}.com.networknt</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>com.nimbusds</pattern>
+                  <shadedPattern>${inside}.com.nimbusds</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>dev.stele.proto</pattern>
+                  <shadedPattern>${inside}.dev.stele.proto</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>io.github.bucket4j</pattern>
+                  <shadedPattern>${inside}.io.github.bucket4j</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>io.grpc</pattern>
+                  <shadedPattern>${inside}.io.grpc</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>io.micrometer</pattern>
+                  <shadedPattern>${inside}.io.micrometer</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>io.perfmark</pattern>
+                  <shadedPattern>${inside}.io.perfmark</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>io.prometheus</pattern>
+                  <shadedPattern>${inside}.io.prometheus</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>org.HdrHistogram</pattern>
+                  <shadedPattern>${inside}.org.HdrHistogram</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>org.slf4j</pattern>
+                  <shadedPattern>${inside}.org.slf4j</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>org.yaml</pattern>
+                  <shadedPattern>${inside}.org.yaml</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>org.apache.ratis</pattern>
+                  <shadedPattern>${inside}.org.apache.ratis</shadedPattern>
+                  <excludes>
+                    <exclude>org.apache.ratis.thirdparty.**</exclude>
+                  </excludes>
+                </relocation>
+                <relocation>
+                  <!-- The messages of the JSON Schema validator differ between its versions. -->
+                  <pattern>jsv-messages</pattern>
+                  <shadedPattern>stele-jsv-messages</shadedPattern>
+                </relocation>
+              </relocations>
+              <filters>
+                <filter>
+                  <artifact>dev.stele:stele-testing</artifact>
+                  <excludes>
+                    <exclude>dev/stele/testing/QuietLogs.class</exclude>
+                    <exclude>dev/stele/testing/QuietLogs$Logback.class</exclude>
+                    <exclude>dev/stele/testing/logging/ApplicationLogger.class</exclude>
+                  </excludes>
+                </filter>
+                <!-- What a node never uses would double the size and the time of this step. Netty falls back to NIO. -->
+                <filter>
+                  <artifact>com.google.api.grpc:*</artifact>
+                  <includes>
+                    <include>com/google/rpc/*.class</include>
+                  </includes>
+                </filter>
+                <filter>
+                  <artifact>*:*</artifact>
+                  <excludes>
+                    <exclude>**/*.proto</exclude>
+                    <exclude>**/module-info.class</exclude>
+                    <exclude>META-INF/*LICENSE*</exclude>
+                    <exclude>META-INF/*NOTICE*</exclude>
+                    <exclude>META-INF/DEPENDENCIES</exclude>
+                    <exclude>META-INF/INDEX.LIST</exclude>
+                    <exclude>META-INF/*.properties</exclude>
+                    <exclude>META-INF/*.kotlin_module</exclude>
+                    <exclude>META-INF/MANIFEST.MF</exclude>
+                    <exclude>META-INF/license/**</exclude>
+                    <exclude>META-INF/maven/**</exclude>
+                    <exclude>META-INF/native*/**</exclude>
+                    <exclude>META-INF/proguard/**</exclude>
+                    <exclude>META-INF/versions/**</exclude>
+                    <exclude>META-INF/services/reactor.*</exclude>
+                    <exclude>META-INF/services/io.micrometer.*</exclude>
+                    <exclude>THIRD-PARTY.txt</exclude>
+                    <exclude>ratis-version.properties</exclude>
+                    <exclude>com/google/common/graph/**</exclude>
+                    <exclude>com/google/protobuf/compiler/**</exclude>
+                    <exclude>io/github/bucket4j/distributed/jdbc/**</exclude>
+                    <exclude>%regex[io/micrometer/core/instrument/binder/(?!jvm/|system/).*/.*]</exclude>
+                    <exclude>io/grpc/binarylog/**</exclude>
+                    <exclude>io/grpc/channelz/**</exclude>
+                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/compression/**</exclude>
+                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/http/multipart/**</exclude>
+                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/http/websocketx/**</exclude>
+                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/socks*/**</exclude>
+                    <exclude>io/grpc/netty/shaded/io/netty/handler/codec/spdy/**</exclude>
+                  </excludes>
+                </filter>
+              </filters>
+              <transformers>
+                <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
+                <!-- These use the application's SLF4J, so they are copied without relocation. -->
+                <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
+                  <resource>dev/stele/testing/QuietLogs.class</resource>
+                  <file>${project.build.outputDirectory}/dev/stele/testing/QuietLogs.class</file>
+                </transformer>
+                <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
+                  <resource>dev/stele/testing/QuietLogs$Logback.class</resource>
+                  <file>${project.build.outputDirectory}/dev/stele/testing/QuietLogs$Logback.class</file>
+                </transformer>
+                <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
+                  <resource>dev/stele/testing/logging/ApplicationLogger.class</resource>
+                  <file>${project.build.outputDirectory}/dev/stele/testing/logging/ApplicationLogger.class</file>
+                </transformer>
+                <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
+                  <resource>META-INF/services/${inside}.org.slf4j.spi.SLF4JServiceProvider</resource>
+                  <file>${project.basedir}/src/main/shade/slf4j-provider</file>
+                </transformer>
+                <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
+                  <resource>META-INF/LICENSE.txt</resource>
+                  <file>${project.basedir}/../../LICENSE</file>
+                </transformer>
+                <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
+                  <resource>META-INF/NOTICE.txt</resource>
+                  <file>${project.basedir}/src/main/notices/NOTICE.txt</file>
+                </transformer>
+              </transformers>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <executions>
+          <execution>
+            <!-- An application's own libraries, for IsolationIT. -->
+            <id>application</id>
+            <phase>pre-integration-test</phase>
+            <goals>
+              <goal>copy</goal>
+            </goals>
+            <configuration>
+              <artifactItems>
+                <artifactItem>
+                  <groupId>com.google.protobuf</groupId>
+                  <artifactId>protobuf-java</artifactId>
+                  <version>${older-protobuf.version}</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>io.grpc</groupId>
+                  <artifactId>grpc-api</artifactId>
+                  <version>${older-grpc.version}</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>org.slf4j</groupId>
+                  <artifactId>slf4j-api</artifactId>
+                  <version>${older-slf4j.version}</version>
+                </artifactItem>
+              </artifactItems>
+              <outputDirectory>${project.build.directory}/application</outputDirectory>
+              <stripVersion>true</stripVersion>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

@@ -274,7 +274,8 @@ final class BodyValidator {
 
     /** An instance of the generated class, which is several times faster than a dynamic message. */
     private static Message generated(Descriptor type) {
-      String name = type.getFile().getOptions().getJavaPackage() + "." + type.getName();
+      // Not the descriptor's java_package: stele-testing relocates these classes.
+      String name = Kinds.class.getPackageName() + "." + type.getName();
       try {
         return (Message) Class.forName(name).getMethod("getDefaultInstance").invoke(null);
       } catch (ReflectiveOperationException e) {

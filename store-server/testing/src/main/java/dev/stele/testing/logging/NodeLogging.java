@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.testing.logging;
+
+import java.lang.System.Logger.Level;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.ILoggerFactory;
+import org.slf4j.IMarkerFactory;
+import org.slf4j.Marker;
+import org.slf4j.helpers.BasicMarkerFactory;
+import org.slf4j.helpers.LegacyAbstractLogger;
+import org.slf4j.helpers.MessageFormatter;
+import org.slf4j.helpers.NOPMDCAdapter;
+import org.slf4j.spi.MDCAdapter;
+import org.slf4j.spi.SLF4JServiceProvider;
+
+/** The provider of the relocated SLF4J that nodes log to. It forwards to the application's. */
+public final class NodeLogging implements SLF4JServiceProvider {
+  /** The prefix of relocated packages. Loggers keep their original names. */
+  private static final String RELOCATED = "dev.stele.testing.inside.";
+
+  @Override
+  public ILoggerFactory getLoggerFactory() {
+    return name -> new ForwardingLogger(name.replace(RELOCATED, ""));
+  }
+
+  @Override
+  public IMarkerFactory getMarkerFactory() {
+    return new BasicMarkerFactory();
+  }
+
+  @Override
+  public MDCAdapter getMDCAdapter() {
+    return new NOPMDCAdapter();
+  }
+
+  @Override
+  public String getRequestedApiVersion() {
+    return "2.0";
+  }
+
+  @Override
+  public void initialize() {}
+
+  private static final class ForwardingLogger extends LegacyAbstractLogger {
+    private static final long serialVersionUID = 1;
+
+    private final transient ApplicationLogger target;
+
+    ForwardingLogger(String name) {
+      this.name = name;
+      this.target = new ApplicationLogger(name);
+    }
+
+    @Override
+    public boolean isTraceEnabled() {
+      return target.isEnabled(Level.TRACE);
+    }
+
+    @Override
+    public boolean isDebugEnabled() {
+      return target.isEnabled(Level.DEBUG);
+    }
+
+    @Override
+    public boolean isInfoEnabled() {
+      return target.isEnabled(Level.INFO);
+    }
+
+    @Override
+    public boolean isWarnEnabled() {
+      return target.isEnabled(Level.WARNING);
+    }
+
+    @Override
+    public boolean isErrorEnabled() {
+      return target.isEnabled(Level.ERROR);
+    }
+
+    @Override
+    protected @Nullable String getFullyQualifiedCallerName() {
+      return null;
+    }
+
+    @Override
+    protected void handleNormalizedLoggingCall(
+        org.slf4j.event.Level level,
+        @Nullable Marker marker,
+        String pattern,
+        Object @Nullable [] arguments,
+        @Nullable Throwable cause) {
+      Level same = level == org.slf4j.event.Level.WARN ? Level.WARNING : Level.valueOf(level.name());
+      target.log(same, MessageFormatter.basicArrayFormat(pattern, arguments), cause);
+    }
+  }
+}

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.testing;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.server.testing.LocalCluster;
+import java.io.File;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.jar.JarFile;
+import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The packaged jar runs a cluster whatever versions of its libraries an application has. */
+final class IsolationIT {
+  private static final String DONE = "the cluster survived its leader";
+
+  private static Path jarOf(String type) throws Exception {
+    Class<?> loaded = Class.forName(type, false, IsolationIT.class.getClassLoader());
+    return Path.of(loaded.getProtectionDomain().getCodeSource().getLocation().toURI());
+  }
+
+  @Test
+  void everyClassAndServiceInTheJarHasOurPrefix() throws Exception {
+    try (JarFile jar = new JarFile(jarOf(QuietLogs.class.getName()).toFile())) {
+      List<String> names = jar.stream().map(ZipEntry::getName).toList();
+      assertThat(names.stream().filter(name -> name.endsWith(".class")))
+          .contains("dev/stele/server/testing/StoreExtension.class")
+          .filteredOn(name -> !name.matches("dev/stele/(server|testing)/.*"))
+          .as("classes without a relocation in store-server/testing/pom.xml")
+          .isEmpty();
+      assertThat(names.stream().filter(name -> name.matches("META-INF/services/(?!dev.stele).+")))
+          .containsExactly("META-INF/services/org.junit.platform.launcher.LauncherSessionListener");
+    }
+  }
+
+  @Test
+  void aSecureClusterRunsBesideOldProtobufGrpcAndSlf4j(@TempDir Path temp) throws Exception {
+    List<String> classPath = new ArrayList<>(List.of("target/application/*", "target/test-classes"));
+    for (String type :
+        List.of(
+            QuietLogs.class.getName(),
+            "dev.stele.tls.TlsFiles",
+            "com.github.luben.zstd.Zstd",
+            "org.rocksdb.RocksDB",
+            "org.apache.ratis.thirdparty.io.netty.channel.Channel")) {
+      classPath.add(jarOf(type).toString());
+    }
+    Path output = temp.resolve("output");
+    Process process =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
+                "-cp",
+                String.join(File.pathSeparator, classPath),
+                Application.class.getName())
+            .redirectErrorStream(true)
+            .redirectOutput(output.toFile())
+            .start();
+    try {
+      boolean exited = process.waitFor(5, TimeUnit.MINUTES);
+      assertThat(Files.readString(output)).contains(DONE);
+      assertThat(exited).isTrue();
+    } finally {
+      process.destroyForcibly();
+    }
+  }
+
+  /** Uses Raft, gRPC, TLS and metrics. */
+  static final class Application {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private Application() {}
+
+    public static void main(String[] arguments) throws Exception {
+      try (LocalCluster cluster =
+          LocalCluster.start(3, Map.of("tls.mode", "require", "cluster.auth", "enforce"))) {
+        cluster.kill(cluster.awaitLeader(TIMEOUT));
+        cluster.client("reader", List.of("read desired/"));
+        String http = cluster.node(cluster.awaitLeader(TIMEOUT)).httpAddress().toString();
+        try (var metrics = URI.create("http://" + http + "/metrics").toURL().openStream();
+            Stream<String> lines = new String(metrics.readAllBytes(), UTF_8).lines()) {
+          boolean served = lines.anyMatch(line -> line.startsWith("stele_"));
+          System.out.println(served ? DONE : "no metrics");
+        }
+      }
+    }
+  }
+}
