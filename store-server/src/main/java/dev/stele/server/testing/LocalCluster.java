@@ -409,6 +409,24 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /**
+   * Undoes all faults, and waits until all nodes serve.
+   *
+   * @throws StartException if that takes longer than {@link #START_TIMEOUT}
+   */
+  public void mend() throws InterruptedException {
+    heal();
+    for (int node = 0; node < size(); node++) {
+      resume(node);
+      if (!isRunning(node)) {
+        restart(node);
+      }
+    }
+    if (!awaitReady(START_TIMEOUT)) {
+      throw NodeStates.late(this, "was not whole again", START_TIMEOUT);
+    }
+  }
+
+  /**
    * Pauses a node like SIGSTOP pauses a process, as far as that is possible within one JVM. Until
    * {@link #resume}, nothing that the node sends reaches other nodes or clients, and nothing that
    * arrives is handled. Then everything continues in order. Requests that arrived meanwhile are

@@ -2,7 +2,6 @@
 package dev.stele.server.testing;
 
 import dev.stele.server.boot.StartException;
-import dev.stele.server.testing.LocalCluster.NodeStates;
 import dev.stele.tls.TlsFiles;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;
@@ -47,7 +46,7 @@ public final class StoreExtension
   public static final int DEFAULT_NODES = 3;
 
   /** How long the cluster may take to recover after a test. */
-  public static final Duration MEND_TIMEOUT = Duration.ofSeconds(60);
+  public static final Duration MEND_TIMEOUT = LocalCluster.START_TIMEOUT;
 
   private static final Duration LEADER_TIMEOUT = Duration.ofSeconds(30);
 
@@ -152,17 +151,7 @@ public final class StoreExtension
    * @throws StartException if that takes longer than {@link #MEND_TIMEOUT}
    */
   public void mend() throws InterruptedException {
-    LocalCluster broken = cluster();
-    broken.heal();
-    for (int node = 0; node < broken.size(); node++) {
-      broken.resume(node);
-      if (!broken.isRunning(node)) {
-        broken.restart(node);
-      }
-    }
-    if (!broken.awaitReady(MEND_TIMEOUT)) {
-      throw NodeStates.late(broken, "was not whole again", MEND_TIMEOUT);
-    }
+    cluster().mend();
   }
 
   @Override
