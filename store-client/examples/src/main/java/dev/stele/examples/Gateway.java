@@ -31,6 +31,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -67,10 +68,14 @@ public final class Gateway implements AutoCloseable {
   private static final int THREADS = 32;
   private static final int NOT_FOUND = 404;
   private static final int BAD_GATEWAY = 502;
+  private static final int SERVICE_UNAVAILABLE = 503;
 
   private final Replica endpoints;
   private final LiveConfig<Routes> routes;
   private final AtomicInteger turn = new AtomicInteger();
+
+  /** The services of the routes in use; empty before the first routes. */
+  private volatile Set<String> services = Set.of();
 
   /**
    * Begins to follow the store.
@@ -95,14 +100,18 @@ public final class Gateway implements AutoCloseable {
     routes.awaitReady(atMost);
   }
 
-  /** A typing error in a service's name must not take its users down. */
+  /**
+   * Refuses a new service without endpoints, which is probably a typing error. A service that is
+   * merely down must not block other changes, or the start of a gateway.
+   */
   private void checkServices(Routes next) {
     endpoints.awaitReady(UPSTREAM_TIMEOUT);
     for (String service : next.byPrefix().values()) {
-      if (of(service).isEmpty()) {
+      if (!services.isEmpty() && !services.contains(service) && of(service).isEmpty()) {
         throw new IllegalArgumentException("nobody serves " + service);
       }
     }
+    services = Set.copyOf(next.byPrefix().values());
   }
 
   private List<Fact<Endpoint>> of(String service) {
@@ -163,9 +172,11 @@ public final class Gateway implements AutoCloseable {
 
   private void forward(HttpExchange request, HttpClient upstream) throws IOException {
     try (request) {
-      Optional<String> address = route(request.getRequestURI().getPath());
+      String path = request.getRequestURI().getPath();
+      Optional<String> address = route(path);
       if (address.isEmpty()) {
-        request.sendResponseHeaders(NOT_FOUND, -1);
+        boolean known = routes.get().service(path).isPresent();
+        request.sendResponseHeaders(known ? SERVICE_UNAVAILABLE : NOT_FOUND, -1);
         return;
       }
       byte[] body = request.getRequestBody().readAllBytes();

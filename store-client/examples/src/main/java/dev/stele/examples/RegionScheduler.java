@@ -15,6 +15,7 @@ import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.error.FencedException;
 import dev.stele.client.error.LeaseHeldException;
 import dev.stele.client.error.LimitExceededException;
+import dev.stele.client.error.Reason;
 import dev.stele.client.informer.Index;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerView;
@@ -159,15 +160,19 @@ public final class RegionScheduler implements AutoCloseable {
         .map(Map.Entry::getKey);
   }
 
-  /** Refused: the worker or the machine has changed, and that change brings the next pass. */
+  /**
+   * Ignores a refusal if a change of the worker, machine or pool triggers the next reconciliation
+   * anyway. No change follows a rate limit, so that is thrown and the controller retries.
+   */
   private static void decide(CompletableFuture<?> decision) throws InterruptedException {
     try {
       Calls.await(decision);
-    } catch (CompareFailedException
-        | FencedException
-        | LeaseHeldException
-        | LimitExceededException overtaken) {
+    } catch (CompareFailedException | FencedException | LeaseHeldException overtaken) {
       // Nothing has happened.
+    } catch (LimitExceededException limit) {
+      if (limit.reason() != Reason.LIMIT_REACHED) {
+        throw limit;
+      }
     }
   }
 

@@ -16,6 +16,7 @@ import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -58,11 +59,31 @@ final class GatewayTest {
         restarted.awaitReady(PATIENCE);
         assertThat(restarted.route("/cart/7")).contains("cart:80");
         HttpServer served = restarted.serve(0);
-        assertThat(get(served.getAddress().getPort(), "/shoes")).isEqualTo("shoes of the shop");
+        assertThat(get(served.getAddress().getPort(), "/shoes").body()).isEqualTo("shoes of the shop");
         served.stop(0);
       }
     } finally {
       shop.stop(0);
+    }
+  }
+
+  @Test
+  void aServiceWithoutEndpointsAffectsOnlyItsOwnRoute() throws Exception {
+    try (StoreClient store = StoreClient.connect(STORE.endpoints())) {
+      Calls.await(store.facts().put(Keys.endpoint("blog/1"), Endpoint.of("blog", "blog:80")));
+      publish(store, "/blog blog\n/mail mail");
+      try (Gateway gateway = new Gateway(store, "gateway-2", cache)) {
+        gateway.awaitReady(PATIENCE);
+        publish(store, "/blog blog\n/mail mail\n/news blog");
+        await().atMost(PATIENCE).until(() -> gateway.route("/news").equals(Optional.of("blog:80")));
+        HttpServer served = gateway.serve(0);
+        try {
+          assertThat(get(served.getAddress().getPort(), "/mail").statusCode()).isEqualTo(503);
+          assertThat(get(served.getAddress().getPort(), "/other").statusCode()).isEqualTo(404);
+        } finally {
+          served.stop(0);
+        }
+      }
     }
   }
 
@@ -81,11 +102,10 @@ final class GatewayTest {
     return shop;
   }
 
-  private static String get(int port, String path) throws Exception {
+  private static HttpResponse<String> get(int port, String path) throws Exception {
     return HttpClient.newHttpClient()
         .send(
             HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path)).build(),
-            BodyHandlers.ofString())
-        .body();
+            BodyHandlers.ofString());
   }
 }
