@@ -10,6 +10,7 @@ import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.replica.ReplicaBuilder;
 import dev.stele.client.rollout.LiveConfigBuilder;
 import dev.stele.client.rollout.Rollouts;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * A client of one Stele cluster. Make one, share it among threads, and keep it for the life of your
@@ -134,6 +135,14 @@ public interface StoreClient extends AutoCloseable {
 
   /** Requests of operators: status, nodes, compaction, upgrades. */
   Cluster cluster();
+
+  /**
+   * Checks whether this client reaches a node that knows a leader, for example for a health check.
+   * It needs no permission. The future never fails: the status names the problem.
+   */
+  default CompletableFuture<ConnectionStatus> connectionStatus() {
+    throw new UnsupportedOperationException("this client has no connection status");
+  }
 
   /**
    * The highest revision that any answer has shown; 0 before the first answer. It never goes back.

@@ -9,7 +9,9 @@ import dev.stele.client.Cluster;
 import dev.stele.client.ClusterNode;
 import dev.stele.client.ClusterStatus;
 import dev.stele.client.FactKey;
+import dev.stele.client.ConnectionStatus;
 import dev.stele.client.Facts;
+import dev.stele.client.internal.call.ConnectionCheck;
 import dev.stele.client.Leases;
 import dev.stele.client.Members;
 import dev.stele.client.NodeChange;
@@ -345,6 +347,11 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
             header -> AppliedMessages.request(header, query),
             AppliedMessages::report),
         query.timeout());
+  }
+
+  @Override
+  public CompletableFuture<ConnectionStatus> connectionStatus() {
+    return ConnectionCheck.run(rpcClient);
   }
 
   @Override
