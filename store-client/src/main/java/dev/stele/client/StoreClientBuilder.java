@@ -141,7 +141,7 @@ public final class StoreClientBuilder {
 
   /**
    * Sets whether this client is for a process that makes a few requests and ends; false by default.
-   * Then each request has a connection and a thread of its own. That takes a fraction of the
+   * Then each request has a thread of its own and uses a blocking socket. That takes a fraction of the
    * processor time until the first answer, and more for each further request, so only the first 64
    * are made in this way. Watches and leases are as ever.
    */

@@ -9,7 +9,13 @@ import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.StoreClientBuilder;
 import dev.stele.client.internal.transport.StartingChannels;
+import io.grpc.Attributes;
 import io.grpc.Server;
+import io.grpc.ServerTransportFilter;
+import java.net.ProxySelector;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.concurrent.atomic.AtomicInteger;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -34,12 +40,25 @@ class FirstCallsTest {
   private final Set<Thread> others = Thread.getAllStackTraces().keySet();
 
   private final FakeNode node = new FakeNode(FakeCluster.header("n", "n", 1, 10));
+  private final AtomicInteger connections = new AtomicInteger();
   private Server server;
 
   @BeforeEach
   void serve() throws IOException {
+    serve(0);
+  }
+
+  private void serve(int port) throws IOException {
     NettyServerBuilder builder =
-        NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+    builder.addTransportFilter(
+        new ServerTransportFilter() {
+          @Override
+          public Attributes transportReady(Attributes attributes) {
+            connections.incrementAndGet();
+            return attributes;
+          }
+        });
     node.services().forEach(builder::addService);
     server = builder.directExecutor().build().start();
   }
@@ -62,6 +81,47 @@ class FirstCallsTest {
     }
     assertThat(node.calls()).isEqualTo(2);
     assertThat(node.pipeline.streams).isEmpty();
+  }
+
+  @Test
+  void callsInSequenceShareOneConnection() {
+    try (StoreClient client = builder().shortLived(true).discovery(false).build()) {
+      for (int i = 0; i < 10; i++) {
+        client.facts().get(KEY).join();
+      }
+      assertThat(connections).hasValue(1);
+    }
+  }
+
+  @Test
+  void aConnectionThatTheNodeClosedIsNotReused() throws Exception {
+    try (StoreClient client = builder().sessions(false).build()) {
+      client.facts().get(KEY).join();
+      int port = server.getPort();
+      stop();
+      serve(port);
+      // Without a session, a write into the closed connection would have an unknown outcome.
+      client.facts().put(KEY, new byte[1]).join();
+    }
+    assertThat(node.calls()).isEqualTo(2);
+  }
+
+  @Test
+  void theFirstCallUsesTheProxyOfTheJvm() throws IOException {
+    ProxySelector before = ProxySelector.getDefault();
+    try (ServerSocket proxy = new ServerSocket(0, 8, InetAddress.getLoopbackAddress());
+        StoreClient client = client()) {
+      ProxySelector.setDefault(ProxySelector.of((InetSocketAddress) proxy.getLocalSocketAddress()));
+      proxy.setSoTimeout((int) ENOUGH.toMillis());
+      var unused = client.facts().get(KEY);
+      try (Socket tunnel = proxy.accept()) {
+        String connect = "CONNECT 127.0.0.1:" + server.getPort();
+        assertThat(tunnel.getInputStream().readNBytes(connect.length())).asString().isEqualTo(connect);
+      }
+    } finally {
+      ProxySelector.setDefault(before);
+    }
+    assertThat(connections).hasValue(0);
   }
 
   @Test

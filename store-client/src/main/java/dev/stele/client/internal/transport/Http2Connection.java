@@ -9,19 +9,18 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.OutputStream;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * One request and its answer over a new HTTP/2 connection (RFC 9113), which carries nothing else.
- * Not thread-safe.
+ * An HTTP/2 connection (RFC 9113) that carries one unary request at a time. Not thread-safe.
  */
-final class Http2Exchange {
+final class Http2Connection {
   private static final byte[] PREFACE = HeaderBlock.ascii("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-  private static final int STREAM = 1;
 
   private static final int DATA = 0;
   private static final int HEADERS = 1;
@@ -49,6 +48,9 @@ final class Http2Exchange {
   private static final int FRAME_BYTES = 16_384;
   private static final int MAX_HEADER_BYTES = 64 << 10;
 
+  private final Socket socket;
+  private final Duration keepaliveTime;
+  private final Duration keepaliveTimeout;
   private final DataInputStream in;
   private final DataOutputStream out;
   private final int maxBytes;
@@ -56,6 +58,7 @@ final class Http2Exchange {
   private final ByteArrayOutputStream block = new ByteArrayOutputStream();
   private final List<byte[]> fields = new ArrayList<>();
   private byte[] request = new byte[0];
+  private int stream = -1;
   private int sent;
   private int frameBytes = FRAME_BYTES;
   private long initialWindow = FIRST_WINDOW_BYTES;
@@ -63,6 +66,14 @@ final class Http2Exchange {
   private long connectionWindow = FIRST_WINDOW_BYTES;
   private boolean endsWithHeaders;
   private boolean ended;
+  private boolean greeted;
+  private boolean goingAway;
+
+  /** Pings without a reply so far. */
+  private int pings;
+
+  /** What the next request returns to the node's flow-control window. */
+  private int consumedBytes;
 
   /**
    * What came back.
@@ -73,45 +84,109 @@ final class Http2Exchange {
   record Answer(List<byte[]> fields, DataInputStream body) {}
 
   /**
-   * An exchange on a connection that was just made.
+   * Starts HTTP/2 on a socket that has just connected.
    *
-   * @param maxBytes of the answer's body
+   * @param maxBytes of a response's body
+   * @param keepaliveTime how long the node may be silent before it gets a ping
+   * @param keepaliveTimeout how long it may then take to send anything
    */
-  Http2Exchange(InputStream in, OutputStream out, int maxBytes) {
-    this.in = new DataInputStream(new BufferedInputStream(in, FRAME_BYTES));
-    this.out = new DataOutputStream(new BufferedOutputStream(out, FRAME_BYTES));
+  Http2Connection(Socket socket, int maxBytes, Duration keepaliveTime, Duration keepaliveTimeout)
+      throws IOException {
+    this.socket = socket;
+    this.in = new DataInputStream(new BufferedInputStream(socket.getInputStream(), FRAME_BYTES));
+    this.out = new DataOutputStream(new BufferedOutputStream(socket.getOutputStream(), FRAME_BYTES));
     this.maxBytes = maxBytes;
-  }
-
-  /** Sends the request and waits for the answer. Whoever can't wait closes the connection. */
-  Answer ask(byte[] header, byte[] message) throws IOException {
-    request = message;
+    this.keepaliveTime = keepaliveTime;
+    this.keepaliveTimeout = keepaliveTimeout;
     out.write(PREFACE);
     begin(18, SETTINGS, 0, 0);
     setting(HEADER_TABLE_SIZE, 0);
     setting(ENABLE_PUSH, 0);
     setting(INITIAL_WINDOW_SIZE, maxBytes);
-    begin(4, WINDOW_UPDATE, 0, 0);
-    out.writeInt(maxBytes);
-    begin(header.length, HEADERS, END_HEADERS, STREAM);
-    out.write(header);
-    sendMore();
-    boolean first = true;
-    while (!ended) {
-      try {
-        receive(first);
-      } catch (IndexOutOfBoundsException tooShort) {
-        throw new IOException("a frame is too short", tooShort);
-      }
-      first = false;
-    }
-    return new Answer(fields, new DataInputStream(new ByteArrayInputStream(body.toByteArray())));
+    consumedBytes = maxBytes;
   }
 
-  private void begin(int length, int type, int flags, int stream) throws IOException {
+  /** Sends a request and waits for its response. To stop waiting, close the socket. */
+  Answer ask(byte[] header, byte[] message) throws IOException {
+    stream += 2;
+    request = message;
+    sent = 0;
+    streamWindow = initialWindow;
+    ended = false;
+    if (consumedBytes > 0) {
+      begin(4, WINDOW_UPDATE, 0, 0);
+      out.writeInt(consumedBytes);
+      consumedBytes = 0;
+    }
+    begin(header.length, HEADERS, END_HEADERS, stream);
+    out.write(header);
+    sendMore();
+    while (!ended) {
+      awaitFrame();
+      receive();
+    }
+    Answer answer =
+        new Answer(
+            List.copyOf(fields), new DataInputStream(new ByteArrayInputStream(body.toByteArray())));
+    fields.clear();
+    body.reset();
+    return answer;
+  }
+
+  /**
+   * Whether the connection can carry another request. It asks the node, because nothing reads an
+   * idle connection, and a write that is sent into a closed one has an unknown outcome.
+   */
+  boolean isReusable(int timeoutMillis) {
+    if (goingAway || sent < request.length) {
+      return false;
+    }
+    try {
+      socket.setSoTimeout(timeoutMillis);
+      ping();
+      while (pings > 0 && !goingAway) {
+        receive();
+      }
+      return !goingAway;
+    } catch (IOException closedOrSilent) {
+      return false;
+    }
+  }
+
+  private void awaitFrame() throws IOException {
+    if (!hasInputWithin(keepaliveTime)) {
+      ping();
+      if (!hasInputWithin(keepaliveTimeout)) {
+        throw new IOException(
+            "keepalive failed: no reply to a ping within " + keepaliveTimeout.toMillis() + " ms");
+      }
+    }
+    socket.setSoTimeout((int) keepaliveTime.plus(keepaliveTimeout).toMillis());
+  }
+
+  private boolean hasInputWithin(Duration timeout) throws IOException {
+    socket.setSoTimeout((int) timeout.toMillis());
+    in.mark(1);
+    try {
+      in.readUnsignedByte();
+    } catch (SocketTimeoutException silent) {
+      return false;
+    }
+    in.reset();
+    return true;
+  }
+
+  private void ping() throws IOException {
+    begin(Long.BYTES, PING, 0, 0);
+    out.writeLong(0);
+    out.flush();
+    pings++;
+  }
+
+  private void begin(int length, int type, int flags, int id) throws IOException {
     out.writeInt(length << 8 | type);
     out.writeByte(flags);
-    out.writeInt(stream);
+    out.writeInt(id);
   }
 
   private void setting(int which, int value) throws IOException {
@@ -127,7 +202,7 @@ final class Http2Exchange {
       if (length <= 0) {
         break;
       }
-      begin(length, DATA, sent + length == request.length ? END_STREAM : 0, STREAM);
+      begin(length, DATA, sent + length == request.length ? END_STREAM : 0, stream);
       out.write(request, sent, length);
       sent += length;
       streamWindow -= length;
@@ -136,24 +211,35 @@ final class Http2Exchange {
     out.flush();
   }
 
-  private void receive(boolean first) throws IOException {
+  private void receive() throws IOException {
     int lengthAndType = in.readInt();
     int flags = in.readUnsignedByte();
-    int stream = in.readInt() & Integer.MAX_VALUE;
+    int id = in.readInt() & Integer.MAX_VALUE;
     int length = lengthAndType >>> 8;
     int type = lengthAndType & 0xff;
-    if (length > FRAME_BYTES || (first && type != SETTINGS)) {
+    if (length > FRAME_BYTES || (!greeted && type != SETTINGS)) {
       throw new IOException("this is no HTTP/2");
     }
+    greeted = true;
     byte[] payload = in.readNBytes(length);
     if (payload.length < length) {
       throw new EOFException();
     }
-    Frame frame = new Frame(payload, flags);
+    // A finished stream may still get a window update or a reset.
+    if (id == 0 || (id == stream && !ended)) {
+      try {
+        handle(type, id, new Frame(payload, flags));
+      } catch (IndexOutOfBoundsException tooShort) {
+        throw new IOException("a frame is too short", tooShort);
+      }
+    }
+  }
+
+  private void handle(int type, int id, Frame frame) throws IOException {
     switch (type) {
       case SETTINGS -> settings(frame);
       case PING -> pong(frame);
-      case WINDOW_UPDATE -> widen(stream, frame.number(0));
+      case WINDOW_UPDATE -> widen(id, frame.number(0));
       case GOAWAY -> goAway(frame);
       case RST_STREAM -> throw new IOException("the node reset the stream: " + frame.number(0));
       case HEADERS, CONTINUATION -> header(type, frame);
@@ -183,15 +269,17 @@ final class Http2Exchange {
   }
 
   private void pong(Frame frame) throws IOException {
-    if (!frame.has(ACK)) {
+    if (frame.has(ACK)) {
+      pings--;
+    } else {
       begin(frame.payload.length, PING, ACK, 0);
       out.write(frame.payload);
       out.flush();
     }
   }
 
-  private void widen(int stream, int by) throws IOException {
-    if (stream == 0) {
+  private void widen(int id, int by) throws IOException {
+    if (id == 0) {
       connectionWindow += by;
     } else {
       streamWindow += by;
@@ -199,8 +287,9 @@ final class Http2Exchange {
     sendMore();
   }
 
-  private static void goAway(Frame frame) throws IOException {
-    if (frame.number(0) < STREAM) {
+  private void goAway(Frame frame) throws IOException {
+    goingAway = true;
+    if (frame.number(0) < stream) {
       throw new IOException("the node takes no more requests on this connection");
     }
   }
@@ -222,6 +311,7 @@ final class Http2Exchange {
   }
 
   private void data(Frame frame) throws IOException {
+    consumedBytes += frame.payload.length;
     frame.copy(0, true, body);
     if (body.size() > maxBytes) {
       throw new IOException("an answer of more than " + maxBytes + " bytes");

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.transport;
 
-import dev.stele.client.internal.transport.Http2Exchange.Answer;
+import dev.stele.client.internal.transport.Http2Connection.Answer;
+import dev.stele.client.internal.transport.SocketChannels.Connection;
 import io.grpc.Attributes;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -31,8 +32,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One request and its answer, with a connection and a thread of its own. Whoever ends it, its
- * listener hears of it once, and the connection is closed.
+ * One request and its response, on a thread of its own. Its listener is told once that it ended. It
+ * returns its connection to the channel after a response, and closes it otherwise.
  */
 final class SocketCall<Q, A> extends ClientCall<Q, A> {
   /** What gRPC puts before a message: whether it is compressed, and its length. */
@@ -45,7 +46,7 @@ final class SocketCall<Q, A> extends ClientCall<Q, A> {
   private final MethodDescriptor<Q, A> method;
   private final CallOptions options;
   private final AtomicReference<@Nullable Listener<A>> listener = new AtomicReference<>();
-  private volatile @Nullable Socket socket;
+  private final AtomicReference<@Nullable Socket> socket = new AtomicReference<>();
   private Metadata headers = new Metadata();
   private byte[] request = new byte[0];
 
@@ -117,24 +118,28 @@ final class SocketCall<Q, A> extends ClientCall<Q, A> {
   }
 
   private void close() {
-    Socket open = socket;
+    Socket open = socket.getAndSet(null);
     if (open != null) {
-      try {
-        open.close();
-      } catch (IOException e) {
-        // Nothing is lost: the call has ended.
-      }
+      SocketChannels.close(open);
+    }
+  }
+
+  /** Makes the end of this call close {@code used}. */
+  private void own(Socket used) {
+    socket.set(used);
+    if (listener.get() == null) {
+      close();
     }
   }
 
   private void run() {
-    try (Socket connected = connect();
-        Socket open = channel.secured(connected)) {
+    try {
+      Connection connection = connection();
       told();
-      Answer answer =
-          new Http2Exchange(
-                  open.getInputStream(), open.getOutputStream(), NettyChannels.MAX_ANSWER_BYTES)
-              .ask(header(), request);
+      Answer answer = connection.http().ask(header(), request);
+      if (socket.getAndSet(null) != null) {
+        channel.keep(connection);
+      }
       read(answer);
     } catch (UnknownHostException e) {
       end(
@@ -146,6 +151,18 @@ final class SocketCall<Q, A> extends ClientCall<Q, A> {
     } catch (RuntimeException | Error e) {
       end(Status.INTERNAL.withDescription("the answer can't be read").withCause(e));
     }
+  }
+
+  private Connection connection() throws IOException {
+    Connection idle = channel.takeIdle();
+    if (idle != null) {
+      own(idle.socket());
+      if (idle.http().isReusable(channel.connectTimeoutMillis())) {
+        return idle;
+      }
+      close();
+    }
+    return channel.start(connect());
   }
 
   private byte[] header() {
@@ -165,11 +182,7 @@ final class SocketCall<Q, A> extends ClientCall<Q, A> {
     IOException failure = new UnknownHostException(channel.host());
     for (InetAddress address : InetAddress.getAllByName(channel.host())) {
       Socket tried = new Socket(Proxy.NO_PROXY);
-      socket = tried;
-      if (listener.get() == null) {
-        // It ended before there was a socket to close.
-        tried.close();
-      }
+      own(tried);
       try {
         tried.setTcpNoDelay(true);
         tried.connect(

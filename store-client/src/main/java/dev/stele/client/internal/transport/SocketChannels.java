@@ -14,7 +14,13 @@ import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.io.IOException;
+import java.net.Proxy;
+import java.net.ProxySelector;
 import java.net.Socket;
+import java.net.URI;
+import java.util.Deque;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import org.jspecify.annotations.Nullable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -23,13 +29,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Gives each request a connection and a thread of its own. That takes more than a request over a
- * connection of {@link NettyChannels} that is there, and far less than to load Netty first. For
- * methods with one request and one answer.
+ * Sends each unary request on a thread of its own over a blocking socket, which the next request
+ * reuses. That costs more than a request over {@link NettyChannels}, and far less than loading Netty.
  */
 public final class SocketChannels implements ChannelFactory {
   /** What connections speak inside of TLS. */
   private static final String HTTP_2 = "h2";
+
+  /** An unused connection is closed after this time at the latest. */
+  private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   private final Duration connectTimeout;
   private final Optional<TlsContext> tls;
@@ -77,10 +85,35 @@ public final class SocketChannels implements ChannelFactory {
     return false;
   }
 
+  /** Whether the JVM's settings name an HTTP proxy for this endpoint, which only Netty can use. */
+  static boolean isProxied(String endpoint) {
+    ProxySelector selector = ProxySelector.getDefault();
+    // gRPC asks for this scheme too, with or without TLS.
+    return selector != null
+        && selector.select(URI.create("https://" + endpoint)).stream()
+            .anyMatch(proxy -> proxy.type() != Proxy.Type.DIRECT);
+  }
+
+  static void close(Socket socket) {
+    try {
+      socket.close();
+    } catch (IOException e) {
+      // No call uses it any more.
+    }
+  }
+
+  /**
+   * A connection to a node.
+   *
+   * @param socket below TLS, so that closing it never blocks
+   */
+  record Connection(Socket socket, Http2Connection http) {}
+
   /** One endpoint, and the calls that are under way there. Thread-safe. */
   final class SocketChannel extends ManagedChannel {
     private final String endpoint;
     private final Set<SocketCall<?, ?>> calls = ConcurrentHashMap.newKeySet();
+    private final Deque<Connection> idle = new ConcurrentLinkedDeque<>();
     private volatile boolean closed;
 
     SocketChannel(String endpoint) {
@@ -99,9 +132,34 @@ public final class SocketChannels implements ChannelFactory {
       return tls.isPresent();
     }
 
-    /** Encrypts a connection, if this client does. */
-    Socket secured(Socket connected) throws IOException {
-      return tls.isEmpty() ? connected : tls.get().secured(connected, host(), port(), HTTP_2);
+    /** Starts TLS, if this client uses it, and HTTP/2. */
+    Connection start(Socket connected) throws IOException {
+      Duration time = NettyChannels.KEEPALIVE_TIME;
+      Duration timeout = NettyChannels.KEEPALIVE_TIMEOUT;
+      connected.setSoTimeout((int) time.plus(timeout).toMillis());
+      Socket open = tls.isEmpty() ? connected : tls.get().secured(connected, host(), port(), HTTP_2);
+      return new Connection(
+          connected, new Http2Connection(open, NettyChannels.MAX_ANSWER_BYTES, time, timeout));
+    }
+
+    @Nullable Connection takeIdle() {
+      return idle.pollFirst();
+    }
+
+    /** Keeps a connection for the next call. */
+    void keep(Connection connection) {
+      idle.addFirst(connection);
+      if (closed) {
+        closeIfIdle(connection);
+      } else {
+        scheduler.schedule(IDLE_NANOS, () -> closeIfIdle(connection));
+      }
+    }
+
+    private void closeIfIdle(Connection connection) {
+      if (idle.remove(connection)) {
+        close(connection.socket());
+      }
     }
 
     int connectTimeoutMillis() {
@@ -141,7 +199,7 @@ public final class SocketChannels implements ChannelFactory {
       return endpoint;
     }
 
-    /** Each call connects anew, whatever became of earlier ones. */
+    /** Each call connects if it has to, whatever became of earlier ones. */
     @Override
     public ConnectivityState getState(boolean requestConnection) {
       return closed ? ConnectivityState.SHUTDOWN : ConnectivityState.IDLE;
@@ -150,12 +208,13 @@ public final class SocketChannels implements ChannelFactory {
     @Override
     public ManagedChannel shutdown() {
       closed = true;
+      idle.forEach(this::closeIfIdle);
       return this;
     }
 
     @Override
     public ManagedChannel shutdownNow() {
-      closed = true;
+      shutdown();
       for (SocketCall<?, ?> call : List.copyOf(calls)) {
         call.end(Status.UNAVAILABLE.withDescription("the client is closed"));
       }

@@ -70,6 +70,9 @@ public final class StartingChannels implements ChannelFactory, AutoCloseable {
 
   @Override
   public BoundChannel open(String to) {
+    if (!isPipelined() && SocketChannels.isProxied(to)) {
+      lasts = true;
+    }
     if (!isPipelined()) {
       endpoint = to;
       return first.open(to);
