@@ -25,17 +25,28 @@ final class ConnectionStatusTest {
   @Test
   void itNamesWhatIsWrong() throws InterruptedException {
     StoreClient client =
-        StoreClient.builder().endpoints(store.endpoints()).requestTimeout(Duration.ofSeconds(2)).build();
+        StoreClient.builder()
+            .endpoints(store.endpoints())
+            .requestTimeout(Duration.ofSeconds(2))
+            .build();
     try (client) {
       assertThat(awaitState(client, State.CONNECTED).leader()).isPresent();
       int first = store.leader();
       store.isolate(first);
       await()
           .atMost(Duration.ofSeconds(60))
-          .until(() -> client.connectionStatus().join().leader().filter(id -> !id.equals("n" + first)).isPresent());
+          .until(
+              () ->
+                  client
+                      .connectionStatus()
+                      .join()
+                      .leader()
+                      .filter(id -> !id.equals("n" + first))
+                      .isPresent());
       store.kill((first + 1) % 3);
       store.kill((first + 2) % 3);
-      assertThat(awaitState(client, State.NO_LEADER).problem()).contains("node n" + first + " knows no leader");
+      assertThat(awaitState(client, State.NO_LEADER).problem())
+          .contains("node n" + first + " knows no leader");
       store.kill(first);
       assertThat(awaitState(client, State.UNREACHABLE).problem()).isPresent();
     }

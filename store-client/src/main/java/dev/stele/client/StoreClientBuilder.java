@@ -141,9 +141,9 @@ public final class StoreClientBuilder {
 
   /**
    * Sets whether this client is for a process that makes a few requests and ends; false by default.
-   * Then each request has a thread of its own and uses a blocking socket. That takes a fraction of the
-   * processor time until the first answer, and more for each further request, so only the first 64
-   * are made in this way. Watches and leases are as ever.
+   * Then each request has a thread of its own and uses a blocking socket. That takes a fraction of
+   * the processor time until the first answer, and more for each further request, so only the first
+   * 64 are made in this way. Watches and leases are as ever.
    */
   public StoreClientBuilder shortLived(boolean on) {
     shortLived = on;

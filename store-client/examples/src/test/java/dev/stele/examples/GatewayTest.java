@@ -59,7 +59,8 @@ final class GatewayTest {
         restarted.awaitReady(PATIENCE);
         assertThat(restarted.route("/cart/7")).contains("cart:80");
         HttpServer served = restarted.serve(0);
-        assertThat(get(served.getAddress().getPort(), "/shoes").body()).isEqualTo("shoes of the shop");
+        assertThat(get(served.getAddress().getPort(), "/shoes").body())
+            .isEqualTo("shoes of the shop");
         served.stop(0);
       }
     } finally {

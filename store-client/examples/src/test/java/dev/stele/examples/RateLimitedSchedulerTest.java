@@ -38,7 +38,8 @@ final class RateLimitedSchedulerTest {
     AtomicInteger assigned = new AtomicInteger();
     try (StoreClient admin = client("root").build();
         StoreClient limited = client("scheduler").retryBudget(RetryBudget.none()).build()) {
-      String grant = "name " + CertificateName.client("stele", "scheduler").uri() + "\nlimit writes 3";
+      String grant =
+          "name " + CertificateName.client("stele", "scheduler").uri() + "\nlimit writes 3";
       Calls.await(admin.facts().put(Keys.raw("stele-auth/grant/slow"), grant.getBytes(UTF_8)));
       RegionScheduler.addMachines(admin, "eu", machines);
       try (Worker worker = new Worker(admin, "eu", "w1", 8, mine -> assigned.set(mine.size()));

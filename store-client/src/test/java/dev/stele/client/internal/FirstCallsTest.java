@@ -12,19 +12,19 @@ import dev.stele.client.internal.transport.StartingChannels;
 import io.grpc.Attributes;
 import io.grpc.Server;
 import io.grpc.ServerTransportFilter;
-import java.net.ProxySelector;
-import java.net.ServerSocket;
-import java.net.Socket;
-import java.util.concurrent.atomic.AtomicInteger;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ProxySelector;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -50,7 +50,8 @@ class FirstCallsTest {
 
   private void serve(int port) throws IOException {
     NettyServerBuilder builder =
-        NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+        NettyServerBuilder.forAddress(
+            new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
     builder.addTransportFilter(
         new ServerTransportFilter() {
           @Override
@@ -116,7 +117,9 @@ class FirstCallsTest {
       var unused = client.facts().get(KEY);
       try (Socket tunnel = proxy.accept()) {
         String connect = "CONNECT 127.0.0.1:" + server.getPort();
-        assertThat(tunnel.getInputStream().readNBytes(connect.length())).asString().isEqualTo(connect);
+        assertThat(tunnel.getInputStream().readNBytes(connect.length()))
+            .asString()
+            .isEqualTo(connect);
       }
     } finally {
       ProxySelector.setDefault(before);

@@ -45,7 +45,8 @@ final class IsolationIT {
 
   @Test
   void aSecureClusterRunsBesideOldProtobufGrpcAndSlf4j(@TempDir Path temp) throws Exception {
-    List<String> classPath = new ArrayList<>(List.of("target/application/*", "target/test-classes"));
+    List<String> classPath =
+        new ArrayList<>(List.of("target/application/*", "target/test-classes"));
     for (String type :
         List.of(
             QuietLogs.class.getName(),

@@ -21,7 +21,8 @@ public final class ConnectionCheck {
   }
 
   private static CompletableFuture<ConnectionStatus> run(RpcClient client, int otherNodes) {
-    EndpointConnection asked = client.endpoints().pick(Route.LEADER, null, client.scheduler().nanoTime());
+    EndpointConnection asked =
+        client.endpoints().pick(Route.LEADER, null, client.scheduler().nanoTime());
     return client
         .call(RpcMethod.hello(Route.LEADER))
         .handle((hello, failure) -> failure == null ? of(hello.getHeader()) : of(client, failure))
@@ -40,17 +41,23 @@ public final class ConnectionCheck {
     Optional<String> node = Optional.of(header.getMember());
     return header.getLeader().isEmpty()
         ? new ConnectionStatus(
-            State.NO_LEADER, node, Optional.empty(), Optional.of("node " + header.getMember() + " knows no leader"))
-        : new ConnectionStatus(State.CONNECTED, node, Optional.of(header.getLeader()), Optional.empty());
+            State.NO_LEADER,
+            node,
+            Optional.empty(),
+            Optional.of("node " + header.getMember() + " knows no leader"))
+        : new ConnectionStatus(
+            State.CONNECTED, node, Optional.of(header.getLeader()), Optional.empty());
   }
 
   private static ConnectionStatus of(RpcClient client, Throwable failure) {
     State state = State.REFUSED;
     if (client.isClosed()) {
       state = State.CLOSED;
-    } else if (failure instanceof UnavailableException || failure instanceof OutcomeUnknownException) {
+    } else if (failure instanceof UnavailableException
+        || failure instanceof OutcomeUnknownException) {
       state = State.UNREACHABLE;
     }
-    return new ConnectionStatus(state, Optional.empty(), Optional.empty(), Optional.ofNullable(failure.getMessage()));
+    return new ConnectionStatus(
+        state, Optional.empty(), Optional.empty(), Optional.ofNullable(failure.getMessage()));
   }
 }

@@ -299,7 +299,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
         .addKeyValue("endpoint", endpoint)
         .addKeyValue("attempt", attempts)
         .addKeyValue("delayNanos", delayNanos)
-        .log("trying again");
+        .log("retrying " + rpcCall.method().name() + " after a failure at " + endpoint);
     if (delayNanos == 0) {
       attempt();
     } else {

@@ -266,7 +266,7 @@ final class PoolWatch implements WatchListener {
     LOG.atWarn()
         .setCause(cause.orElse(null))
         .addKeyValue("pool", pool)
-        .log("the watch of a pool failed, so it begins again");
+        .log("the watch of pool " + pool + " failed; restarting it");
     isBlind();
     long delayNanos;
     synchronized (this) {

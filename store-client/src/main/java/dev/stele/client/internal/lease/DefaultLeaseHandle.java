@@ -126,7 +126,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
           .setCause(e)
           .addKeyValue("lease", ref.name())
           .addKeyValue("token", ref.token())
-          .log("the listener of a lease threw an exception");
+          .log("the listener of lease " + ref.name() + " threw an exception");
     }
   }
 

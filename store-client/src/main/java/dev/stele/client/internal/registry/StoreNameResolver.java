@@ -201,7 +201,7 @@ final class StoreNameResolver extends NameResolver {
     LOG.atWarn()
         .setCause(cause)
         .addKeyValue("service", service)
-        .log("the watch of a service's endpoints failed, so it begins again");
+        .log("the endpoint watch of service " + service + " failed; restarting it");
     StoreClient from = store;
     if (shutdown || from == null) {
       return;
@@ -266,7 +266,7 @@ final class StoreNameResolver extends NameResolver {
             LOG.atWarn()
                 .addKeyValue("endpoint", endpoint.address())
                 .setCause(e)
-                .log("the address of an endpoint's host can't be found");
+                .log("cannot resolve endpoint " + endpoint.address());
           }
         }
       }

@@ -208,7 +208,7 @@ public final class Endpoints {
       LOG.atDebug()
           .addKeyValue("endpoint", endpoint)
           .addKeyValue("term", term)
-          .log("leader is here");
+          .log("the leader of term " + term + " is at " + endpoint);
     }
   }
 

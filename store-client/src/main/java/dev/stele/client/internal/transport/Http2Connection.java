@@ -16,9 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * An HTTP/2 connection (RFC 9113) that carries one unary request at a time. Not thread-safe.
- */
+/** An HTTP/2 connection (RFC 9113) that carries one unary request at a time. Not thread-safe. */
 final class Http2Connection {
   private static final byte[] PREFACE = HeaderBlock.ascii("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
@@ -94,7 +92,8 @@ final class Http2Connection {
       throws IOException {
     this.socket = socket;
     this.in = new DataInputStream(new BufferedInputStream(socket.getInputStream(), FRAME_BYTES));
-    this.out = new DataOutputStream(new BufferedOutputStream(socket.getOutputStream(), FRAME_BYTES));
+    this.out =
+        new DataOutputStream(new BufferedOutputStream(socket.getOutputStream(), FRAME_BYTES));
     this.maxBytes = maxBytes;
     this.keepaliveTime = keepaliveTime;
     this.keepaliveTimeout = keepaliveTimeout;

@@ -141,7 +141,7 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
         .addKeyValue("endpoint", ended.endpoint())
         .addKeyValue("delayNanos", delayNanos)
         .addKeyValue("reason", failure.exception().getMessage())
-        .log(name + " reconnect after a failure");
+        .log(name + " reconnect after a failure: " + failure.exception().getMessage());
     if (delayNanos == 0) {
       execute(this::backedOff);
     } else {

@@ -18,19 +18,20 @@ import java.net.Proxy;
 import java.net.ProxySelector;
 import java.net.Socket;
 import java.net.URI;
-import java.util.Deque;
-import java.util.concurrent.ConcurrentLinkedDeque;
-import org.jspecify.annotations.Nullable;
 import java.time.Duration;
+import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends each unary request on a thread of its own over a blocking socket, which the next request
- * reuses. That costs more than a request over {@link NettyChannels}, and far less than loading Netty.
+ * reuses. That costs more than a request over {@link NettyChannels}, and far less than loading
+ * Netty.
  */
 public final class SocketChannels implements ChannelFactory {
   /** What connections speak inside of TLS. */
@@ -137,7 +138,8 @@ public final class SocketChannels implements ChannelFactory {
       Duration time = NettyChannels.KEEPALIVE_TIME;
       Duration timeout = NettyChannels.KEEPALIVE_TIMEOUT;
       connected.setSoTimeout((int) time.plus(timeout).toMillis());
-      Socket open = tls.isEmpty() ? connected : tls.get().secured(connected, host(), port(), HTTP_2);
+      Socket open =
+          tls.isEmpty() ? connected : tls.get().secured(connected, host(), port(), HTTP_2);
       return new Connection(
           connected, new Http2Connection(open, NettyChannels.MAX_ANSWER_BYTES, time, timeout));
     }

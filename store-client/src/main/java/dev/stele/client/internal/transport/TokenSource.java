@@ -114,7 +114,8 @@ public final class TokenSource implements ClientInterceptor {
     } catch (IllegalArgumentException unusable) {
       LOG.atWarn()
           .addKeyValue("reason", unusable.getMessage())
-          .log("the client goes on with the token that it has");
+          .log(
+              "cannot reload the access token, keeping the previous one: " + unusable.getMessage());
     }
   }
 

@@ -118,7 +118,12 @@ final class DefaultWatch implements Watch {
         .setCause(failure)
         .addKeyValue("watcher", name)
         .addKeyValue("position", position)
-        .log("the listener of a watch threw an exception");
+        .log(
+            "the listener of "
+                + (name == null ? "a watch" : "watch " + name)
+                + " threw an exception after revision "
+                + position
+                + "; the watch ends");
     connection.execute(() -> watch.fail(failure));
   }
 

@@ -193,7 +193,7 @@ public final class Subscription {
       default ->
           LOG.atDebug()
               .addKeyValue("watch", id)
-              .log("a node sent a kind of message that this client does not know");
+              .log("ignoring a watch message of an unknown type from " + endpoint);
     }
     return List.of();
   }
@@ -290,7 +290,12 @@ public final class Subscription {
     LOG.atWarn()
         .addKeyValue("watcher", spec.name())
         .addKeyValue("reason", problem.getMessage())
-        .log("a node refused the report of a watch");
+        .log(
+            endpoint
+                + " refused the report of watcher "
+                + spec.name()
+                + ": "
+                + problem.getMessage());
     handle.reportRefused(problem);
   }
 

@@ -88,7 +88,8 @@ public final class NodeLogging implements SLF4JServiceProvider {
         String pattern,
         Object @Nullable [] arguments,
         @Nullable Throwable cause) {
-      Level same = level == org.slf4j.event.Level.WARN ? Level.WARNING : Level.valueOf(level.name());
+      Level same =
+          level == org.slf4j.event.Level.WARN ? Level.WARNING : Level.valueOf(level.name());
       target.log(same, MessageFormatter.basicArrayFormat(pattern, arguments), cause);
     }
   }
