@@ -102,6 +102,13 @@ public final class JepsenRunCommand implements Callable<Integer> {
           "Clusters take TLS only and enforce permissions; the workload 'rights' runs as well.")
   private boolean secure;
 
+  @Option(
+      names = "--one-follower",
+      description =
+          "All clients know a single address, a TCP tunnel to one follower, and discover no other"
+              + " node.")
+  private boolean oneFollower;
+
   @Option(names = "--duration", paramLabel = "DURATION", description = "Of each cell's load.")
   private @Nullable Duration duration;
 
@@ -176,6 +183,7 @@ public final class JepsenRunCommand implements Callable<Integer> {
     command.append(nodes == null ? "" : " --nodes " + nodes);
     command.append(workloads == null ? "" : " --workload " + workloads);
     command.append(secure ? " --secure" : "");
+    command.append(oneFollower ? " --one-follower" : "");
     command.append(faults == null ? "" : " --fault " + faults);
     command.append(duration == null ? "" : " --duration " + duration.toSeconds() + "s");
     return command.append(" --seed ").append(from).toString();
@@ -221,7 +229,9 @@ public final class JepsenRunCommand implements Callable<Integer> {
     long from = seed == null ? drawn : seed;
     try {
       Matrix matrix = Matrix.of(nodes, workloads, faults, duration, secure, from);
-      return smoke ? matrix.smoke(sandbox) : all ? matrix.everything(sandbox) : matrix.asked();
+      List<CellPlan> cells =
+          smoke ? matrix.smoke(sandbox) : all ? matrix.everything(sandbox) : matrix.asked();
+      return oneFollower ? cells.stream().map(CellPlan::throughOneFollower).toList() : cells;
     } catch (IllegalArgumentException wrong) {
       throw CliException.badInput("arguments", String.valueOf(wrong.getMessage()));
     }

@@ -22,9 +22,10 @@ import org.jspecify.annotations.Nullable;
  *     reads come on top
  * @param seed decides the schedule: which nodes a fault hits, and when. Not how operations
  *     interleave
+ * @param oneFollower whether all clients know a single address, which leads to a follower
  */
 public record CellPlan(
-    int nodes, List<Workloads> workloads, Faults fault, Duration duration, long seed) {
+    int nodes, List<Workloads> workloads, Faults fault, Duration duration, long seed, boolean oneFollower) {
   /** With fewer, no node may fail. */
   public static final int MIN_NODES = 3;
 
@@ -38,6 +39,7 @@ public record CellPlan(
   public static final Duration MAX = Duration.ofHours(1);
 
   private static final int PARTS = 5;
+  private static final String ONE_FOLLOWER = "one-follower";
 
   public CellPlan {
     workloads = List.copyOf(workloads);
@@ -60,6 +62,16 @@ public record CellPlan(
     }
   }
 
+  /** A cell whose clients know all nodes. */
+  public CellPlan(int nodes, List<Workloads> workloads, Faults fault, Duration duration, long seed) {
+    this(nodes, workloads, fault, duration, seed, false);
+  }
+
+  /** The same cell with clients that know one follower only. */
+  public CellPlan throughOneFollower() {
+    return new CellPlan(nodes, workloads, fault, duration, seed, true);
+  }
+
   /** Whether the cluster takes TLS only, and serves only callers that have a permission. */
   public boolean isSecure() {
     return workloads.stream().anyMatch(Workloads::needsSecurity);
@@ -72,13 +84,15 @@ public record CellPlan(
         all
             ? isSecure() ? "all-secure" : "all"
             : workloads.stream().map(Workloads::id).collect(Collectors.joining("+"));
-    return fault.id() + "-" + who + "-" + nodes + "n-" + duration.toSeconds() + "s-seed" + seed;
+    String size = (oneFollower ? ONE_FOLLOWER + "-" : "") + nodes;
+    return fault.id() + "-" + who + "-" + size + "n-" + duration.toSeconds() + "s-seed" + seed;
   }
 
   /** The cell as one word, for {@link #parse}. */
   public String word() {
     String who = workloads.stream().map(Workloads::id).collect(Collectors.joining("+"));
-    return nodes + "/" + who + "/" + fault.id() + "/" + duration.toSeconds() + "/" + seed;
+    String word = nodes + "/" + who + "/" + fault.id() + "/" + duration.toSeconds() + "/" + seed;
+    return oneFollower ? word + "/" + ONE_FOLLOWER : word;
   }
 
   /**
@@ -88,7 +102,8 @@ public record CellPlan(
    */
   public static CellPlan parse(String word) {
     String[] parts = word.split("/", -1);
-    if (parts.length != PARTS) {
+    boolean oneFollower = parts.length == PARTS + 1 && parts[PARTS].equals(ONE_FOLLOWER);
+    if (parts.length != PARTS && !oneFollower) {
       throw new IllegalArgumentException("no cell: " + word);
     }
     List<Workloads> workloads = new ArrayList<>();
@@ -98,7 +113,8 @@ public record CellPlan(
         workloads,
         Faults.named(parts[2]),
         Duration.ofSeconds(Long.parseLong(parts[3])),
-        Long.parseLong(parts[4]));
+        Long.parseLong(parts[4]),
+        oneFollower);
   }
 
   /** Which cells to run. */

@@ -15,6 +15,7 @@ import dev.stele.jepsen.history.Operation.Outcome;
 import dev.stele.jepsen.run.CellResult.InjectionResult;
 import dev.stele.jepsen.run.CellResult.LeaderSeen;
 import dev.stele.jepsen.run.SandboxRun.WorkloadCheck;
+import dev.stele.jepsen.sandbox.FollowerTunnel;
 import dev.stele.jepsen.sandbox.SandboxCluster;
 import dev.stele.jepsen.sandbox.ServerNode;
 import dev.stele.jepsen.workload.HistoryRecorder;
@@ -29,6 +30,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
@@ -106,6 +108,7 @@ final class CellRun {
     long ended = clock.now();
     if (whole) {
       compareNodes();
+      running.clientsBesideTheTunnel().forEach(name -> problems.add(name + " bypasses the tunnel"));
     }
     running.parts().forEach(part -> problems.addAll(part.workers().problems()));
     return new Ran(
@@ -337,6 +340,7 @@ final class CellRun {
     /** A workload that has the cluster to itself gets this many times its processes. */
     private static final int MORE_WHEN_ALONE = 4;
 
+    private final Optional<FollowerTunnel> tunnel;
     private final Clients clients;
     private final List<Part> parts = new ArrayList<>();
 
@@ -345,13 +349,16 @@ final class CellRun {
 
     /** Nothing is sent before {@link #start}. */
     RunningWorkloads(
-        List<Workloads> workloads,
-        SandboxCluster cluster,
-        String prefix,
-        Clock clock,
-        Leaders leaders,
-        SplittableRandom random) {
-      clients = new Clients(cluster.endpoints(), cluster::identify);
+        CellPlan plan, FaultContext context, String prefix, Clock clock, SplittableRandom random)
+        throws IOException {
+      SandboxCluster cluster = context.cluster();
+      Leaders leaders = context.leaders();
+      List<Workloads> workloads = plan.workloads();
+      tunnel = plan.oneFollower() ? Optional.of(openTunnel(context)) : Optional.empty();
+      clients =
+          new Clients(
+              tunnel.map(open -> List.of(open.endpoint())).orElseGet(cluster::endpoints),
+              cluster::identify);
       boolean shared = workloads.size() > 1;
       Duration pause = shared ? PAUSE_WHEN_SHARED : Duration.ZERO;
       for (Workloads workload : workloads) {
@@ -362,6 +369,25 @@ final class CellRun {
         Workers workers = new Workers(workload.in(space), recorder, clients, load, random.split());
         parts.add(new Part(workload, recorder, workers));
       }
+    }
+
+    private static FollowerTunnel openTunnel(FaultContext context) throws IOException {
+      String first = context.leader().id();
+      return FollowerTunnel.open(
+          context.cluster(),
+          () -> context.leaders().all().stream().map(Leaders.Leader::id).reduce(first, (a, b) -> b));
+    }
+
+    /**
+     * Closes the tunnel, if there is one, and names the clients that still reach the cluster. The
+     * cluster must be healthy.
+     */
+    List<String> clientsBesideTheTunnel() throws IOException {
+      if (tunnel.isEmpty()) {
+        return List.of();
+      }
+      tunnel.get().close();
+      return clients.reachingTheCluster();
     }
 
     void start() {
@@ -409,8 +435,11 @@ final class CellRun {
     }
 
     @Override
-    public void close() {
+    public void close() throws IOException {
       clients.close();
+      if (tunnel.isPresent()) {
+        tunnel.get().close();
+      }
     }
   }
 }

@@ -163,10 +163,10 @@ public final class SandboxRun {
     String prefix = KeySpace.KIND + "/" + plan.name() + "/";
     CellFiles files = new CellFiles(folder);
     String build = BuildDigest.own();
+    long begunAt = operator.cluster().status().join().info().revision();
+    FaultContext context = new FaultContext(cluster, operator, leaders, begunAt);
     try (RunningWorkloads running =
-        new RunningWorkloads(plan.workloads(), cluster, prefix, clock, leaders, random.split())) {
-      long begunAt = operator.cluster().status().join().info().revision();
-      FaultContext context = new FaultContext(cluster, operator, leaders, begunAt);
+        new RunningWorkloads(plan, context, prefix, clock, random.split())) {
       CellRun.Ran ran = new CellRun(plan, context, running, clock, random.split(), progress).run();
       List<WorkloadResult> workloads = new ArrayList<>();
       WorkloadCheck check = new WorkloadCheck(folder);

@@ -53,7 +53,8 @@ final class Certificates {
 
   /** The settings of the node {@code id}, which others reach at {@code host}. */
   List<String> settings(String id, String host) throws IOException {
-    write(id, authority.node(CertificateName.node(cluster, id), List.of(host), since, LIFE));
+    List<String> hosts = List.of(host, FollowerTunnel.HOST);
+    write(id, authority.node(CertificateName.node(cluster, id), hosts, since, LIFE));
     return List.of(
         "tls.mode=require",
         "tls.ca=" + authorities(),

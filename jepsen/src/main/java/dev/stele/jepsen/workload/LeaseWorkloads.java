@@ -86,7 +86,7 @@ final class LeaseWorkloads {
             sleeps
                 ? worker.random().nextLong(3 * TTL.toNanos())
                 : TimeUnit.MILLISECONDS.toNanos(worker.random().nextInt(200)));
-        mine = keeps || use(worker, name, held);
+        mine = keeps || use(worker, space, name, held);
         long call = worker.now();
         if (mine && renew(worker, name, held)) {
           until = call + TTL.toNanos();
@@ -103,7 +103,7 @@ final class LeaseWorkloads {
     }
 
     /** Whether the guarded write succeeded. */
-    private boolean use(Worker worker, String name, LeaseRef held) {
+    static boolean use(Worker worker, KeySpace space, String name, LeaseRef held) {
       Action guard = new Action.Guard(name, held.token());
       long call = worker.now();
       try {

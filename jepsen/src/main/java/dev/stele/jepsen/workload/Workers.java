@@ -6,6 +6,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.StoreClientBuilder;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
+import dev.stele.client.error.UnavailableException;
 import dev.stele.jepsen.history.Action;
 import dev.stele.jepsen.history.Operation;
 import dev.stele.jepsen.history.Operation.Outcome;
@@ -24,6 +25,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /** The processes of one workload, each with a thread of its own. */
 public final class Workers {
@@ -331,7 +333,8 @@ public final class Workers {
     public Clients(List<String> endpoints, BiConsumer<StoreClientBuilder, String> identify) {
       this.identify = identify;
       for (int node = 0; node < endpoints.size(); node++) {
-        all.add(named("at-n" + (node + 1), List.of(endpoints.get(node)), true, EVERYBODY));
+        String name = endpoints.size() == 1 ? "tunnel" : "at-n" + (node + 1);
+        all.add(named(name, List.of(endpoints.get(node)), true, EVERYBODY));
       }
       any = named("any", endpoints, true, EVERYBODY);
       all.add(any);
@@ -360,6 +363,25 @@ public final class Workers {
       return others.computeIfAbsent(
           client.name() + " " + caller,
           key -> named(client.name(), client.endpoints(), client.sessions(), caller));
+    }
+
+    /** The names of the clients that get any answer from a node, even a refusal. */
+    public List<String> reachingTheCluster() {
+      List<CompletableFuture<List<String>>> probes =
+          Stream.concat(all.stream(), others.values().stream()).map(Clients::probe).toList();
+      return probes.stream().flatMap(probe -> probe.join().stream()).toList();
+    }
+
+    private static CompletableFuture<List<String>> probe(Named named) {
+      return named
+          .client()
+          .leases()
+          .get("probe")
+          .handle(
+              (answer, thrown) -> {
+                Throwable cause = thrown instanceof CompletionException ? thrown.getCause() : thrown;
+                return cause instanceof UnavailableException ? List.of() : List.of(named.name());
+              });
     }
 
     @Override

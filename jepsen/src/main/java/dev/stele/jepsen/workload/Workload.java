@@ -51,6 +51,7 @@ public interface Workload {
     COUNTER("additions that must happen once", 5, CounterWorkload::new),
     WATCH("watches that are told what others write", 7, WatchWorkload::new),
     LEASE("leases that several want, and what they guard", 8, LeaseWorkload::new),
+    KEEPALIVE("leases that clients renew over their streams", 5, KeepAliveWorkload::new),
     CLAIM("claims that several take and give back", 4, ClaimWorkload::new),
     MEMBER("members that come and go", 3, MemberWorkload::new),
     REPLICA("replicas that answer while the store is away", 4, ReplicaWorkload::new),

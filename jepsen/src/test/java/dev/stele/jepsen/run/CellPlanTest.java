@@ -26,6 +26,14 @@ final class CellPlanTest {
   }
 
   @Test
+  void aCellThroughOneFollowerHasItsOwnNameAndSurvivesItsWord() {
+    CellPlan direct = new CellPlan(3, List.of(Workloads.KEEPALIVE), Faults.KILL, CellPlan.MIN, 1);
+    CellPlan tunnelled = direct.throughOneFollower();
+    assertThat(CellPlan.parse(tunnelled.word())).isEqualTo(tunnelled).isNotEqualTo(direct);
+    assertThat(tunnelled.name()).isEqualTo("kill-keepalive-one-follower-3n-10s-seed1");
+  }
+
+  @Test
   void aCellIsReadAsItWasWritten() {
     assertThat(CellPlan.parse(cell(5).word())).isEqualTo(cell(5));
     assertThatThrownBy(() -> CellPlan.parse("register/kill/30/7"))
