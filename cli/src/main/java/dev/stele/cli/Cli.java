@@ -23,6 +23,7 @@ import dev.stele.cli.command.CertCommand;
 import dev.stele.cli.command.CertCommand.CertAuthorityCommand;
 import dev.stele.cli.command.CertCommand.CertClientCommand;
 import dev.stele.cli.command.CertCommand.CertNodeCommand;
+import dev.stele.cli.command.CertShowCommand;
 import dev.stele.cli.command.ClaimCommand;
 import dev.stele.cli.command.ClaimCommand.ClaimAddCommand;
 import dev.stele.cli.command.ClaimCommand.ClaimDrainCommand;
@@ -248,7 +249,8 @@ public final class Cli {
     return new CommandLine(new CertCommand())
         .addSubcommand(new CertAuthorityCommand(terminal))
         .addSubcommand(new CertNodeCommand(terminal))
-        .addSubcommand(new CertClientCommand(terminal));
+        .addSubcommand(new CertClientCommand(terminal))
+        .addSubcommand(new CertShowCommand(terminal));
   }
 
   private static CommandLine permissions(Terminal terminal) {

@@ -10,6 +10,16 @@ import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
+import java.util.ArrayList;
+import java.util.Optional;
+import java.util.stream.Stream;
+import java.security.cert.CertPathBuilder;
+import java.security.cert.CertStore;
+import java.security.cert.Certificate;
+import java.security.cert.CollectionCertStoreParameters;
+import java.security.cert.PKIXBuilderParameters;
+import java.security.cert.TrustAnchor;
+import java.security.cert.X509CertSelector;
 import java.util.stream.Collectors;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLSocket;
@@ -60,6 +70,9 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
     try {
       called.check().run(checks, chain);
     } catch (CertificateException e) {
+      if (HostName.isUnusualAndNamedBy(called.host(), CertificateName.hosts(chain[0]))) {
+        return;
+      }
       throw new CertificateProblem(
           "%s answers with a certificate for %s: make one with that host, or use one of these"
               .formatted(called.host(), String.join(", ", CertificateName.hosts(chain[0]))),
@@ -101,31 +114,75 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
   }
 
   private void check(X509Certificate[] chain, Instant now, Check check) throws CertificateProblem {
-    for (X509Certificate certificate : chain) {
-      checkDates(certificate, now);
-    }
-    X509Certificate last = last(chain);
-    if (!isKnown(last)) {
-      throw new CertificateProblem(
-          ("the certificate of %s is issued by \"%s\"; %s has %s. If the issuer is between the two,"
-                  + " append its certificate to the file with that of %s")
-              .formatted(
-                  CertificateName.display(chain[0]),
-                  last.getIssuerX500Principal().getName(),
-                  source,
-                  all.stream()
-                      .map(one -> '"' + one.getSubjectX500Principal().getName() + '"')
-                      .collect(Collectors.joining(", ")),
-                  CertificateName.display(chain[0])));
-    }
+    checkDates(chain[0], now);
     try {
       check.run();
     } catch (CertificateException e) {
-      throw new CertificateProblem(
-          "the certificate of %s is not accepted: %s"
-              .formatted(CertificateName.display(chain[0]), e.getMessage()),
-          e);
+      // Only now: a valid chain may have certificates that are expired, or beyond the trusted CA.
+      throw diagnose(chain, now, e);
     }
+  }
+
+  /** Why the JDK refused {@code chain}. Its own message is rarely of help. */
+  private CertificateProblem diagnose(
+      X509Certificate[] chain, Instant now, CertificateException refusal) throws CertificateProblem {
+    String name = CertificateName.display(chain[0]);
+    List<X509Certificate> issuers = issuers(chain);
+    for (X509Certificate certificate : issuers) {
+      checkDates(certificate, now);
+    }
+    X509Certificate last = issuers.get(issuers.size() - 1);
+    if (isKnown(last)) {
+      return new CertificateProblem(
+          "the certificate of %s is not accepted: %s".formatted(name, refusal.getMessage()),
+          refusal);
+    }
+    return new CertificateProblem(
+        ("the certificate of %s is issued by \"%s\"; %s has %s. If the issuer is an intermediate"
+                + " CA, append its certificate to the file with that of %s")
+            .formatted(
+                name,
+                last.getIssuerX500Principal().getName(),
+                source,
+                all.stream()
+                    .map(one -> '"' + one.getSubjectX500Principal().getName() + '"')
+                    .collect(Collectors.joining(", ")),
+                name),
+        refusal);
+  }
+
+  /**
+   * The certificates of {@code chain} that the JDK needs to get from the first one to a trusted CA.
+   * Only the first one if there is no such path.
+   */
+  List<X509Certificate> path(List<X509Certificate> chain) {
+    X509CertSelector leaf = new X509CertSelector();
+    leaf.setCertificate(chain.get(0));
+    try {
+      PKIXBuilderParameters parameters =
+          new PKIXBuilderParameters(
+              all.stream().map(one -> new TrustAnchor(one, null)).collect(Collectors.toSet()),
+              leaf);
+      parameters.setRevocationEnabled(false);
+      parameters.addCertStore(
+          CertStore.getInstance("Collection", new CollectionCertStoreParameters(chain)));
+      List<? extends Certificate> path =
+          CertPathBuilder.getInstance("PKIX").build(parameters).getCertPath().getCertificates();
+      return chain.stream().filter(one -> leaf.match(one) || path.contains(one)).toList();
+    } catch (GeneralSecurityException noPath) {
+      return chain.subList(0, 1);
+    }
+  }
+
+  /** The trusted certificates, without those for which there is a renewed one. */
+  Stream<X509Certificate> current() {
+    return all.stream().filter(old -> all.stream().noneMatch(next -> renews(next, old)));
+  }
+
+  private static boolean renews(X509Certificate next, X509Certificate old) {
+    return next.getSubjectX500Principal().equals(old.getSubjectX500Principal())
+        && next.getPublicKey().equals(old.getPublicKey())
+        && next.getNotAfter().toInstant().isAfter(old.getNotAfter().toInstant());
   }
 
   static void checkDates(X509Certificate certificate, Instant now) throws CertificateProblem {
@@ -142,18 +199,19 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
     }
   }
 
-  /** The last certificate on the way from the first one to its authority. */
-  private static X509Certificate last(X509Certificate[] chain) {
-    X509Certificate at = chain[0];
-    for (int step = 1; step < chain.length; step++) {
-      X509Certificate here = at;
-      at =
+  /** The first certificate and its issuers by name, up to one that a trusted CA has issued. */
+  private List<X509Certificate> issuers(X509Certificate[] chain) {
+    List<X509Certificate> found = new ArrayList<>();
+    Optional<X509Certificate> next = Optional.of(chain[0]);
+    while (next.isPresent()) {
+      X509Certificate at = next.get();
+      found.add(at);
+      next =
           Arrays.stream(chain)
-              .filter(next -> isIssuer(next, here) && !next.equals(here))
-              .findFirst()
-              .orElse(here);
+              .filter(one -> !isKnown(at) && isIssuer(one, at) && !found.contains(one))
+              .findFirst();
     }
-    return at;
+    return found;
   }
 
   private static boolean isIssuer(X509Certificate issuer, X509Certificate of) {

@@ -4,13 +4,27 @@ package dev.stele.tls;
 import java.io.Serial;
 import java.security.cert.CertificateException;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /** What is wrong with a certificate or a key, in one sentence for the person who can mend it. */
 public final class CertificateProblem extends CertificateException {
-  private static final String ALERT = "Received fatal alert: ";
-  private static final String NO_RECORD = "not an SSL/TLS record";
+  /** Java 23 and later put the alert's name in front, in parentheses. */
+  private static final Pattern ALERT = Pattern.compile("Received fatal alert: (\\w+)");
+
+  /** Alerts that only a handshake causes, so that the other side has read no request. */
+  private static final Pattern HANDSHAKE_ALERT =
+      Pattern.compile(
+          ".*certificate.*|unknown_ca|access_denied|handshake_failure|decrypt_error"
+              + "|protocol_version|insufficient_security|no_application_protocol"
+              + "|unrecognized_name|missing_extension");
+
+  /** What Netty and the JDK say about a plaintext answer. */
+  private static final Pattern NO_RECORD =
+      Pattern.compile("not an SSL/TLS record|(?i:unrecognized) (SSL message|record version)");
+
   private static final String WITHOUT_TLS = "answers without TLS";
   private static final String REFUSED = "the other side ended the handshake with ";
   private static final int CAUSES_MAX = 20;
@@ -35,18 +49,19 @@ public final class CertificateProblem extends CertificateException {
     for (Throwable at = failure; at != null && depth < CAUSES_MAX; at = at.getCause()) {
       if (at instanceof SSLException tls) {
         String message = String.valueOf(tls.getMessage());
-        if (message.startsWith(ALERT)) {
-          return Optional.of(
-              REFUSED + "\"" + message.substring(ALERT.length()) + "\"; its log says why");
+        Matcher alert = ALERT.matcher(message);
+        if (alert.find() && HANDSHAKE_ALERT.matcher(alert.group(1)).matches()) {
+          return Optional.of(REFUSED + "\"" + alert.group(1) + "\"; its log says why");
         }
-        return Optional.of(message.startsWith(NO_RECORD) ? WITHOUT_TLS : "TLS failed: " + message);
+        return Optional.of(
+            NO_RECORD.matcher(message).find() ? WITHOUT_TLS : "TLS failed: " + message);
       }
       depth++;
     }
     return Optional.empty();
   }
 
-  /** Whether the same handshake would fail again: somebody has to mend something first. */
+  /** Whether the handshake failed, and will fail again until a certificate or setting changes. */
   public static boolean isLasting(@Nullable Throwable failure) {
     return behind(failure).isPresent()
         || explain(failure)

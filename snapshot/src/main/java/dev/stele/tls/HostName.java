@@ -3,6 +3,8 @@ package dev.stele.tls;
 
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +40,27 @@ final class HostName {
 
   private static IllegalArgumentException noAddress(String host, @Nullable Throwable cause) {
     return new IllegalArgumentException("\"" + host + "\" is no IP address", cause);
+  }
+
+  /**
+   * Whether {@code host} has an underscore or a final dot, and is one of a certificate's {@code
+   * names}. Such names resolve, and the JDK matches them with no certificate.
+   */
+  static boolean isUnusualAndNamedBy(String host, List<String> names) {
+    if (host.indexOf('_') < 0 && !host.endsWith(".")) {
+      return false;
+    }
+    String wanted = canonical(host);
+    int dot = wanted.indexOf('.');
+    // A wildcard stands for one label, below at least two others.
+    String wildcard = dot > 0 && dot < wanted.lastIndexOf('.') ? "*" + wanted.substring(dot) : wanted;
+    return names.stream()
+        .map(HostName::canonical)
+        .anyMatch(name -> name.equals(wanted) || name.equals(wildcard));
+  }
+
+  private static String canonical(String name) {
+    return name.substring(0, name.length() - (name.endsWith(".") ? 1 : 0)).toLowerCase(Locale.ROOT);
   }
 
   /** Returns {@code host} when it may be the name of one. */

@@ -13,19 +13,16 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
 import java.security.PrivateKey;
 import java.security.cert.CertificateEncodingException;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
-import java.security.spec.InvalidKeySpecException;
-import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Pattern;
 
 /** Certificates and keys as text files (PEM, RFC 7468). */
@@ -34,9 +31,15 @@ public final class PemFiles {
   static final int MAX_BYTES = 1 << 20;
 
   private static final Pattern BLOCK =
-      Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----([^-]*)-----END \\1-----");
+      Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \\1-----", Pattern.DOTALL);
   private static final String CERTIFICATE = "CERTIFICATE";
+  private static final Set<String> CERTIFICATES = Set.of(CERTIFICATE, "X509 CERTIFICATE", "PKCS7");
   private static final String KEY = "PRIVATE KEY";
+  private static final String SUPPORTED_KEYS = "RSA, ECDSA (P-256, P-384, P-521) and Ed25519";
+
+  /** The first byte of a file that is DER instead of PEM. */
+  private static final byte DER_SEQUENCE = 0x30;
+
   private static final int LINE = 64;
 
   private PemFiles() {}
@@ -65,10 +68,14 @@ public final class PemFiles {
 
   static List<X509Certificate> certificates(Path file, byte[] bytes) throws CertificateProblem {
     List<X509Certificate> found = new ArrayList<>();
-    for (Block block : blocks(bytes)) {
-      if (block.type().equals(CERTIFICATE)) {
-        found.add(certificate(file, block.content(file)));
+    List<Block> blocks = blocks(bytes);
+    for (Block block : blocks) {
+      if (CERTIFICATES.contains(block.type())) {
+        found.addAll(decode(file, block.content(file)));
       }
+    }
+    if (blocks.isEmpty() && bytes.length > 0 && bytes[0] == DER_SEQUENCE) {
+      found.addAll(decode(file, bytes));
     }
     if (found.isEmpty()) {
       throw new CertificateProblem(file + " has no certificate in it (\"BEGIN CERTIFICATE\")");
@@ -76,11 +83,13 @@ public final class PemFiles {
     return List.copyOf(found);
   }
 
-  private static X509Certificate certificate(Path file, byte[] content) throws CertificateProblem {
+  private static List<X509Certificate> decode(Path file, byte[] der) throws CertificateProblem {
     try {
-      return (X509Certificate)
-          CertificateFactory.getInstance("X.509")
-              .generateCertificate(new ByteArrayInputStream(content));
+      return CertificateFactory.getInstance("X.509")
+          .generateCertificates(new ByteArrayInputStream(der))
+          .stream()
+          .map(X509Certificate.class::cast)
+          .toList();
     } catch (CertificateException e) {
       throw new CertificateProblem(file + " has a damaged certificate: " + e.getMessage(), e);
     }
@@ -97,38 +106,39 @@ public final class PemFiles {
 
   static PrivateKey key(Path file, byte[] bytes) throws CertificateProblem {
     for (Block block : blocks(bytes)) {
-      if (block.type().equals(KEY)) {
-        return key(file, new PKCS8EncodedKeySpec(block.content(file)));
-      }
-      if (block.type().equals("ENCRYPTED PRIVATE KEY")) {
-        throw new CertificateProblem(
-            file + " has an encrypted key; right is one without a password, readable by its owner");
-      }
       if (block.type().endsWith(KEY)) {
-        throw new CertificateProblem(
-            file
-                + " has a key in an older format. Convert it: openssl pkcs8 -topk8 -nodes -in "
-                + file);
+        return key(file, block);
       }
     }
-    throw new CertificateProblem(file + " has no private key in it (\"BEGIN PRIVATE KEY\")");
+    return PrivateKeys.pkcs8(bytes)
+        .or(() -> PrivateKeys.pkcs1(bytes))
+        .or(() -> PrivateKeys.sec1(bytes))
+        .orElseThrow(
+            () ->
+                new CertificateProblem(file + " has no private key in it (\"BEGIN PRIVATE KEY\")"));
   }
 
-  private static PrivateKey key(Path file, PKCS8EncodedKeySpec spec) throws CertificateProblem {
-    Optional<PrivateKey> ec = key("EC", spec);
-    Optional<PrivateKey> key = ec.isPresent() ? ec : key("RSA", spec);
-    return key.orElseThrow(
-        () -> new CertificateProblem(file + " has a key that is neither an EC nor an RSA key"));
-  }
-
-  private static Optional<PrivateKey> key(String algorithm, PKCS8EncodedKeySpec spec) {
-    try {
-      return Optional.of(KeyFactory.getInstance(algorithm).generatePrivate(spec));
-    } catch (InvalidKeySpecException other) {
-      return Optional.empty();
-    } catch (GeneralSecurityException e) {
-      throw new LinkageError("every JDK has " + algorithm, e);
+  private static PrivateKey key(Path file, Block block) throws CertificateProblem {
+    if (block.type().startsWith("ENCRYPTED") || block.text().contains("Proc-Type: 4,ENCRYPTED")) {
+      throw new CertificateProblem(
+          "the key in %s is encrypted. Decrypt it: openssl pkey -in %s -out decrypted.key"
+              .formatted(file, file));
     }
+    byte[] der = block.content(file);
+    Optional<PrivateKey> key =
+        switch (block.type()) {
+          case KEY -> PrivateKeys.pkcs8(der);
+          case "RSA " + KEY -> PrivateKeys.pkcs1(der);
+          case "EC " + KEY -> PrivateKeys.sec1(der);
+          default -> Optional.empty();
+        };
+    return key.orElseThrow(() -> unusableKey(file, "it is damaged or of another type"));
+  }
+
+  static CertificateProblem unusableKey(Path file, String why) {
+    return new CertificateProblem(
+        "cannot use the key in %s: %s. Supported are %s keys, as PKCS #8, PKCS #1 or SEC 1"
+            .formatted(file, why, SUPPORTED_KEYS));
   }
 
   private static List<Block> blocks(byte[] bytes) {

@@ -12,7 +12,6 @@ import java.security.KeyManagementException;
 import java.security.Principal;
 import java.security.PrivateKey;
 import java.security.SecureRandom;
-import java.security.Signature;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
@@ -49,7 +48,7 @@ public final class TlsContext {
   /** How often the files should be looked at. */
   public static final Duration REFRESH_EVERY = Duration.ofSeconds(10);
 
-  /** A certificate that expires earlier is a reason for an alarm. */
+  /** The earliest that a certificate raises an alarm before it expires. */
   public static final Duration EXPIRES_SOON = Duration.ofDays(14);
 
   private static final SecureRandom RANDOM = new SecureRandom();
@@ -85,19 +84,17 @@ public final class TlsContext {
    *
    * @param digest of the files
    * @param chain own certificate first; empty without one
+   * @param path the part of a node's {@code chain} that leads to a trusted CA; empty at a client
    * @param nodes whose certificates name nodes
    * @param clients whose certificates name clients; those of nodes are among them
    */
   private record Loaded(
       String digest,
       List<X509Certificate> chain,
+      List<X509Certificate> path,
       Optional<PrivateKey> key,
       Authorities nodes,
-      Authorities clients) {
-    Stream<X509Certificate> all() {
-      return Stream.concat(chain.stream(), clients.all().stream());
-    }
-  }
+      Authorities clients) {}
 
   /**
    * Who is at the other end of a connection.
@@ -202,12 +199,14 @@ public final class TlsContext {
             : List.of();
     Optional<PrivateKey> key =
         files.key().isPresent() ? Optional.of(PemFiles.key(files.key().get())) : Optional.empty();
+    Authorities ofNodes = Authorities.of(List.of(files.authorities()), nodes);
     Loaded read =
         new Loaded(
             CertificateName.sha256(content),
             chain,
+            self.isPresent() ? ofNodes.path(chain) : List.of(),
             key,
-            Authorities.of(List.of(files.authorities()), nodes),
+            ofNodes,
             Authorities.of(sources, List.copyOf(clients)));
     if (!chain.isEmpty()) {
       checkOwn(read);
@@ -224,14 +223,33 @@ public final class TlsContext {
         files.key().orElseThrow());
     Authorities.checkDates(own, clock.instant());
     if (self.isPresent()) {
-      read.nodes().checkServer(read.chain().toArray(X509Certificate[]::new), clock.instant());
       requireName(own, self.get().name());
+      requireUsage(own, KeyUsage.SERVER_AUTH, "a node needs to accept connections");
+      requireUsage(own, KeyUsage.CLIENT_AUTH, "a node needs to call the other nodes");
+      X509Certificate[] chain = read.chain().toArray(X509Certificate[]::new);
+      read.nodes().checkServer(chain, clock.instant());
+      read.nodes().checkClient(chain, clock.instant());
+    } else {
+      requireUsage(own, KeyUsage.CLIENT_AUTH, "a client needs to authenticate");
+    }
+  }
+
+  private void requireUsage(X509Certificate own, KeyUsage usage, String purpose)
+      throws CertificateProblem {
+    if (!usage.isAllowedBy(own)) {
+      throw new CertificateProblem(
+          "the certificate in %s lacks the extended key usage %s, which %s. Issue it again with %s"
+              .formatted(
+                  files.certificate().orElseThrow(),
+                  usage,
+                  purpose,
+                  self.isPresent() ? "serverAuth and clientAuth" : usage));
     }
   }
 
   static void requirePair(X509Certificate certificate, Path file, PrivateKey key, Path keyFile)
       throws CertificateProblem {
-    if (!isPair(certificate, key)) {
+    if (!isPair(certificate, key, keyFile)) {
       throw new CertificateProblem(
           "the key in %s is not that of the certificate in %s, which is for %s and has the SHA-256 %s"
               .formatted(
@@ -242,19 +260,12 @@ public final class TlsContext {
     }
   }
 
-  private static boolean isPair(X509Certificate certificate, PrivateKey key) {
-    String algorithm = key.getAlgorithm().equals("EC") ? "SHA256withECDSA" : "SHA256withRSA";
+  private static boolean isPair(X509Certificate certificate, PrivateKey key, Path keyFile)
+      throws CertificateProblem {
     try {
-      byte[] text = new byte[32];
-      Signature signature = Signature.getInstance(algorithm);
-      signature.initSign(key);
-      signature.update(text);
-      byte[] signed = signature.sign();
-      signature.initVerify(certificate.getPublicKey());
-      signature.update(text);
-      return signature.verify(signed);
-    } catch (GeneralSecurityException otherAlgorithm) {
-      return false;
+      return PrivateKeys.isPair(certificate.getPublicKey(), key);
+    } catch (GeneralSecurityException e) {
+      throw PemFiles.unusableKey(keyFile, String.valueOf(e.getMessage()));
     }
   }
 
@@ -274,21 +285,52 @@ public final class TlsContext {
     if (problem.isPresent()) {
       return problem.map(why -> "the old certificates stay in use, because " + why.getMessage());
     }
-    return loaded
-        .all()
+    Instant now = clock.instant();
+    return Stream.concat(loaded.path().stream(), loaded.clients().current())
+        .filter(certificate -> expiresSoon(certificate, now))
         .min(Comparator.comparing(X509Certificate::getNotAfter))
-        .filter(
-            first -> first.getNotAfter().toInstant().isBefore(clock.instant().plus(EXPIRES_SOON)))
         .map(
             first ->
-                "the certificate of %s expires at %s"
-                    .formatted(CertificateName.display(first), first.getNotAfter().toInstant()));
+                "the certificate of %s %s at %s"
+                    .formatted(
+                        CertificateName.display(first),
+                        now.isAfter(first.getNotAfter().toInstant()) ? "expired" : "expires",
+                        first.getNotAfter().toInstant()));
+  }
+
+  /**
+   * Whether {@code certificate} is overdue for renewal: it has less than {@link #EXPIRES_SOON} and
+   * less than a quarter of its lifetime left. Tools that renew short-lived certificates usually do
+   * so when a third or more is left.
+   */
+  public static boolean expiresSoon(X509Certificate certificate, Instant now) {
+    Instant end = certificate.getNotAfter().toInstant();
+    Duration lifetime = Duration.between(certificate.getNotBefore().toInstant(), end);
+    Duration left = Duration.between(now, end);
+    return left.compareTo(EXPIRES_SOON) < 0 && left.compareTo(lifetime.dividedBy(4)) < 0;
+  }
+
+  /** When the node's certificate, or an intermediate CA that it needs, expires. */
+  public Instant ownExpiry() {
+    return earliestExpiry(loaded.path().stream());
+  }
+
+  /** When the first trusted CA certificate expires. */
+  public Instant authorityExpiry() {
+    return earliestExpiry(loaded.clients().current());
+  }
+
+  private static Instant earliestExpiry(Stream<X509Certificate> certificates) {
+    return certificates
+        .map(certificate -> certificate.getNotAfter().toInstant())
+        .min(Comparator.naturalOrder())
+        .orElseThrow();
   }
 
   /** Why nobody can connect any more, if the own certificate has expired. */
   public Optional<String> expired() {
     try {
-      for (X509Certificate certificate : loaded.chain()) {
+      for (X509Certificate certificate : loaded.path()) {
         Authorities.checkDates(certificate, clock.instant());
       }
       return Optional.empty();

@@ -28,6 +28,8 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManager;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.api.io.TempDir;
 
 final class TlsContextTest {
@@ -148,7 +150,7 @@ final class TlsContextTest {
     TlsFiles missing = new TlsFiles(none, Optional.empty(), Optional.empty(), Optional.empty());
     assertThatThrownBy(() -> TlsContext.ofClient(missing)).hasMessage("there is no file " + none);
     Files.writeString(none, "-----BEGIN EC PRIVATE KEY-----\nAAAA\n-----END EC PRIVATE KEY-----\n");
-    assertThatThrownBy(() -> PemFiles.key(none)).hasMessageContaining("openssl pkcs8 -topk8");
+    assertThatThrownBy(() -> PemFiles.key(none)).hasMessageContaining("it is damaged");
   }
 
   @Test
@@ -164,9 +166,62 @@ final class TlsContextTest {
     Files.write(key, whole);
     n0.refresh();
     assertThat(n0.alarm()).isEmpty();
-    prod.node("n0", Instant.now(), Duration.ofDays(13));
+    prod.node("n0", Instant.now().minus(Duration.ofDays(77)), Duration.ofDays(90));
     assertThat(n0.refresh()).isTrue();
     assertThat(n0.alarm().orElseThrow()).contains("spiffe://prod/node/n0 expires at");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"P365D, P14D", "P90D, P14D", "P7D, PT42H15M", "PT23H, PT6H"})
+  void theAlarmThresholdFollowsTheLifetime(Duration life, Duration threshold) throws Exception {
+    Instant start = Instant.now();
+    AtomicReference<Instant> now = new AtomicReference<>(start);
+    TlsContext node =
+        TlsContext.ofNode(prod.node("n0", start, life), "prod", "n0", new MovedClock(now));
+    assertThat(node.alarm()).isEmpty();
+    now.set(start.plus(life).minus(threshold).minusSeconds(60));
+    assertThat(node.alarm()).isEmpty();
+    now.set(now.get().plusSeconds(120));
+    assertThat(node.alarm().orElseThrow()).contains("expires at");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "stele_n0_1, stele_n0_1, true",
+    "Stele_N0.test, stele_n0.test, true",
+    "n_0.prod.test, *.prod.test, true",
+    "n0.test., n0.test, true",
+    "stele_n0_1, stele_n1_1, false",
+    "a.n_0.prod.test, *.prod.test, false",
+    "n_0.test, *.test, false"
+  })
+  void unusualHostNamesAreMatchedLikeOthers(String called, String certified, boolean accepted)
+      throws Exception {
+    Issued issued =
+        prod.issuer.node(
+            CertificateName.node("prod", "n1"),
+            List.of(certified),
+            Instant.now(),
+            TestAuthority.YEAR);
+    TlsContext node = TlsContext.ofNode(prod.files("n1", issued), "prod", "n1", NOW);
+    if (accepted) {
+      connect(client(anonymous(prod), called), node.serverEngine());
+    } else {
+      assertRefused(client(anonymous(prod), called), node, "answers with a certificate for");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "Received fatal alert: certificate_unknown, true",
+    "(certificate_unknown) Received fatal alert: certificate_unknown, true",
+    "(handshake_failure) Received fatal alert: handshake_failure, true",
+    "Unsupported or unrecognized SSL message, true",
+    "(bad_record_mac) Received fatal alert: bad_record_mac, false",
+    "Connection reset, false"
+  })
+  void onlyARefusedHandshakeIsLastingInTheWordsOfEachJdk(String message, boolean lasting) {
+    assertThat(CertificateProblem.isLasting(new SSLException(message))).isEqualTo(lasting);
   }
 
   @Test
@@ -191,7 +246,7 @@ final class TlsContextTest {
   }
 
   /** A client as gRPC makes it. */
-  private static SSLEngine client(TlsFiles files, String host) throws IOException {
+  static SSLEngine client(TlsFiles files, String host) throws IOException {
     try {
       TlsContext own = TlsContext.ofClient(files);
       SSLContext context = SSLContext.getInstance("TLS");
@@ -217,7 +272,7 @@ final class TlsContextTest {
   }
 
   /** Lets both ends speak until they can send data, and sends a byte, as an answer does. */
-  private static void connect(SSLEngine caller, SSLEngine called) throws SSLException {
+  static void connect(SSLEngine caller, SSLEngine called) throws SSLException {
     ByteBuffer toCalled = ByteBuffer.allocate(1 << 17);
     ByteBuffer toCaller = ByteBuffer.allocate(1 << 17);
     caller.beginHandshake();

@@ -27,7 +27,7 @@ import picocli.CommandLine.Parameters;
 /** {@code stele cert}. */
 @Command(
     name = "cert",
-    header = "Make the certificates of a cluster's nodes and clients.",
+    header = "Issue and inspect the certificates of a cluster's nodes and clients.",
     description = {
       "Each command writes NAME.crt and NAME.key into the folder. Any other authority does as well:"
           + " a certificate needs exactly one URI, spiffe://CLUSTER/node/ID or"
@@ -214,7 +214,7 @@ public final class CertCommand {
 
   private static Duration life(int days) {
     if (days < 1 || days > 36_500) {
-      throw CliException.badInput("--days", days + " is wrong; right are 1 to 36500");
+      throw CliException.badInput("--days", "must be between 1 and 36500, but is " + days);
     }
     return Duration.ofDays(days);
   }

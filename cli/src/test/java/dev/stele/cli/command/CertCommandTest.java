@@ -6,6 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.tls.TlsContext;
+import dev.stele.tls.PemFiles;
+import dev.stele.tls.CertificateName;
+import dev.stele.cli.output.Json;
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.tls.TlsFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +30,32 @@ final class CertCommandTest {
     all[all.length - 2] = "--dir";
     all[all.length - 1] = folder.toString();
     return cli.run(all);
+  }
+
+  @Test
+  void showsEveryCertificateOfAChain() throws Exception {
+    cert("ca", "--cluster", "prod");
+    cert("node", "n0", "--host", "10.0.0.1", "--host", "n0.test", "--days", "7");
+    Path chain = file("chain.pem");
+    Files.writeString(chain, Files.readString(file("n0.crt")) + Files.readString(file("ca.crt")));
+    assertThat(cli.run("cert", "show", chain.toString()).out())
+        .containsSubsequence(
+            "name        spiffe://prod/node/n0",
+            "hosts       n0.test, 10.0.0.1",
+            "usages      serverAuth, clientAuth",
+            "key         ECDSA 256",
+            "days left   7.0",
+            "state       VALID",
+            "name        spiffe://prod\n",
+            "usages      CA");
+    JsonNode shown = Json.read(cli.run("cert", "show", chain.toString(), "-o", "json").out());
+    assertThat(shown.get("certificates")).hasSize(2);
+    assertThat(shown.at("/certificates/0/daysLeft").asDouble()).isBetween(6.9, 7.0);
+    assertThat(shown.at("/certificates/0/sha256").asText())
+        .isEqualTo(CertificateName.fingerprint(PemFiles.certificates(chain).get(0)));
+    Result key = cli.run("cert", "show", file("n0.key").toString());
+    assertThat(key.code()).isEqualTo(2);
+    assertThat(key.err()).contains("n0.key has no certificate");
   }
 
   @Test

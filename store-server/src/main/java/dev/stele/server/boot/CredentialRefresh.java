@@ -19,7 +19,11 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.function.Supplier;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
 import java.util.Optional;
 import javax.net.ssl.SSLException;
 import org.slf4j.Logger;
@@ -126,6 +130,27 @@ final class CredentialRefresh implements AutoCloseable {
         new CredentialRefresh(config, identity, tls, cluster, alarms, faults);
     refresh.thread.ifPresent(WorkerThread::start);
     return refresh;
+  }
+
+  /** Publishes the days until the certificates expire; nothing without TLS. */
+  static void measure(NodeTls tls, MeterRegistry meters) {
+    tls.context()
+        .ifPresent(
+            own -> {
+              gauge("node", own::ownExpiry, meters);
+              gauge("ca", own::authorityExpiry, meters);
+            });
+  }
+
+  private static void gauge(String certificate, Supplier<Instant> expiry, MeterRegistry meters) {
+    double secondsPerDay = (double) Duration.ofDays(1).toSeconds();
+    Gauge.builder(
+            "stele.certificate.expiry",
+            () -> Duration.between(Instant.now(), expiry.get()).toSeconds() / secondsPerDay)
+        .description("days until the node's certificate, or the first trusted CA, expires")
+        .baseUnit("days")
+        .tag("certificate", certificate)
+        .register(meters);
   }
 
   private long refresh() {

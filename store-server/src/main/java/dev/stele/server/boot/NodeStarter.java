@@ -151,6 +151,7 @@ final class NodeStarter {
     opened.first(http::close);
     IntegrityMonitor integrity = integrity(storage, consensus, api.stateHashes());
     opened.first(integrity::close);
+    CredentialRefresh.measure(tls, metrics.registry());
     CredentialRefresh certificates =
         CredentialRefresh.start(
             config, identity, tls, consensus.membership().roster(), storage.alarms(), faults);

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.tls;
+
+import java.io.ByteArrayOutputStream;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.NoSuchAlgorithmException;
+import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.Signature;
+import java.security.spec.InvalidKeySpecException;
+import java.security.spec.MGF1ParameterSpec;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.security.spec.PSSParameterSpec;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Decodes private keys with the JDK alone, because every client needs this. The JDK reads only PKCS
+ * #8, which is the older PKCS #1 or SEC 1 structure behind an algorithm identifier (RFC 5208,
+ * section 5), so those two get that envelope here.
+ */
+final class PrivateKeys {
+  /** The key types that TLS can sign with. */
+  private static final List<String> ALGORITHMS = List.of("EC", "RSA", "EdDSA", "RSASSA-PSS");
+
+  private static final byte[] VERSION_0 = HexFormat.of().parseHex("020100");
+
+  /** The object identifier rsaEncryption and its NULL parameter. */
+  private static final byte[] RSA = HexFormat.of().parseHex("06092a864886f70d0101010500");
+
+  /** The object identifier id-ecPublicKey. */
+  private static final byte[] EC = HexFormat.of().parseHex("06072a8648ce3d0201");
+
+  private static final int OCTET_STRING = 0x04;
+  private static final int SEQUENCE = 0x30;
+  private static final int EC_PARAMETERS = 0xa0;
+  private static final int LONG_LENGTH = 0x80;
+
+  private PrivateKeys() {}
+
+  /** Empty if the key is damaged or of a type that TLS cannot use. */
+  static Optional<PrivateKey> pkcs8(byte[] der) {
+    for (String algorithm : ALGORITHMS) {
+      try {
+        return Optional.of(
+            KeyFactory.getInstance(algorithm).generatePrivate(new PKCS8EncodedKeySpec(der)));
+      } catch (InvalidKeySpecException | NoSuchAlgorithmException anotherType) {
+        // The next algorithm may fit.
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** An {@code RSA PRIVATE KEY} (RFC 8017, A.1.2). */
+  static Optional<PrivateKey> pkcs1(byte[] der) {
+    return pkcs8(element(SEQUENCE, VERSION_0, element(SEQUENCE, RSA), element(OCTET_STRING, der)));
+  }
+
+  /** An {@code EC PRIVATE KEY} (RFC 5915, section 3), whose third field names its curve. */
+  static Optional<PrivateKey> sec1(byte[] der) {
+    try {
+      ByteBuffer fields = ByteBuffer.wrap(content(ByteBuffer.wrap(der)));
+      while (fields.hasRemaining()) {
+        int tag = fields.get(fields.position()) & 0xff;
+        byte[] field = content(fields);
+        if (tag == EC_PARAMETERS) {
+          byte[] algorithm = element(SEQUENCE, EC, field);
+          return pkcs8(element(SEQUENCE, VERSION_0, algorithm, element(OCTET_STRING, der)));
+        }
+      }
+    } catch (BufferUnderflowException truncated) {
+      // Reported like any other damage.
+    }
+    return Optional.empty();
+  }
+
+  /** Reads one DER element and returns it without its tag and length. */
+  private static byte[] content(ByteBuffer der) {
+    der.get();
+    int length = der.get() & 0xff;
+    if (length >= LONG_LENGTH) {
+      int bytes = length - LONG_LENGTH;
+      for (length = 0; bytes > 0 && length <= der.remaining(); bytes--) {
+        length = length << 8 | (der.get() & 0xff);
+      }
+    }
+    if (length > der.remaining()) {
+      throw new BufferUnderflowException();
+    }
+    byte[] content = new byte[length];
+    der.get(content);
+    return content;
+  }
+
+  private static byte[] element(int tag, byte[]... parts) {
+    ByteArrayOutputStream content = new ByteArrayOutputStream();
+    for (byte[] part : parts) {
+      content.writeBytes(part);
+    }
+    int length = content.size();
+    ByteArrayOutputStream der = new ByteArrayOutputStream();
+    der.write(tag);
+    if (length < LONG_LENGTH) {
+      der.write(length);
+    } else {
+      int bytes = Integer.BYTES - Integer.numberOfLeadingZeros(length) / 8;
+      der.write(LONG_LENGTH | bytes);
+      der.write(ByteBuffer.allocate(4).putInt(length).array(), Integer.BYTES - bytes, bytes);
+    }
+    der.writeBytes(content.toByteArray());
+    return der.toByteArray();
+  }
+
+  /**
+   * Whether the two keys belong together.
+   *
+   * @throws GeneralSecurityException if the JDK cannot sign with {@code key}
+   */
+  static boolean isPair(PublicKey certified, PrivateKey key) throws GeneralSecurityException {
+    byte[] text = new byte[32];
+    Signature signature = signature(key);
+    signature.initSign(key);
+    signature.update(text);
+    byte[] signed = signature.sign();
+    try {
+      signature.initVerify(certified);
+      signature.update(text);
+      return signature.verify(signed);
+    } catch (GeneralSecurityException anotherType) {
+      return false;
+    }
+  }
+
+  private static Signature signature(PrivateKey key) throws GeneralSecurityException {
+    return switch (key.getAlgorithm()) {
+      case "EC" -> Signature.getInstance("SHA256withECDSA");
+      case "RSA" -> Signature.getInstance("SHA256withRSA");
+      case "RSASSA-PSS" -> {
+        Signature pss = Signature.getInstance("RSASSA-PSS");
+        pss.setParameter(new PSSParameterSpec("SHA-256", "MGF1", MGF1ParameterSpec.SHA256, 32, 1));
+        yield pss;
+      }
+      default -> Signature.getInstance(key.getAlgorithm());
+    };
+  }
+}
