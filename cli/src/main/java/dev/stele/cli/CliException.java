@@ -10,6 +10,7 @@ import dev.stele.cli.output.Results;
 import dev.stele.cli.output.Table.Printable;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
+import dev.stele.client.error.UnavailableException;
 import dev.stele.server.boot.DataDirectoryException;
 import dev.stele.server.boot.StartException;
 import dev.stele.server.boot.config.ConfigException;
@@ -108,8 +109,9 @@ public final class CliException extends RuntimeException {
       Throwable failure = unwrapped(thrown);
       if (failure instanceof SteleException refused) {
         return report(
-            CertificateProblem.explain(refused).isPresent()
-                ? Ending.withoutTls(refused.reason())
+            refused instanceof UnavailableException
+                    && CertificateProblem.explain(refused).isPresent()
+                ? Ending.TLS_FAILED
                 : Ending.of(refused.reason()),
             refused.getMessage(),
             refused.field().orElse(null),

@@ -137,10 +137,11 @@ public final class ExitCode {
             "What was asked for is done; only its output is missing, or a part of it.");
 
     /** No node was asked, because TLS failed with each. */
-    static Ending withoutTls(Reason reason) {
-      String advice = "Nothing was changed. docs/security.md, Clients, says what to do about it.";
-      return new Ending(reason.name(), ExitCode.of(reason), advice);
-    }
+    static final Ending TLS_FAILED =
+        new Ending(
+            "TLS_FAILED",
+            ExitCode.UNAVAILABLE,
+            "Nothing was changed. docs/security.md, Clients, says what to do about it.");
 
     /** For a reason of the store's. */
     static Ending of(Reason reason) {

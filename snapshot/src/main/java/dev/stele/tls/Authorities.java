@@ -5,22 +5,22 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
-import java.security.cert.CertificateException;
-import java.security.cert.X509Certificate;
-import java.time.Instant;
-import java.util.Arrays;
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Optional;
-import java.util.stream.Stream;
 import java.security.cert.CertPathBuilder;
 import java.security.cert.CertStore;
 import java.security.cert.Certificate;
+import java.security.cert.CertificateException;
 import java.security.cert.CollectionCertStoreParameters;
 import java.security.cert.PKIXBuilderParameters;
 import java.security.cert.TrustAnchor;
 import java.security.cert.X509CertSelector;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
@@ -125,7 +125,8 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
 
   /** Why the JDK refused {@code chain}. Its own message is rarely of help. */
   private CertificateProblem diagnose(
-      X509Certificate[] chain, Instant now, CertificateException refusal) throws CertificateProblem {
+      X509Certificate[] chain, Instant now, CertificateException refusal)
+      throws CertificateProblem {
     String name = CertificateName.display(chain[0]);
     List<X509Certificate> issuers = issuers(chain);
     for (X509Certificate certificate : issuers) {

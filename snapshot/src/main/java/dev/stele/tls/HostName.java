@@ -53,7 +53,8 @@ final class HostName {
     String wanted = canonical(host);
     int dot = wanted.indexOf('.');
     // A wildcard stands for one label, below at least two others.
-    String wildcard = dot > 0 && dot < wanted.lastIndexOf('.') ? "*" + wanted.substring(dot) : wanted;
+    String wildcard =
+        dot > 0 && dot < wanted.lastIndexOf('.') ? "*" + wanted.substring(dot) : wanted;
     return names.stream()
         .map(HostName::canonical)
         .anyMatch(name -> name.equals(wanted) || name.equals(wildcard));

@@ -131,7 +131,8 @@ final class OpenSslFilesTest {
     openssl("x509 -in n0.crt -outform DER -out n0.der");
     openssl("ec -in n0.key -outform DER -out key.der");
     Path trusted = folder.resolve("root.crt");
-    Files.writeString(trusted, "Bag Attributes\r\n" + Files.readString(trusted).replace("\n", "\r\n"));
+    Files.writeString(
+        trusted, "Bag Attributes\r\n" + Files.readString(trusted).replace("\n", "\r\n"));
     assertUsable(
         new TlsFiles(
             trusted,
@@ -160,7 +161,10 @@ final class OpenSslFilesTest {
     sign("expired", "root", "other", 0, CA);
     sign("stale", "upper", "root", 0, CA);
     TlsContext node = assertUsable(files(chain, trusted));
-    Instant first = node.ownExpiry().isBefore(node.authorityExpiry()) ? node.ownExpiry() : node.authorityExpiry();
+    Instant first =
+        node.ownExpiry().isBefore(node.authorityExpiry())
+            ? node.ownExpiry()
+            : node.authorityExpiry();
     assertThat(Duration.between(Instant.now(), first).toDays()).isBetween(59L, 60L);
   }
 

@@ -130,7 +130,9 @@ public final class CertShowCommand implements Callable<Integer> {
     if (key instanceof ECPublicKey ec) {
       return "ECDSA " + ec.getParams().getCurve().getField().getFieldSize();
     }
-    return key instanceof EdECPublicKey edwards ? edwards.getParams().getName() : key.getAlgorithm();
+    return key instanceof EdECPublicKey edwards
+        ? edwards.getParams().getName()
+        : key.getAlgorithm();
   }
 
   /** To two decimal places; negative after the expiry. */

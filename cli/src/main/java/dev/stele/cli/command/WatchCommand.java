@@ -121,16 +121,25 @@ public final class WatchCommand extends StoreCommand {
             name != null);
     Watch watch = builder(client).start(printer);
     printer.follow(watch);
-    try {
-      printer.begun().get(timeout().toMillis(), TimeUnit.MILLISECONDS);
-    } catch (TimeoutException never) {
-      throw CliException.unavailable(
-          "no node has begun the watch within "
-              + Durations.show(timeout())
-              + watch.status().cause().map(cause -> ": " + cause.getMessage()).orElse(""));
-    }
+    awaitBegin(client, watch, printer);
     await(printer.done());
     return ExitCode.OK;
+  }
+
+  private void awaitBegin(StoreClient client, Watch watch, WatchPrinter printer) throws Exception {
+    long deadlineNanos = System.nanoTime() + timeout().toNanos();
+    while (System.nanoTime() - deadlineNanos < 0) {
+      try {
+        printer.begun().get(TlsCheck.EVERY.toMillis(), TimeUnit.MILLISECONDS);
+        return;
+      } catch (TimeoutException notYet) {
+        TlsCheck.failIfNoNodeIsUsable(client, watch.status().cause());
+      }
+    }
+    throw CliException.unavailable(
+        "no node has begun the watch within "
+            + Durations.show(timeout())
+            + watch.status().cause().map(cause -> ": " + cause.getMessage()).orElse(""));
   }
 
   private WatchBuilder builder(StoreClient client) {

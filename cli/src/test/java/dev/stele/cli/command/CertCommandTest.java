@@ -3,13 +3,13 @@ package dev.stele.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
-import dev.stele.tls.TlsContext;
-import dev.stele.tls.PemFiles;
-import dev.stele.tls.CertificateName;
 import dev.stele.cli.output.Json;
-import com.fasterxml.jackson.databind.JsonNode;
+import dev.stele.tls.CertificateName;
+import dev.stele.tls.PemFiles;
+import dev.stele.tls.TlsContext;
 import dev.stele.tls.TlsFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;

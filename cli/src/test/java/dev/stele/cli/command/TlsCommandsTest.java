@@ -6,13 +6,20 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
+import dev.stele.cli.ExitCode;
 import dev.stele.client.Keys;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.ForbiddenException;
+import dev.stele.client.error.TlsException;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.testing.FreePorts;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.URL;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,7 +28,10 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Commands at a node that takes TLS only, and what they say about each mistake. */
 final class TlsCommandsTest {
@@ -109,6 +119,61 @@ final class TlsCommandsTest {
     String eve = other.resolve("eve.crt").toString();
     assertThat(put("--endpoints", endpoint, "--ca", file("ca.crt"), "--cert", eve).err())
         .contains("ended the handshake", "its log says why", "docs/security.md, Clients");
+  }
+
+  /** The timeout is longer than the test may take: none of these commands may wait for it. */
+  @Timeout(45)
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "get desired/a",
+        "put desired/a --replicas=1",
+        "list desired/",
+        "watch desired/",
+        "cluster status",
+        "lease acquire a --ttl=10s --wait=10m"
+      })
+  void everyCommandReportsARefusedCertificateAtOnce(String command, @TempDir Path other) {
+    cli.run("cert", "ca", "--cluster", "stele", "--dir", other.toString());
+    cli.run("cert", "client", "eve", "--dir", other.toString());
+    List<String> words = new ArrayList<>(List.of(command.split(" ", -1)));
+    // The refused connection to a node that is down must not hide the cause.
+    words.add("--endpoints=" + endpoint + ",127.0.0.1:" + FreePorts.find());
+    words.addAll(List.of("--timeout=60s", "--ca", file("ca.crt"), "--cert", other + "/eve.crt"));
+    Result refused = cli.run(words.toArray(String[]::new));
+    assertThat(refused.err()).contains("TLS_FAILED", "ended the handshake with");
+    assertThat(refused.code()).isEqualTo(ExitCode.UNAVAILABLE);
+  }
+
+  /** The first requests of a client and the later ones take different transports. */
+  @Test
+  void aRefusedWriteIsAlwaysATlsFailureAndNeverOfUnknownOutcome(@TempDir Path other) {
+    cli.run("cert", "ca", "--cluster", "stele", "--dir", other.toString());
+    cli.run("cert", "client", "eve", "--dir", other.toString());
+    try (StoreClient eve =
+        StoreClient.builder()
+            .endpoints(endpoint)
+            .sessions(false)
+            .requestTimeout(Duration.ofSeconds(60))
+            .tls(folder.resolve("ca.crt"), other.resolve("eve.crt"), other.resolve("eve.key"))
+            .build()) {
+      for (int i = 0; i < 80; i++) {
+        assertThatThrownBy(
+                () -> eve.facts().put(Keys.desired("a"), DesiredState.replicas(1)).join())
+            .as("request %d", i)
+            .hasCauseInstanceOf(TlsException.class);
+      }
+    }
+  }
+
+  @Test
+  void theDaysToExpiryAreAMetric() throws IOException {
+    URL metrics = URI.create("http://" + node.httpAddress() + "/metrics").toURL();
+    try (InputStream in = metrics.openStream()) {
+      assertThat(new String(in.readAllBytes(), StandardCharsets.UTF_8))
+          .containsPattern("stele_certificate_expiry_days\\{certificate=\"node\".*} 36[45]\\.")
+          .containsPattern("stele_certificate_expiry_days\\{certificate=\"ca\".*} 36(49|50)\\.");
+    }
   }
 
   @Test

@@ -25,7 +25,12 @@ import org.jspecify.annotations.Nullable;
  * @param oneFollower whether all clients know a single address, which leads to a follower
  */
 public record CellPlan(
-    int nodes, List<Workloads> workloads, Faults fault, Duration duration, long seed, boolean oneFollower) {
+    int nodes,
+    List<Workloads> workloads,
+    Faults fault,
+    Duration duration,
+    long seed,
+    boolean oneFollower) {
   /** With fewer, no node may fail. */
   public static final int MIN_NODES = 3;
 
@@ -63,7 +68,8 @@ public record CellPlan(
   }
 
   /** A cell whose clients know all nodes. */
-  public CellPlan(int nodes, List<Workloads> workloads, Faults fault, Duration duration, long seed) {
+  public CellPlan(
+      int nodes, List<Workloads> workloads, Faults fault, Duration duration, long seed) {
     this(nodes, workloads, fault, duration, seed, false);
   }
 

@@ -375,7 +375,8 @@ final class CellRun {
       String first = context.leader().id();
       return FollowerTunnel.open(
           context.cluster(),
-          () -> context.leaders().all().stream().map(Leaders.Leader::id).reduce(first, (a, b) -> b));
+          () ->
+              context.leaders().all().stream().map(Leaders.Leader::id).reduce(first, (a, b) -> b));
     }
 
     /**

@@ -31,7 +31,8 @@ public final class FollowerTunnel implements Closeable {
   private final SandboxCluster cluster;
   private final Supplier<String> leader;
   private final ServerSocket listening;
-  private final ExecutorService threads = Executors.newCachedThreadPool(
+  private final ExecutorService threads =
+      Executors.newCachedThreadPool(
           task -> {
             Thread thread = new Thread(task, "follower-tunnel");
             thread.setDaemon(true);
@@ -44,7 +45,7 @@ public final class FollowerTunnel implements Closeable {
     this.cluster = cluster;
     this.leader = leader;
     this.target = cluster.nodes().stream().filter(this::follows).findFirst().orElseThrow();
-    this.listening = new ServerSocket(0, BACKLOG, InetAddress.getByName(HOST));
+    this.listening = new ServerSocket(0, BACKLOG, InetAddress.getLoopbackAddress());
   }
 
   /**

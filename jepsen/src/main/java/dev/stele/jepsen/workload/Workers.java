@@ -379,7 +379,8 @@ public final class Workers {
           .get("probe")
           .handle(
               (answer, thrown) -> {
-                Throwable cause = thrown instanceof CompletionException ? thrown.getCause() : thrown;
+                Throwable cause =
+                    thrown instanceof CompletionException ? thrown.getCause() : thrown;
                 return cause instanceof UnavailableException ? List.of() : List.of(named.name());
               });
     }

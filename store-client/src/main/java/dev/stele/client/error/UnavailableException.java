@@ -4,7 +4,8 @@ package dev.stele.client.error;
 import org.jspecify.annotations.Nullable;
 
 /** No node could serve the request in time. Nothing happened: try again later. */
-public sealed class UnavailableException extends SteleException permits StaleException {
+public sealed class UnavailableException extends SteleException
+    permits StaleException, TlsException {
   private static final long serialVersionUID = 1;
 
   public UnavailableException(

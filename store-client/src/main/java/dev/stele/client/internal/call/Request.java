@@ -12,6 +12,7 @@ import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SessionExpiredException;
 import dev.stele.client.error.SteleException;
+import dev.stele.client.error.TlsException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.call.RpcMethod.RpcCall;
@@ -23,7 +24,6 @@ import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.transport.RetryPolicy;
 import dev.stele.client.internal.transport.RetryPolicy.Rules;
 import dev.stele.proto.v1.ResponseHeader;
-import dev.stele.tls.CertificateProblem;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -60,6 +60,8 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   private int attempts;
   private boolean owesToken;
   private boolean reopened;
+  private boolean reachedANode;
+  private @Nullable TlsException tlsFailure;
   private volatile boolean broken;
   private volatile boolean hurried;
   private @Nullable SessionSequence place;
@@ -280,8 +282,12 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     boolean safeAgain = place != null || rpcCall.method().repeatable();
     CallFailure weighed = safeAgain ? doubt.weigh(failure) : failure;
     lastFailure = weighed.exception();
+    TlsException hopeless = hopeless(endpoint, weighed, now);
+    if (hopeless != null) {
+      fail(hopeless);
+      return;
+    }
     if (!weighed.retriable()
-        || isHopeless(endpoint, weighed, now)
         || isDone()
         || broken
         || rpcClient.isClosed()
@@ -307,10 +313,24 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     }
   }
 
-  /** Whether the last endpoint that may work has the wrong certificate, or none. */
-  private boolean isHopeless(EndpointConnection endpoint, CallFailure failure, long now) {
-    return CertificateProblem.isLasting(failure.exception().getCause())
-        && !rpcClient.endpoints().hasBetterThan(endpoint, rpcCall.route(), now);
+  /**
+   * The TLS failure that ends this request: every endpoint has failed its handshake or cannot be
+   * reached. Null while a node that has answered, or an untried one, may still serve it.
+   */
+  private @Nullable TlsException hopeless(
+      EndpointConnection endpoint, CallFailure failure, long now) {
+    if (failure.exception() instanceof TlsException tls) {
+      tlsFailure = tls;
+    } else if (!(failure.exception() instanceof UnavailableException)
+        || failure.exception().getCause() == null) {
+      // A failure of the transport has a cause.
+      reachedANode = true;
+    }
+    boolean othersLeft =
+        tlsFailure == null
+            || reachedANode
+            || rpcClient.endpoints().hasBetterThan(endpoint, rpcCall.route(), now);
+    return othersLeft ? null : tlsFailure;
   }
 
   /**

@@ -10,6 +10,7 @@ import dev.stele.client.error.LeaseHeldException;
 import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
+import dev.stele.client.error.TlsException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.RpcClient;
@@ -192,6 +193,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     private final long graceNanos;
     private final long beganNanos;
     private int early;
+    private boolean waited;
     private volatile @Nullable CompletableFuture<Grant> underWay;
 
     /**
@@ -270,6 +272,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
           calls.release(grant.lease());
         }
       } else if (goesOn(failure)) {
+        waited = true;
         // A node that does not wait, or that has just lost its leadership, must not be asked in a
         // tight loop.
         boolean tooSoon = untilNanos - scheduler.nanoTime() > 0;
@@ -287,7 +290,13 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     private boolean goesOn(@Nullable Throwable failure) {
       boolean nothingHappened =
           failure instanceof LeaseHeldException || failure instanceof UnavailableException;
-      return nothingHappened && !isDone() && leftNanos() > 0 && !closed.getAsBoolean();
+      // Wrong certificates are reported at once. A wait that has begun outlasts their rotation.
+      boolean misconfigured = failure instanceof TlsException && !waited;
+      return nothingHappened
+          && !misconfigured
+          && !isDone()
+          && leftNanos() > 0
+          && !closed.getAsBoolean();
     }
 
     /**

@@ -22,6 +22,7 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.RefusedException;
 import dev.stele.client.error.SessionExpiredException;
 import dev.stele.client.error.SteleException;
+import dev.stele.client.error.TlsException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.error.UnsafeChangeException;
 import dev.stele.client.error.WrongEpochException;
@@ -120,7 +121,7 @@ public record CallFailure(
             case UNIMPLEMENTED, UNAUTHENTICATED, PERMISSION_DENIED -> !served;
             default -> false;
           };
-      return write && sent && !never
+      return write && sent && !never && !CertificateProblem.isLasting(status.getCause())
           ? unknownOutcome(status, endpoint)
           : read(status, trailers, write, false, endpoint);
     }
@@ -264,6 +265,10 @@ public record CallFailure(
     private static CallFailure withoutInfo(
         Status status, boolean write, boolean sent, String endpoint) {
       String message = description(status);
+      if (CertificateProblem.isLasting(status.getCause())) {
+        // In TLS 1.3 a client sends before it learns of the refusal, but the node reads nothing.
+        return CallFailure.elsewhere(new TlsException(at(message, endpoint), status.getCause()));
+      }
       return switch (status.getCode()) {
         case INVALID_ARGUMENT, UNIMPLEMENTED ->
             CallFailure.last(

@@ -144,6 +144,12 @@ public final class EndpointConnection {
     backsOffUntilNanos = nowNanos + backoffNanos;
   }
 
+  /** The endpoint will fail again until an operator intervenes: avoids it for the longest time. */
+  synchronized void failedLastingly(long nowNanos) {
+    failures.incrementAndGet();
+    backsOffUntilNanos = nowNanos + BACKOFF_CAP_NANOS;
+  }
+
   boolean isBackingOff(long nowNanos) {
     return failures.get() != 0 && backsOffUntilNanos - nowNanos > 0;
   }

@@ -4,6 +4,7 @@ package dev.stele.client.internal.transport;
 import dev.stele.client.RetryBudget;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.SteleException;
+import dev.stele.client.error.TlsException;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.transport.Endpoints.Route;
 import java.time.Duration;
@@ -89,7 +90,9 @@ public final class RetryPolicy {
 
   /** The attempt at this endpoint failed. */
   public void failed(EndpointConnection endpoint, CallFailure failure, long nowNanos) {
-    if (failure.endpointFailed() || !rules.othersAtOnce()) {
+    if (failure.exception() instanceof TlsException) {
+      endpoint.failedLastingly(nowNanos);
+    } else if (failure.endpointFailed() || !rules.othersAtOnce()) {
       endpoint.failed(nowNanos);
     }
     if (!failure.leaderEndpoint().isEmpty()) {

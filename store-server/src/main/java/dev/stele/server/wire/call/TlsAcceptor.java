@@ -195,6 +195,7 @@ public final class TlsAcceptor implements AutoCloseable {
 
     private void failed(Channel channel, Throwable why) {
       refused.increment();
+      LingeringClose.install(channel);
       log.atInfo()
           .addKeyValue("from", channel.remoteAddress())
           .addKeyValue(
