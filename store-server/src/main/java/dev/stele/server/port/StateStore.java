@@ -5,6 +5,7 @@ import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
 import dev.stele.server.core.kind.Session;
 import dev.stele.server.core.kind.Session.SessionId;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.View;
 import dev.stele.server.core.view.View.History;
@@ -49,6 +50,19 @@ public interface StateStore extends AutoCloseable {
    * @param entry must be after {@link #applied}
    */
   void commit(LogPosition entry, EntryEffects effects);
+
+  /**
+   * Commits the first commands of the entry after {@link #applied}, whose changes do not fit into
+   * memory together. {@link #applied} stays until {@link #commit} completes the entry. Blocks until
+   * the changes have left the heap.
+   */
+  void commitPart(EntryProgress progress, EntryEffects effects);
+
+  /**
+   * How much of the entry after {@link #applied} the state includes. It becomes durable together
+   * with that part. Only for the writing thread.
+   */
+  EntryProgress progress();
 
   /**
    * Makes everything durable that was applied before this call, and returns the new {@link

@@ -113,7 +113,7 @@ final class CheckpointReceiver implements Receiver {
               "the checkpoint is of format %d, and this build reads formats %d to %d",
               manifest.storeFormat(),
               MetaCodec.FORMAT,
-              MetaCodec.FORMAT_NAMED));
+              MetaCodec.FORMAT_MAX));
     }
     Optional<ClusterIdentity> own = store.meta().identity();
     ClusterIdentity other = new ClusterIdentity(manifest.clusterId(), manifest.epoch());

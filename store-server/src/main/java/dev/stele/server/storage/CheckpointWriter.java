@@ -117,7 +117,7 @@ final class CheckpointWriter implements Checkpoints {
             .collect(Collectors.toMap(Manifest.File::name, Function.identity()));
     return new Manifest(
         id,
-        standing.format(),
+        standing.storedFormat(),
         identity.clusterId(),
         identity.epoch(),
         standing.applied(),

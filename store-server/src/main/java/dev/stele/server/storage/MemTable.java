@@ -9,6 +9,7 @@ import dev.stele.server.core.kind.Session.SessionChange;
 import dev.stele.server.core.kind.Session.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
@@ -64,6 +65,7 @@ final class MemTable {
   private boolean namesReplies;
   private LogPosition sealedAt = LogPosition.NONE;
   private StoreMeta sealedMeta = StoreMeta.EMPTY;
+  private EntryProgress progress = EntryProgress.NONE;
 
   private MemTable(int rowsExpected, int sessionsExpected) {
     rows = new VersionedRows<>(rowsExpected);
@@ -151,6 +153,20 @@ final class MemTable {
   void seal(LogPosition applied, StoreMeta meta) {
     sealedAt = applied;
     sealedMeta = meta;
+  }
+
+  /** A sealed memtable with a part of the entry after {@code applied}. */
+  static MemTable ofPart(LogPosition applied, EntryProgress progress, EntryEffects effects) {
+    MemTable part = NONE.next();
+    long unused = part.lay(effects, applied.index(), true);
+    part.seal(applied, effects.meta());
+    part.progress = progress;
+    return part;
+  }
+
+  /** How much of the entry after {@link #sealedAt} it includes. */
+  EntryProgress progress() {
+    return progress;
   }
 
   /** The last entry in it. Only after {@link #seal}. */

@@ -3,6 +3,7 @@ package dev.stele.server.storage;
 
 import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
 import dev.stele.server.core.model.BinaryWriter;
+import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row.Tombstone;
 import dev.stele.server.core.model.StoreMeta;
@@ -39,11 +40,12 @@ import org.rocksdb.RocksIterator;
  * read them ({@link VersionedRows}).
  *
  * <p><b>Crashes.</b> RocksDB always contains the changes of whole entries, up to the position that
- * its meta row names. A memtable is one batch, RocksDB writes a batch to its files completely or
- * not at all, and it flushes all families together. So RocksDB may flush whenever it likes. Only
- * history and long replies are written before that batch, because they may be too large for one.
- * Nobody reads a reply that no session names, or changes after the revision in the meta row. What a
- * crash leaves of these is deleted at the next start and written again from the log.
+ * its meta row names, and of as many commands of the next entry as that row names. A memtable is
+ * one batch, RocksDB writes a batch to its files completely or not at all, and it flushes all
+ * families together. So RocksDB may flush whenever it likes. Only history and long replies are
+ * written before that batch, because they may be too large for one. Nobody reads a reply that no
+ * session names, or changes after the revision in the meta row. What a crash leaves of these is
+ * deleted at the next start and written again from the log.
  *
  * <p><b>Memory.</b> {@link FlushScheduler} writes memtables back in time. If it can't keep up, the
  * thread that applies entries does it itself, beyond a limit. So entries are applied only as fast
@@ -135,15 +137,38 @@ final class MemTables {
     if (current.unwrittenBytes() >= maxBytes) {
       makeRoom();
     }
+    long bytes;
     replacing.lock();
     try {
       StateVersion before = current;
       boolean onlyLatestIsRead = unreleased.get() == 1;
-      long bytes = before.active().lay(effects, entry.index(), onlyLatestIsRead);
+      bytes = before.active().lay(effects, entry.index(), onlyLatestIsRead);
       replace(entry, effects.meta(), before.base(), before.sealed(), before.active());
-      return bytes;
     } finally {
       replacing.unlock();
+    }
+    if (bytes >= maxBytes) {
+      // The next entry may be as large, and is decided before it comes here.
+      makeRoom();
+    }
+    return bytes;
+  }
+
+  /**
+   * Applies a part of an entry and writes it back. It gets a memtable of its own: it has no stamp
+   * that would hide it from the readers of earlier states. For the thread that applies entries.
+   */
+  void layPart(EntryProgress progress, EntryEffects effects) {
+    synchronized (writingBack) {
+      writeBackAll();
+      MemTable part = MemTable.ofPart(current.applied(), progress, effects);
+      replacing.lock();
+      try {
+        replace(current.applied(), effects.meta(), current.base(), part, current.active());
+      } finally {
+        replacing.unlock();
+      }
+      writeSealed();
     }
   }
 
@@ -205,7 +230,9 @@ final class MemTables {
             sealed.changes().size(),
             sealed.sealedAt().index()),
         database::write);
-    database.write(batch.encode(sealed));
+    try (LargeBatch rows = new LargeBatch(database)) {
+      rows.write(batch.encode(sealed, rows::add));
+    }
     Position reclaimed = before.reclaimed();
     long floor = sealed.sealedMeta().floor();
     put(new BaseSnapshot(database, sealed.sealedAt(), floor, reclaimed, open), MemTable.NONE);

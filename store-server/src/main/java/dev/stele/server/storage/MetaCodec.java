@@ -3,6 +3,7 @@ package dev.stele.server.storage;
 
 import dev.stele.server.core.model.BinaryReader;
 import dev.stele.server.core.model.BinaryWriter;
+import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.MalformedException;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.StoreMeta;
@@ -46,6 +47,15 @@ final class MetaCodec {
    */
   static final int FORMAT_NAMED = 6;
 
+  /**
+   * The format of a store only while it includes a part of a log entry. The row has that part's
+   * {@link EntryProgress}, followed by a row of an older format. Earlier releases would apply the
+   * part twice, so they must refuse the store until the entry is complete.
+   */
+  static final int FORMAT_PARTIAL = 7;
+
+  static final int FORMAT_MAX = FORMAT_PARTIAL;
+
   private static final byte[] KEY = {'m'};
 
   private MetaCodec() {}
@@ -56,7 +66,16 @@ final class MetaCodec {
 
   /** Whether this build can read {@code format}. */
   static boolean isKnown(int format) {
-    return format >= FORMAT && format <= FORMAT_NAMED;
+    return format >= FORMAT && format <= FORMAT_MAX;
+  }
+
+  static void write(Standing standing, BinaryWriter out) {
+    if (standing.storedFormat() == FORMAT_PARTIAL) {
+      out.putByte(FORMAT_PARTIAL);
+      out.putVarint(standing.progress().commands());
+      out.putVarint(standing.progress().loadedBytes());
+    }
+    write(standing.format(), standing.applied(), standing.meta(), out);
   }
 
   static void write(int format, LogPosition applied, StoreMeta meta, BinaryWriter out) {
@@ -95,7 +114,12 @@ final class MetaCodec {
   static Standing read(byte[] value) throws MalformedException {
     BinaryReader in = new BinaryReader(value);
     int format = in.readByte();
-    if (!isKnown(format)) {
+    EntryProgress progress = EntryProgress.NONE;
+    if (format == FORMAT_PARTIAL) {
+      progress = new EntryProgress(in.readSize(), in.readVarint());
+      format = in.readByte();
+    }
+    if (!isKnown(format) || format == FORMAT_PARTIAL) {
       throw new MalformedException("its format is " + format);
     }
     LogPosition applied = new LogPosition(in.readVarint(), in.readVarint());
@@ -129,15 +153,25 @@ final class MetaCodec {
             sessions,
             contentHash,
             authRevision);
-    return new Standing(format, applied, meta);
+    return new Standing(format, applied, meta, progress);
   }
 
   /**
    * The content of the row.
    *
-   * @param format of the whole store
+   * @param format of the whole store between entries
+   * @param progress in the entry after {@code applied}
    */
-  record Standing(int format, LogPosition applied, StoreMeta meta) {}
+  record Standing(int format, LogPosition applied, StoreMeta meta, EntryProgress progress) {
+    Standing(int format, LogPosition applied, StoreMeta meta) {
+      this(format, applied, meta, EntryProgress.NONE);
+    }
+
+    /** The format that a reader of the store must know. */
+    int storedFormat() {
+      return progress.equals(EntryProgress.NONE) ? format : FORMAT_PARTIAL;
+    }
+  }
 
   /**
    * Encodes the row of the family {@code meta} that records how far this replica has reclaimed
@@ -222,8 +256,8 @@ final class MetaCodec {
                 database.directory(),
                 format,
                 MetaCodec.FORMAT,
-                MetaCodec.FORMAT_NAMED,
-                format > MetaCodec.FORMAT_NAMED
+                MetaCodec.FORMAT_MAX,
+                format > MetaCodec.FORMAT_MAX
                     ? "a newer version"
                     : "a build from before the first release"));
       }

@@ -145,6 +145,16 @@ final class RocksDatabase implements AutoCloseable {
     return handle(family).getID();
   }
 
+  /** The family whose {@link #id} this is. */
+  ColumnFamilyHandle handle(int id) {
+    for (ColumnFamily family : ColumnFamily.values()) {
+      if (id(family) == id) {
+        return handle(family);
+      }
+    }
+    throw new IllegalArgumentException("no column family has the id " + id);
+  }
+
   byte @Nullable [] get(ColumnFamily family, ReadOptions options, byte[] key) {
     try {
       return rocks.get(handle(family), options, key);
@@ -170,6 +180,12 @@ final class RocksDatabase implements AutoCloseable {
   /** Writes a batch in RocksDB's own encoding: see {@link WriteBatches}. */
   void write(byte[] serializedBatch) {
     try (WriteBatch batch = new WriteBatch(serializedBatch)) {
+      write(batch);
+    }
+  }
+
+  void write(WriteBatch batch) {
+    try {
       rocks.write(writeOptions, batch);
     } catch (RocksDBException e) {
       throw fault("write to", directory, e);

@@ -4,6 +4,7 @@ package dev.stele.server.storage;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.View;
@@ -75,6 +76,7 @@ public final class RocksStateStore implements StateStore {
   private final Object flushing = new Object();
   private final Object closing = new Object();
   private boolean released;
+  private volatile EntryProgress progress;
   private volatile LogPosition durable;
   private volatile Optional<FlushTrigger> flushTrigger = Optional.empty();
   private volatile Runnable floorListener = () -> {};
@@ -96,6 +98,7 @@ public final class RocksStateStore implements StateStore {
     merger = new FileMerger(database);
     pruner = new RowPruner(database, memTables);
     durable = standing.applied();
+    progress = standing.progress();
     latest = new LatestView(settings.rowCacheBytes(), uses, memTables);
   }
 
@@ -220,14 +223,37 @@ public final class RocksStateStore implements StateStore {
       StateVersion before = memTables.current();
       requireBeyond(before.applied(), entry);
       long bytes = memTables.lay(entry, effects);
-      latest.committed(effects);
-      flushTrigger.ifPresent(trigger -> trigger.committed(effects.changes().size(), bytes));
-      if (effects.meta().floor() != before.meta().floor()) {
-        floorListener.run();
-      }
+      progress = EntryProgress.NONE;
+      committed(before.meta(), effects, bytes);
     } finally {
       uses.done();
     }
+  }
+
+  @Override
+  public void commitPart(EntryProgress newProgress, EntryEffects effects) {
+    uses.beginOrThrow(NAME);
+    try {
+      StoreMeta before = memTables.current().meta();
+      memTables.layPart(newProgress, effects);
+      progress = newProgress;
+      committed(before, effects, 0);
+    } finally {
+      uses.done();
+    }
+  }
+
+  private void committed(StoreMeta before, EntryEffects effects, long unwrittenBytes) {
+    latest.committed(effects);
+    flushTrigger.ifPresent(trigger -> trigger.committed(effects.changes().size(), unwrittenBytes));
+    if (effects.meta().floor() != before.floor()) {
+      floorListener.run();
+    }
+  }
+
+  @Override
+  public EntryProgress progress() {
+    return progress;
   }
 
   private static void requireBeyond(LogPosition applied, LogPosition entry) {

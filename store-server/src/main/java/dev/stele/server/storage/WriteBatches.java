@@ -27,6 +27,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.ReadOptions;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,19 +46,23 @@ final class WriteBatches {
   private static final int COUNT_OFFSET = 8;
   private static final int HEADER_BYTES = 12;
   private static final int DELETE_IN_FAMILY = 0x04;
-  private static final int PUT_IN_FAMILY = 0x05;
+  static final int PUT_IN_FAMILY = 0x05;
 
-  /**
-   * Large enough for a memtable. Only a delete of many facts makes a larger batch, and its buffer
-   * is not kept.
-   */
-  private static final int KEPT_BYTES = 8 << 20;
+  /** A batch with an overflow ends at this size. Only a delete of many facts reaches it. */
+  private static final int OVERFLOW_BYTES = 6 << 20;
 
-  private BinaryWriter batch = new BinaryWriter(64 << 10);
+  private final BinaryWriter batch = new BinaryWriter(64 << 10);
+  private @Nullable Consumer<byte[]> overflow;
   private int count;
 
   /** Starts an empty batch. */
   void begin() {
+    begin(null);
+  }
+
+  /** Starts an empty batch that passes its rows to {@code newOverflow} whenever it is full. */
+  void begin(@Nullable Consumer<byte[]> newOverflow) {
+    overflow = newOverflow;
     batch.clear();
     count = 0;
     for (int i = 0; i < HEADER_BYTES; i++) {
@@ -90,11 +95,7 @@ final class WriteBatches {
   /** The batch since {@link #begin}. */
   byte[] end() {
     batch.overwriteIntLittleEndian(COUNT_OFFSET, count);
-    byte[] encoded = batch.toBytes();
-    if (batch.capacity() > KEPT_BYTES) {
-      batch = new BinaryWriter(KEPT_BYTES);
-    }
-    return encoded;
+    return batch.toBytes();
   }
 
   /** The bytes of the batch so far. */
@@ -108,6 +109,10 @@ final class WriteBatches {
   }
 
   private void next(int tag, int family) {
+    if (overflow != null && batch.length() >= OVERFLOW_BYTES) {
+      overflow.accept(end());
+      begin(overflow);
+    }
     count++;
     batch.putByte(tag);
     batch.putVarint(family);
@@ -180,9 +185,12 @@ final class WriteBatches {
     /**
      * Encodes everything else in {@code memTable}, which is sealed: one put or delete for each row,
      * without the replies that {@link LongReplies} wrote.
+     *
+     * @param overflow receives the first rows if there are many. They must be written atomically
+     *     with the result
      */
-    byte[] encode(MemTable memTable) {
-      batch.begin();
+    byte[] encode(MemTable memTable, Consumer<byte[]> overflow) {
+      batch.begin(overflow);
       for (VersionedRows.Cell<Key, Row> cell : memTable.rows().sorted()) {
         put(cell.newest());
       }
@@ -211,7 +219,10 @@ final class WriteBatches {
         putBinding(cell.key(), cell.newest());
       }
       value.clear();
-      MetaCodec.write(format, memTable.sealedAt(), memTable.sealedMeta(), value);
+      MetaCodec.write(
+          new MetaCodec.Standing(
+              format, memTable.sealedAt(), memTable.sealedMeta(), memTable.progress()),
+          value);
       batch.put(metaId, MetaCodec.key(), value);
       return batch.end();
     }
@@ -402,7 +413,10 @@ final class WriteBatches {
       try (ReadOptions options = new ReadOptions()) {
         MetaCodec.Standing standing = MetaRows.standing(database, options);
         int format = Math.max(standing.format(), MetaCodec.FORMAT_APART);
-        MetaCodec.write(format, standing.applied(), standing.meta(), value);
+        MetaCodec.write(
+            new MetaCodec.Standing(
+                format, standing.applied(), standing.meta(), standing.progress()),
+            value);
       }
       batch.put(database.id(ColumnFamily.META), MetaCodec.key(), value);
     }

@@ -2,6 +2,7 @@
 package dev.stele.server.port;
 
 import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.View;
 
@@ -43,6 +44,16 @@ public class DelegatingStore implements StateStore {
   @Override
   public void commit(LogPosition entry, EntryEffects effects) {
     store.commit(entry, effects);
+  }
+
+  @Override
+  public void commitPart(EntryProgress progress, EntryEffects effects) {
+    store.commitPart(progress, effects);
+  }
+
+  @Override
+  public EntryProgress progress() {
+    return store.progress();
   }
 
   @Override

@@ -192,8 +192,8 @@ final class CheckpointIntakeTest {
   void whatIsNotForThisNodeIsRefusedAtOnce() {
     Manifest good = ahead.manifest();
     assertRefused(
-        with(good, MetaCodec.FORMAT_NAMED + 1, "first", 0, good.applied()),
-        "the checkpoint is of format 7, and this build reads formats 4 to 6");
+        with(good, MetaCodec.FORMAT_MAX + 1, "first", 0, good.applied()),
+        "the checkpoint is of format 8, and this build reads formats 4 to 7");
     assertRefused(
         with(good, MetaCodec.FORMAT, "other", 0, good.applied()),
         "the checkpoint is of cluster other, epoch 0, and this node belongs to first, epoch 0");

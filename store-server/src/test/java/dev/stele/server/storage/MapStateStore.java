@@ -10,6 +10,7 @@ import dev.stele.server.core.kind.Session.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Change.HistoryDistance;
+import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;
@@ -200,6 +201,16 @@ public final class MapStateStore implements StateStore {
     NavigableMap<String, NavigableSet<Key>> copy = new TreeMap<>();
     bound.forEach((name, keys) -> copy.put(name, new TreeSet<>(keys)));
     return copy;
+  }
+
+  @Override
+  public void commitPart(EntryProgress progress, EntryEffects effects) {
+    throw new UnsupportedOperationException("oversized entries need the real store");
+  }
+
+  @Override
+  public EntryProgress progress() {
+    return EntryProgress.NONE;
   }
 
   @Override

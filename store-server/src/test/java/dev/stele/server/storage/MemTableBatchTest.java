@@ -118,7 +118,7 @@ final class MemTableBatchTest {
       MemTableBatch batch = new MemTableBatch(ids::get, MetaCodec.FORMAT);
       for (int again = 0; again < 2; again++) {
         EntryEffects effects = new EntryEffects(StoreMeta.EMPTY, changes, changed, leaseChanges());
-        assertThat(batch.encode(memTable(effects))).isEqualTo(expected.data());
+        assertThat(encode(batch, memTable(effects))).isEqualTo(expected.data());
       }
     }
   }
@@ -135,9 +135,10 @@ final class MemTableBatchTest {
             new EntryEffects(StoreMeta.EMPTY, List.of(), sessions(2), leaseState(2)), 5, false);
     twice.seal(ENTRY, StoreMeta.EMPTY);
 
-    assertThat(batch.encode(twice))
+    assertThat(encode(batch, twice))
         .isEqualTo(
-            batch.encode(
+            encode(
+                batch,
                 memTable(
                     new EntryEffects(StoreMeta.EMPTY, List.of(), sessions(2), leaseState(2)))));
   }
@@ -162,10 +163,20 @@ final class MemTableBatchTest {
   @Test
   void aWideDeleteLeavesNoWideBufferBehind() {
     MemTableBatch batch = new MemTableBatch(ColumnFamily::ordinal, MetaCodec.FORMAT);
-    int entryBytes = batch.encode(memTable(effects(1))).length;
-    assertThat(batch.encode(memTable(effects(100_000))).length).isGreaterThan(8 << 20);
-    assertThat(batch.capacityBytes()).isEqualTo(8 << 20);
-    assertThat(batch.encode(memTable(effects(1)))).hasSize(entryBytes);
+    int entryBytes = encode(batch, memTable(effects(1))).length;
+    List<byte[]> overflow = new ArrayList<>();
+    assertThat(batch.encode(memTable(effects(100_000)), overflow::add)).isNotEmpty();
+    assertThat(overflow).isNotEmpty();
+    assertThat(batch.capacityBytes()).isLessThanOrEqualTo(8 << 20);
+    assertThat(encode(batch, memTable(effects(1)))).hasSize(entryBytes);
+  }
+
+  private static byte[] encode(MemTableBatch batch, MemTable memTable) {
+    return batch.encode(
+        memTable,
+        overflow -> {
+          throw new AssertionError("a small memtable is one batch");
+        });
   }
 
   private static EntryEffects effects(int changes) {

@@ -53,17 +53,17 @@ final class RocksStateStoreTest extends StateStoreContract {
   @Test
   void aNewerFormatIsRefused() {
     store.close();
-    writeMeta(new byte[] {7, 1, 1, 1, 1});
+    writeMeta(new byte[] {8, 1, 1, 1, 1});
 
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
         .hasMessageContaining(directory.toString())
         .hasMessageContaining(
-            "its format is 7, this version reads 4 to 6: a newer version wrote it");
+            "its format is 8, this version reads 4 to 7: a newer version wrote it");
     // The failed opening released the directory and changed nothing.
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("format is 7");
+        .hasMessageContaining("format is 8");
   }
 
   @Test
@@ -72,7 +72,7 @@ final class RocksStateStoreTest extends StateStoreContract {
     writeMeta(new byte[] {3, 1, 1, 1, 1});
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("its format is 3, this version reads 4 to 6: a build from before");
+        .hasMessageContaining("its format is 3, this version reads 4 to 7: a build from before");
   }
 
   @Test

@@ -7,6 +7,7 @@ import dev.stele.server.core.kind.Session;
 import dev.stele.server.core.kind.Session.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
@@ -71,6 +72,16 @@ final class SimStore implements StateStore {
   @Override
   public void commit(LogPosition entry, EntryEffects effects) {
     throw new UnsupportedOperationException("the truth is written by itself");
+  }
+
+  @Override
+  public void commitPart(EntryProgress progress, EntryEffects effects) {
+    throw new UnsupportedOperationException("the truth is written by itself");
+  }
+
+  @Override
+  public EntryProgress progress() {
+    return EntryProgress.NONE;
   }
 
   @Override

@@ -10,7 +10,6 @@ import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
 import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.EntryRun;
-import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.FaultPolicy;
@@ -48,18 +47,23 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteOutput;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.apache.ratis.util.LifeCycle;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Applies committed entries to the store, in order, on Ratis's one updater thread.
  *
- * <p>Each entry becomes one commit of the store, or none at all. Whatever goes wrong in between is
- * fatal: a replica that went on past an entry that it could not apply would differ from the others.
+ * <p>Each entry becomes one commit of the store, unless {@link EntryRun} splits it. Whatever goes
+ * wrong in between is fatal: a replica that went on past an entry that it could not apply would
+ * differ from the others.
  *
  * <p>The store itself is Ratis's snapshot: Ratis is told that everything up to the store's durable
  * position is in a snapshot. So after a restart it replays the log from there, and entries that the
  * store has applied already are skipped.
  */
 final class StoreStateMachine extends BaseStateMachine {
+  private static final Logger LOG = LoggerFactory.getLogger(StoreStateMachine.class);
+
   private static final CompletableFuture<Message> APPLIED =
       CompletableFuture.completedFuture(Message.EMPTY);
 
@@ -105,7 +109,7 @@ final class StoreStateMachine extends BaseStateMachine {
     this.maxFeatureLevel = settings.maxFeatureLevel();
     this.meta = store.latest().meta();
     UnsupportedLevelException.check(meta, maxFeatureLevel);
-    after.begunAt(store.applied(), meta);
+    after.begunAt(store.applied(), meta, store.progress());
   }
 
   /** What the store's meta says after the last applied entry. Any thread. */
@@ -215,12 +219,31 @@ final class StoreStateMachine extends BaseStateMachine {
 
   private void decide(
       LogPosition position, Stamp stamp, List<Command> commands, Consumer<Result> told) {
-    EntryRun run = new EntryRun(store.latest(), stamp, EntryProgress.NONE);
     boolean isComplete;
     do {
-      isComplete = run.decide(commands, told);
+      isComplete = decidePart(position, stamp, commands, told);
     } while (!isComplete);
-    commit(position, run.effects());
+  }
+
+  /** A method of its own, so that one part's changes are garbage before the next is decided. */
+  private boolean decidePart(
+      LogPosition position, Stamp stamp, List<Command> commands, Consumer<Result> told) {
+    EntryRun run = new EntryRun(store.latest(), stamp, store.progress());
+    if (run.decide(commands, told)) {
+      commit(position, run.effects());
+      return true;
+    }
+    EntryEffects effects = run.effects();
+    UnsupportedLevelException.check(effects.meta(), maxFeatureLevel);
+    store.commitPart(run.progress(), effects);
+    meta = store.meta();
+    after.changed(effects);
+    LOG.atInfo().log(
+        "log entry {} is too large to apply at once: {} of {} commands applied",
+        position.index(),
+        run.progress().commands(),
+        commands.size());
+    return false;
   }
 
   /** Nobody here waits for the results, and all of an entry's may be large: none is kept. */

@@ -4,6 +4,7 @@ package dev.stele.server.consensus.readindex;
 import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.consensus.readindex.RequestCoalescer.Waiting;
 import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.LogPosition;
@@ -367,8 +368,11 @@ public final class AppliedIndex {
     public record AfterCommit(
         StateHashes hashes, List<ChangeListener> listeners, AppliedIndex applied) {
       /** Says where the store stands at the start. */
-      public void begunAt(LogPosition position, StoreMeta meta) {
-        hashes.record(position.index(), meta);
+      public void begunAt(LogPosition position, StoreMeta meta, EntryProgress progress) {
+        // With a part of the next entry, the state is not what others had at this position.
+        if (progress.equals(EntryProgress.NONE)) {
+          hashes.record(position.index(), meta);
+        }
         applied.advanced(position, meta.revision());
       }
 
@@ -380,10 +384,15 @@ public final class AppliedIndex {
        */
       public void committed(LogPosition position, EntryEffects effects, StoreMeta stored) {
         hashes.record(position.index(), stored);
+        changed(effects);
+        applied.advanced(position, effects.meta().revision());
+      }
+
+      /** An entry, or a part of one, was committed to the store. */
+      public void changed(EntryEffects effects) {
         for (ChangeListener listener : listeners) {
           listener.committed(effects.changes(), effects.meta());
         }
-        applied.advanced(position, effects.meta().revision());
       }
     }
   }
