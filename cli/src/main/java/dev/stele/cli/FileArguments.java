@@ -28,6 +28,7 @@ public final class FileArguments {
   private static final Set<String> STDIN = Set.of("-", "/dev/stdin", "/dev/fd/0");
   private static final Set<String> STDOUT = Set.of("-", "/dev/stdout", "/dev/fd/1");
   private static final Path DESCRIPTORS = Path.of("/proc/self/fd");
+  private static final Path NOTHING = Path.of("/dev/null");
   private static final int BUFFER_BYTES = 1 << 16;
 
   /** A copy without a name exists for as long as it is open. */
@@ -76,7 +77,8 @@ public final class FileArguments {
         throw CliException.badInput(field, path + " is a directory, not a file");
       }
       try (InputStream in = Files.newInputStream(path)) {
-        return isPiped(terminal, given) ? copy(in, field, maxBytes) : path;
+        // /dev/null must keep its name: as --config it means that there is no file.
+        return isPiped(terminal, given) && !path.equals(NOTHING) ? copy(in, field, maxBytes) : path;
       }
     } catch (IOException unreadable) {
       throw CliException.badInput(field, "can't read " + FileProblem.of(path, unreadable));
