@@ -189,12 +189,16 @@ public final class CliException extends RuntimeException {
     }
 
     private String advice(Ending ending, String message) {
-      // No grant is missing there: the caller has not shown who it is.
-      boolean nameless =
-          ending.reason().equals(Reason.FORBIDDEN.name()) && message.startsWith("anonymous ");
-      return nameless
-          ? Advice.on(Reason.UNAUTHENTICATED)
-          : Advice.after(arguments, ending.advice());
+      if (ending.reason().equals(Reason.FORBIDDEN.name())) {
+        // No grant helps in these cases.
+        if (message.contains(" is denied")) {
+          return Advice.DENIED;
+        }
+        if (message.startsWith("anonymous ")) {
+          return Advice.on(Reason.UNAUTHENTICATED);
+        }
+      }
+      return Advice.after(arguments, ending.advice());
     }
 
     private int report(

@@ -57,6 +57,11 @@ public final class ExitCode {
 
     private Advice() {}
 
+    /** For a caller that is denied. */
+    static final String DENIED =
+        "Nothing was changed. No role overrides a denial: an admin finds it with 'stele auth list'"
+            + " and lifts it with 'stele auth allow'.";
+
     /**
      * {@code advice} for those who called with {@code arguments}. Any node that runs answers what
      * is advised when there is no majority; if that has failed, it is not advised again.

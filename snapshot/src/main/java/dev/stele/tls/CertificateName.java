@@ -120,6 +120,14 @@ public record CertificateName(String uri) {
     }
   }
 
+  /**
+   * SHA-256 of the public key (SubjectPublicKeyInfo) of {@code certificate} in hexadecimal. All
+   * certificates for one key have the same.
+   */
+  public static String keyFingerprint(X509Certificate certificate) {
+    return sha256(certificate.getPublicKey().getEncoded());
+  }
+
   static String sha256(byte[] bytes) {
     try {
       return HexFormat.of()

@@ -24,6 +24,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
@@ -67,6 +68,8 @@ public final class TlsContext {
 
   private volatile Instant looked;
 
+  private final AtomicInteger generation = new AtomicInteger();
+
   /** The certificates before the last change, for handshakes that had begun with them. */
   private volatile Loaded before;
 
@@ -101,10 +104,15 @@ public final class TlsContext {
    *
    * @param node its id, when it is a node of the cluster
    * @param fingerprint of its certificate
+   * @param keyFingerprint of its public key
    * @param expires when its certificate does
    */
   public record Peer(
-      CertificateName name, Optional<String> node, String fingerprint, Instant expires) {}
+      CertificateName name,
+      Optional<String> node,
+      String fingerprint,
+      String keyFingerprint,
+      Instant expires) {}
 
   private TlsContext(TlsFiles files, Optional<NodeName> self, Clock clock)
       throws CertificateProblem {
@@ -168,12 +176,25 @@ public final class TlsContext {
       Loaded next = load(content);
       before = loaded;
       loaded = next;
+      if (!next.chain().equals(before.chain())) {
+        generation.incrementAndGet();
+      }
       problem = Optional.empty();
       return true;
     } catch (CertificateProblem e) {
       problem = Optional.of(e);
       return false;
     }
+  }
+
+  /**
+   * Counts the replacements of the own certificate. A connection keeps the certificate that it was
+   * made with, so its owner should reconnect when this number changes. At a client this reads the
+   * files again if that is due.
+   */
+  public int generation() {
+    Loaded unused = latest();
+    return generation.get();
   }
 
   /** What a handshake begins with. */
@@ -440,18 +461,27 @@ public final class TlsContext {
   public Optional<Peer> peer(SSLSession session) {
     try {
       Certificate[] shown = session.getPeerCertificates();
-      X509Certificate first = (X509Certificate) shown[0];
-      return CertificateName.of(first)
-          .map(
-              name ->
-                  new Peer(
-                      name,
-                      nodeId(name),
-                      CertificateName.fingerprint(first),
-                      first.getNotAfter().toInstant()));
+      return peer((X509Certificate) shown[0]);
     } catch (SSLPeerUnverifiedException none) {
       return Optional.empty();
     }
+  }
+
+  /** Who this side is to others; empty without a certificate. */
+  public Optional<Peer> own() {
+    return loaded.chain().stream().findFirst().flatMap(this::peer);
+  }
+
+  private Optional<Peer> peer(X509Certificate certificate) {
+    return CertificateName.of(certificate)
+        .map(
+            name ->
+                new Peer(
+                    name,
+                    nodeId(name),
+                    CertificateName.fingerprint(certificate),
+                    CertificateName.keyFingerprint(certificate),
+                    certificate.getNotAfter().toInstant()));
   }
 
   /** The cluster's name, which the names of its nodes and clients begin with; empty at a client. */

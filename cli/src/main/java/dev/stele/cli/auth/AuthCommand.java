@@ -98,9 +98,9 @@ public final class AuthCommand {
       try {
         return work(client);
       } catch (ForbiddenException refused) {
-        throw String.valueOf(refused.getMessage()).contains(" may not ")
-            ? new CliException(
-                Reason.FORBIDDEN, refused.getMessage() + ": that takes the role admin", null)
+        String message = String.valueOf(refused.getMessage());
+        throw message.contains(" may not ")
+            ? new CliException(Reason.FORBIDDEN, message + ": that takes the role admin", null)
             : refused;
       }
     }
@@ -134,6 +134,10 @@ public final class AuthCommand {
       try {
         return await(txn.commit()).succeeded();
       } catch (RefusedException refused) {
+        if (refused instanceof ForbiddenException
+            && String.valueOf(refused.getMessage()).contains(" may not ")) {
+          throw refused;
+        }
         if (refused.reason() == Reason.UNKNOWN_KIND) {
           throw new CliException(
               Reason.UNSAFE_CHANGE,

@@ -175,14 +175,14 @@ final class AuthCommandsTest {
   void whoIsDeniedDoesNothingUntilAllowedAgain() {
     did(NODE, "auth grant admin alice bob");
     assertThat(did("alice", "auth deny bob")).isEqualTo(BOB + " is denied\n");
-    refused("bob", "auth list", "may not");
+    refused("bob", "put desired/a --replicas 1", BOB + " is denied", "stele auth allow");
     assertThat(did("alice", "auth list")).contains("\nDENIED\n" + BOB + "\n");
     refused("alice", "auth deny alice", ALICE + " is you");
     did("alice", "auth allow bob");
     assertThat(did("bob", "auth list")).doesNotContain("DENIED");
 
     assertThat(did("alice", "auth deny bob.crt")).startsWith("sha256:");
-    refused("bob", "auth list", "may not");
+    refused("bob", "auth list", "the certificate of " + BOB + " is denied");
     did("alice", "auth allow bob.crt");
     refused("alice", "auth allow bob", BOB + " is not denied");
   }

@@ -11,9 +11,11 @@ import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,16 +25,22 @@ import org.slf4j.LoggerFactory;
  * and by a count of what the mode {@code observe} lets through. It names callers and keys, and
  * never bodies or credentials.
  *
- * <p>A caller can be refused any number of times, so the same line is logged once a minute.
- * Thread-safe.
+ * <p>A caller can be refused any number of times, so the same line is logged once a minute. Each
+ * caller has its own budget of lines, so that a noisy one hides no other. Thread-safe.
  */
 public final class AccessGuard {
   /** What callers are told whose rights may be gone. */
   public static final String STALE =
       "this node has heard of no leader for too long to know who may still read";
 
-  /** Lines a minute. */
-  static final int LINES_MAX = 200;
+  /** Lines a minute about one caller. */
+  static final int LINES_MAX = 50;
+
+  /** Lines a minute about all callers, beyond which only the first line of a caller is logged. */
+  static final int ALL_LINES_MAX = 1_000;
+
+  /** Callers a minute. Callers with a name and bad credentials are counted apart. */
+  static final int CALLERS_MAX = 2_000;
 
   static final Duration EVERY = Duration.ofMinutes(1);
 
@@ -44,8 +52,8 @@ public final class AccessGuard {
   private final Ticker ticker;
   private final Leadership leadership;
   private final Duration staleAccess;
-  private final Set<String> logged = new TreeSet<>();
-  private long sinceNanos;
+  private final Budget calls;
+  private final Budget credentials;
 
   /**
    * @param staleAccess how long after the last word from a leader this node goes by the permissions
@@ -57,7 +65,8 @@ public final class AccessGuard {
     this.ticker = ticker;
     this.leadership = leadership;
     this.staleAccess = staleAccess;
-    sinceNanos = ticker.nanos();
+    calls = new Budget();
+    credentials = new Budget();
   }
 
   /** How many calls this node has served since its start, though no permission allows them. */
@@ -68,10 +77,11 @@ public final class AccessGuard {
   /**
    * Whether {@code verdict} refuses a call.
    *
+   * @param caller its name
    * @param why for instance {@code alice may not read config/a}. Asked only if the call is not
    *     allowed
    */
-  public boolean refuses(Verdict verdict, Supplier<String> why) {
+  public boolean refuses(Verdict verdict, String caller, Supplier<String> why) {
     if (verdict == Verdict.ALLOWED) {
       return false;
     }
@@ -79,24 +89,30 @@ public final class AccessGuard {
     if (!refused) {
       observed.increment();
     }
-    String reason = why.get();
-    if (isNew(verdict + " " + reason)) {
-      log.atInfo()
-          .addKeyValue("why", reason)
-          .log(refused ? "refused a call" : "mode enforce would refuse a call");
-    }
+    calls.log(caller, refused ? "refused a call" : "mode enforce would refuse a call", why.get());
     return refused;
   }
 
+  /** Logs that a call of {@code caller} was refused because of a denial. */
+  public void denied(String caller, String why) {
+    calls.log(caller, "refused a call", why);
+  }
+
   /**
-   * Tells that a caller was refused because its credential is no good.
+   * Logs that a caller was refused because its credential is no good.
    *
+   * @param source its address, and whose credential it is if that is known
    * @param why with the caller's address, and without the credential
    */
-  public void unrecognised(String why) {
-    if (isNew(why)) {
-      log.atInfo().addKeyValue("why", why).log("refused a credential");
-    }
+  public void unrecognised(String source, String why) {
+    credentials.log(source, "refused a credential", why);
+  }
+
+  /** Logs that a caller at {@code host} was served as if it had presented no JWT. */
+  public void ignored(String host, String why) {
+    observed.increment();
+    credentials.log(
+        host, "ignored a JWT, which will be refused once an issuer is set", host + ": " + why);
   }
 
   /**
@@ -110,7 +126,7 @@ public final class AccessGuard {
             limit ->
                 "%s has %s %s, and %s allows no more"
                     .formatted(caller.name(), has, of.word(), limit))
-        .filter(why -> refuses(rights.beyondLimit(), () -> why));
+        .filter(why -> refuses(rights.beyondLimit(), caller.name(), () -> why));
   }
 
   /**
@@ -121,15 +137,39 @@ public final class AccessGuard {
     Verdict verdict = rights.cluster(Access.WRITE);
     return verdict != Verdict.ALLOWED
         && leadership.standing().contactAgeMillis() > staleAccess.toMillis()
-        && refuses(verdict, () -> STALE);
+        && refuses(verdict, "", () -> STALE);
   }
 
-  private synchronized boolean isNew(String line) {
-    long now = ticker.nanos();
-    if (now - sinceNanos >= EVERY.toNanos()) {
-      logged.clear();
-      sinceNanos = now;
+  /** The lines that were logged in this minute, by caller. */
+  private final class Budget {
+    private final Map<String, Set<String>> logged = new HashMap<>();
+    private int lines;
+    private long sinceNanos = ticker.nanos();
+
+    synchronized void log(String caller, String message, String why) {
+      long now = ticker.nanos();
+      if (now - sinceNanos >= EVERY.toNanos()) {
+        logged.clear();
+        lines = 0;
+        sinceNanos = now;
+      }
+      Set<String> own = logged.get(caller);
+      if (own == null && logged.size() < CALLERS_MAX) {
+        own = new HashSet<>();
+        logged.put(caller, own);
+      }
+      boolean hasRoom =
+          own != null && (own.isEmpty() || (own.size() < LINES_MAX && lines < ALL_LINES_MAX));
+      if (own != null && hasRoom && own.add(message + why)) {
+        lines++;
+        boolean isLast = own.size() == LINES_MAX;
+        log.atInfo()
+            .addKeyValue("why", why)
+            .log(
+                isLast
+                    ? message + "; no more of this caller's are logged in this minute"
+                    : message);
+      }
     }
-    return logged.size() < LINES_MAX && logged.add(line);
   }
 }

@@ -66,8 +66,13 @@ public final class NodeTls {
     return isNew;
   }
 
-  /** Another number than before when {@link #to} may have another answer. */
+  /** Counts the replacements of this node's certificate. Older connections still present theirs. */
+  public int generation() {
+    return context.isEmpty() ? 0 : context.get().generation();
+  }
+
+  /** Another number than before when {@link #to} or {@link #generation} may have another answer. */
   public int changes() {
-    return changes.get();
+    return changes.get() + generation();
   }
 }

@@ -18,9 +18,15 @@ import java.util.Optional;
  * @param fingerprint SHA-256 of the certificate or the token in hexadecimal; empty without one
  * @param groups further names that the caller's JWT gives it
  * @param issuedAtMillis when that was issued, since 1970; 0 without one
+ * @param publicKey SHA-256 of the certificate's public key in hexadecimal; empty without one
  */
 public record Caller(
-    String name, Kind kind, String fingerprint, List<String> groups, long issuedAtMillis) {
+    String name,
+    Kind kind,
+    String fingerprint,
+    List<String> groups,
+    long issuedAtMillis,
+    String publicKey) {
   /** Whoever shows nothing that tells who it is. */
   public static final Caller ANONYMOUS = new Caller("anonymous", Kind.ANONYMOUS, "");
 
@@ -43,6 +49,17 @@ public record Caller(
     this(name, kind, fingerprint, List.of(), 0);
   }
 
+  /** A caller whose public key is not known. */
+  public Caller(
+      String name, Kind kind, String fingerprint, List<String> groups, long issuedAtMillis) {
+    this(name, kind, fingerprint, groups, issuedAtMillis, "");
+  }
+
+  /** The same caller with this SHA-256 of its public key. */
+  public Caller withPublicKey(String sha256) {
+    return new Caller(name, kind, fingerprint, groups, issuedAtMillis, sha256);
+  }
+
   /** The node {@code id}, which has proved to know the cluster's secret. */
   public static Caller nodeWithSecret(String id) {
     return new Caller("node:" + id, Kind.NODE, "");
@@ -56,10 +73,13 @@ public record Caller(
           case CLIENT -> Principal.Kind.CLIENT;
           case ANONYMOUS -> Principal.Kind.ANONYMOUS;
         };
-    return new Principal(name, known, fingerprint, groups, issuedAtMillis);
+    return new Principal(name, known, fingerprint, groups, issuedAtMillis, publicKey);
   }
 
-  /** Encodes it for the metadata of a call, in ASCII. */
+  /**
+   * Encodes it for the metadata of a call, in ASCII. The public key is left out, because nodes of
+   * earlier releases would misread it.
+   */
   public String text() {
     StringBuilder text = new StringBuilder(kind.name());
     text.append(' ').append(URLEncoder.encode(name, StandardCharsets.UTF_8));

@@ -134,7 +134,7 @@ final class LatestView implements View {
   }
 
   @Override
-  public Rights rights(Principal caller) {
+  public Rights granted(Principal caller) {
     if (rights.size() >= RIGHTS_MAX) {
       rights.clear();
     }

@@ -81,15 +81,15 @@ final class WatchRights {
     try (StateStore.Snapshot snapshot = store.snapshot()) {
       Rights now = snapshot.rights(caller);
       for (KeyRange range : ranges) {
-        String why = why("read all of the range from '" + range.from() + "'");
-        if (accesses.refuses(now.range(Access.READ, range), () -> why)) {
+        String why = why(now, "read all of the range from '" + range.from() + "'");
+        if (accesses.refuses(now.range(Access.READ, range), caller.name(), () -> why)) {
           return refusal("create.selector", why);
         }
       }
       if (watcher.isPresent()) {
         String name = watcher.get().name();
-        String why = why("report as watcher " + name);
-        if (accesses.refuses(now.watcher(Access.WRITE, name), () -> why)) {
+        String why = why(now, "report as watcher " + name);
+        if (accesses.refuses(now.watcher(Access.WRITE, name), caller.name(), () -> why)) {
           return refusal("create.watcher", why);
         }
       }
@@ -99,8 +99,8 @@ final class WatchRights {
     }
   }
 
-  private String why(String what) {
-    return caller.name() + " may not " + what;
+  private String why(Rights now, String what) {
+    return now.explain(caller.name() + " may not " + what);
   }
 
   private static Optional<WatchError> refusal(String field, String why) {

@@ -15,7 +15,9 @@ import dev.stele.server.wire.call.LimitInterceptor;
 import dev.stele.server.wire.call.MetricsInterceptor;
 import dev.stele.server.wire.call.MetricsInterceptor.CallTimes;
 import dev.stele.server.wire.call.NetworkInterceptor;
+import dev.stele.server.wire.call.Revocations;
 import dev.stele.server.wire.call.ServerThreads.EventLoops;
+import dev.stele.server.wire.call.TokenCallers;
 import dev.stele.server.wire.route.ServerContext;
 import dev.stele.server.wire.service.NodeStatusReader.PeerDisks;
 import dev.stele.server.wire.service.WatcherReports.AppliedMetrics;
@@ -30,6 +32,7 @@ import io.grpc.netty.shaded.io.netty.channel.WriteBufferWaterMark;
 import io.grpc.protobuf.services.HealthStatusManager;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -77,6 +80,7 @@ public final class ApiServer implements AutoCloseable {
   private static final Duration HEALTH_EVERY = Duration.ofMillis(500);
   private static final Duration CALLS_SWEEP_EVERY = Duration.ofMillis(500);
   private static final Duration WATCHERS_SWEEP_EVERY = Duration.ofSeconds(1);
+  private static final Duration REVOCATIONS_SWEEP_EVERY = Duration.ofMillis(200);
   private static final Duration KEEP_ALIVES_SWEEP_EVERY = Duration.ofMillis(100);
 
   private final ApiSettings settings;
@@ -111,7 +115,12 @@ public final class ApiServer implements AutoCloseable {
     appliedMetrics =
         new AppliedMetrics(
             context.meters(), context.namedWatchers(), () -> context.store().meta().revision());
-    server = server(context, network, times);
+    TokenCallers tokens = context.tokenCallers(connections.cryptography());
+    Revocations revocations =
+        new Revocations(
+            context.store(), context.accesses(), tokens, connections, Clock.systemUTC());
+    server = server(context, network, times, tokens, revocations);
+    every(REVOCATIONS_SWEEP_EVERY, revocations::sweep);
     every(HEALTH_EVERY, this::showHealth);
     every(CALLS_SWEEP_EVERY, this::sweepCalls);
     every(WATCHERS_SWEEP_EVERY, () -> sweepWatchers(context.namedWatchers()));
@@ -153,7 +162,12 @@ public final class ApiServer implements AutoCloseable {
     return api;
   }
 
-  private Server server(ServerContext context, Network network, CallTimes times) {
+  private Server server(
+      ServerContext context,
+      Network network,
+      CallTimes times,
+      TokenCallers tokens,
+      Revocations revocations) {
     NettyServerBuilder builder =
         NettyServerBuilder.forAddress(new InetSocketAddress(settings.host(), settings.port()))
             .bossEventLoopGroup(loops.group())
@@ -184,7 +198,8 @@ public final class ApiServer implements AutoCloseable {
                     context.store(),
                     context.readIndex(),
                     context.accesses(),
-                    context.tokenCallers(connections.cryptography()),
+                    tokens,
+                    revocations,
                     context.ticker()))
             .intercept(new MetricsInterceptor(times, context.ticker()));
     if (network != Network.REAL) {

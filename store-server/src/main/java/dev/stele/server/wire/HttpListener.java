@@ -4,8 +4,8 @@ package dev.stele.server.wire;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Rights.Access;
-import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
 import dev.stele.server.port.Caller;
@@ -258,12 +258,12 @@ public final class HttpListener implements AutoCloseable {
         return Optional.empty();
       }
       Principal caller = visitor.caller().principal();
-      Verdict verdict;
+      Rights rights;
       try (StateStore.Snapshot snapshot = context.store().snapshot()) {
-        verdict = snapshot.rights(caller).cluster(Access.READ);
+        rights = snapshot.rights(caller);
       }
-      String why = caller.name() + " may not read the cluster";
-      return context.accesses().refuses(verdict, () -> why)
+      String why = rights.explain(caller.name() + " may not read the cluster");
+      return context.accesses().refuses(rights.cluster(Access.READ), caller.name(), () -> why)
           ? Optional.of(Page.text(403, why))
           : Optional.empty();
     }

@@ -42,14 +42,15 @@ record HttpVisitors(Optional<TlsContext> tls, TokenCallers tokens, Ticker ticker
     }
     return tokens
         .caller(token, channel.remoteAddress(), ticker.nanos() + PATIENCE.toNanos())
-        .thenApply(shown -> visitor(shown, isLocal));
+        .thenApply(shown -> visitor(shown, channel, isLocal));
   }
 
-  private static Visitor visitor(TokenCallers.Shown shown, boolean isLocal) {
-    return shown instanceof TokenCallers.Known known
-        ? new Visitor(known.caller(), isLocal)
-        : new Visitor(
-            Caller.ANONYMOUS, isLocal, Optional.of(((TokenCallers.Refused) shown).failure()));
+  private Visitor visitor(TokenCallers.Shown shown, Channel channel, boolean isLocal) {
+    if (shown instanceof TokenCallers.Refused refused) {
+      return new Visitor(Caller.ANONYMOUS, isLocal, Optional.of(refused.failure()));
+    }
+    return new Visitor(
+        shown instanceof TokenCallers.Known known ? known.caller() : certified(channel), isLocal);
   }
 
   private Caller certified(Channel channel) {

@@ -53,9 +53,9 @@ final class AccessGuardTest {
 
   @Test
   void onlyWhatIsEnforcedIsRefused() {
-    assertThat(accesses.refuses(Verdict.ALLOWED, () -> "nobody asks")).isFalse();
-    assertThat(accesses.refuses(Verdict.OBSERVED, () -> "a may not")).isFalse();
-    assertThat(accesses.refuses(Verdict.REFUSED, () -> "a may not")).isTrue();
+    assertThat(accesses.refuses(Verdict.ALLOWED, "a", () -> "nobody asks")).isFalse();
+    assertThat(accesses.refuses(Verdict.OBSERVED, "a", () -> "a may not")).isFalse();
+    assertThat(accesses.refuses(Verdict.REFUSED, "a", () -> "a may not")).isTrue();
     assertThat(meters.counter("stele.auth.observed").count()).isEqualTo(1);
     assertThat(lines.list).hasSize(2);
   }
@@ -63,17 +63,44 @@ final class AccessGuardTest {
   @Test
   void whoRepeatsItselfDoesNotFillTheLog() {
     for (int call = 0; call < 3; call++) {
-      accesses.refuses(Verdict.REFUSED, () -> "a may not");
+      accesses.refuses(Verdict.REFUSED, "a", () -> "a may not");
     }
     assertThat(lines.list).hasSize(1);
-    for (int caller = 0; caller < 2 * AccessGuard.LINES_MAX; caller++) {
-      String why = caller + " may not";
-      accesses.refuses(Verdict.REFUSED, () -> why);
-    }
+    refuseManyKeys("a");
     assertThat(lines.list).hasSize(AccessGuard.LINES_MAX);
+    assertThat(last().getMessage()).contains("no more of this caller's are logged");
     nanos.addAndGet(AccessGuard.EVERY.toNanos());
-    accesses.refuses(Verdict.REFUSED, () -> "a may not");
+    accesses.refuses(Verdict.REFUSED, "a", () -> "a may not");
     assertThat(lines.list).hasSize(AccessGuard.LINES_MAX + 1);
+  }
+
+  @Test
+  void noisyCallersAndBadCredentialsHideNoOtherCaller() {
+    for (int noisy = 0; noisy < 2 * AccessGuard.ALL_LINES_MAX / AccessGuard.LINES_MAX; noisy++) {
+      refuseManyKeys("noisy" + noisy);
+    }
+    assertThat(lines.list).hasSizeLessThan(AccessGuard.ALL_LINES_MAX + AccessGuard.LINES_MAX);
+    for (int host = 0; host < 2 * AccessGuard.CALLERS_MAX; host++) {
+      accesses.unrecognised("host" + host, "nobody has this token");
+    }
+    assertThat(lines.list)
+        .filteredOn(line -> line.getMessage().equals("refused a credential"))
+        .hasSize(AccessGuard.CALLERS_MAX);
+
+    accesses.refuses(Verdict.OBSERVED, "nightly", () -> "nightly may not");
+
+    assertThat(last().getKeyValuePairs().get(0).value).isEqualTo("nightly may not");
+  }
+
+  private void refuseManyKeys(String caller) {
+    for (int key = 0; key < 2 * AccessGuard.LINES_MAX; key++) {
+      String why = caller + " may not read " + key;
+      accesses.refuses(Verdict.REFUSED, caller, () -> why);
+    }
+  }
+
+  private ILoggingEvent last() {
+    return lines.list.get(lines.list.size() - 1);
   }
 
   @Test

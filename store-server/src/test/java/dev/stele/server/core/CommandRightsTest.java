@@ -345,6 +345,39 @@ final class CommandRightsTest {
   }
 
   @Test
+  void fromLevel4OnTheLogRefusesDeniedCallersAndKeysInEveryMode() {
+    String key = "cd".repeat(32);
+    Principal bob = new Principal("bob", Kind.CLIENT, "ab".repeat(32)).withPublicKey(key);
+    for (String mode : List.of("open", "observe")) {
+      form(3);
+      decide(
+          permission("mode", mode),
+          permission("deny/alice", "alice"),
+          permission("deny/key", "key-sha256:" + key));
+      for (Principal caller : List.of(ALICE, bob)) {
+        Command write = CallerCommand.of(caller, put("config/a", ""), store.meta());
+        assertThat(((CallerCommand) write).caller().publicKey()).isEmpty();
+        assertThat(decide(write).get(0)).isInstanceOf(Put.Written.class);
+      }
+      decide(new CallerCommand(NODE, new RaiseFeatureLevel(4)));
+      assertThat(
+              decide(
+                  CallerCommand.of(ALICE, put("config/a", ""), store.meta()),
+                  CallerCommand.of(bob, put("config/a", ""), store.meta())))
+          .map(result -> ((Refusal) result).message())
+          .containsExactly("alice is denied", "the key of the certificate of bob is denied");
+    }
+  }
+
+  @Test
+  void atLevel3TheLogRefusesADeniedCallerWithTheReleasedText() {
+    form(3);
+    decide(permission("mode", "enforce"), permission("deny/alice", "alice"));
+    Refusal refusal = (Refusal) decide(new CallerCommand(ALICE, put("config/a", ""))).get(0);
+    assertThat(refusal.message()).isEqualTo("alice may not write config/a");
+  }
+
+  @Test
   void beforeItsLevelTheKindIsOneThatUsersMakeAndThenItHasToGo() {
     form(2);
     Command policy =

@@ -65,9 +65,12 @@ final class RevocationsTest {
     for (int i = 0; i < 300; i++) {
       commands.add(random.nextInt(3) == 0 ? permission(random) : write(random));
     }
+    int level = 3 + random.nextInt(2);
     List<Change> history = new ArrayList<>();
-    long hash = run(commands, random, history);
-    assertThat(run(commands, random, new ArrayList<>())).as("in other entries").isEqualTo(hash);
+    long hash = run(level, commands, random, history);
+    assertThat(run(level, commands, random, new ArrayList<>()))
+        .as("in other entries")
+        .isEqualTo(hash);
 
     Permissions now = Permissions.NONE;
     Permissions before = now;
@@ -82,7 +85,7 @@ final class RevocationsTest {
         now = now.after(change.row());
       } else {
         Principal caller = new Principal(change.by(), Kind.CLIENT, "");
-        assertThat(before.of(caller).key(Access.WRITE, change.key()))
+        assertThat(before.of(caller).inLogAt(level).key(Access.WRITE, change.key()))
             .as("%s by %s at %s", change.key(), change.by(), change.at())
             .isNotEqualTo(Verdict.REFUSED);
       }
@@ -90,9 +93,9 @@ final class RevocationsTest {
   }
 
   /** Decides the commands in entries of any length, and returns the hash of the last state. */
-  private static long run(List<Command> commands, Random random, List<Change> history) {
+  private static long run(int level, List<Command> commands, Random random, List<Change> history) {
     try (MapStateStore store = new MapStateStore()) {
-      Command form = new FormCluster(new ClusterIdentity("c", 0), 3, new TreeMap<>());
+      Command form = new FormCluster(new ClusterIdentity("c", 0), level, new TreeMap<>());
       store.commit(
           new LogPosition(1, 0),
           EntryApplier.decide(store.latest(), STAMP, List.of(form)).effects());

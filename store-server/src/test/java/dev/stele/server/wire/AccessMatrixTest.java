@@ -104,7 +104,7 @@ final class AccessMatrixTest {
     if (needs == Needs.TO_BE_A_NODE || needs == Needs.TO_HAVE_BEEN_A_NODE) {
       return UNAUTHENTICATED;
     }
-    return enforced ? FORBIDDEN : SERVED;
+    return enforced || identity == Identity.DENIED ? FORBIDDEN : SERVED;
   }
 
   @Test

@@ -155,7 +155,7 @@ final class CallRightsTest {
   }
 
   @Test
-  void onlyAdministratorsReadPermissionsInAnyMode() {
+  void whereRulesAreEnforcedReadingEverythingLeavesOutThePermissions() {
     Message role =
         GetRequest.newBuilder().setKey(ByteString.copyFromUtf8("stele-auth/role/all")).build();
     Message all =
@@ -165,8 +165,10 @@ final class CallRightsTest {
       for (Read read :
           List.of(
               new Read(FactsGrpc.getGetMethod(), role), new Read(FactsGrpc.getListMethod(), all))) {
-        assertThat(call(read, client("all")).code()).isEqualTo(Code.PERMISSION_DENIED);
-        assertThat(call(read, Caller.ANONYMOUS).code()).isEqualTo(Code.PERMISSION_DENIED);
+        // A full backup reads them, and works for everybody until rules are enforced.
+        Code expected = mode.equals("enforce") ? Code.PERMISSION_DENIED : Code.OK;
+        assertThat(call(read, client("all")).code()).isEqualTo(expected);
+        assertThat(call(read, Caller.ANONYMOUS).code()).isEqualTo(expected);
         assertThat(call(read, client("admin")).bytes()).contains("read /");
       }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.transport;
 
+import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.transport.CallPipeline.TransportThread;
 import dev.stele.proto.v1.PipelineGrpc;
@@ -72,9 +73,23 @@ public final class EndpointConnection {
     return address;
   }
 
-  /** Another number than before if the client calls as somebody else from now on. */
+  /** Another number than before if the client has another certificate or token. */
   int identity() {
     return factory.identity();
+  }
+
+  /**
+   * Whether a node refused credentials that the client has replaced since. The files are read again
+   * first: operators deny the old certificate right after they have written the new one.
+   *
+   * @param identity with which the call was made
+   */
+  boolean hasReplaced(int identity, CallFailure failure) {
+    if (!(failure.exception() instanceof ForbiddenException)) {
+      return false;
+    }
+    factory.reloadCredentials();
+    return factory.identity() != identity;
   }
 
   /** Whether calls can go together. Once they can, they always can. */
@@ -99,6 +114,8 @@ public final class EndpointConnection {
 
   /** Sends a call: together with others if its method allows it, otherwise alone. */
   public <Q, A> void send(OutgoingCall<Q, A> call, long timeoutNanos) {
+    call.sentBy = this;
+    call.identity = factory.identity();
     if (call.codec != null) {
       CallPipeline pipeline = open().pipeline();
       call.pipeline = pipeline;
@@ -307,6 +324,9 @@ public final class EndpointConnection {
     default int identity() {
       return 0;
     }
+
+    /** Reads the files with the certificates now. */
+    default void reloadCredentials() {}
 
     /**
      * Whether calls can go together, over one stream of such a connection. Once this is so, all

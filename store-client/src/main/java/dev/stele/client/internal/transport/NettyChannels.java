@@ -61,6 +61,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   }
 
   private final Duration connectTimeout;
+  private final Optional<TlsContext> certificates;
   private final Optional<SslContext> tls;
   private final Optional<TokenSource> token;
   private final Part<EventLoops> loops;
@@ -81,6 +82,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
       Optional<TokenSource> token) {
     this.token = tls.isEmpty() ? Optional.empty() : token;
     this.tls = tls.isEmpty() ? Optional.empty() : Optional.of(ssl(tls.get()));
+    this.certificates = tls;
     this.connectTimeout = connectTimeout;
     this.loops = new Part<>(() -> new EventLoops(threadName, threads), EventLoops::close);
   }
@@ -140,7 +142,13 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
 
   @Override
   public int identity() {
-    return token.isEmpty() ? 0 : token.get().number();
+    return (token.isEmpty() ? 0 : token.get().number())
+        + (certificates.isEmpty() ? 0 : certificates.get().generation());
+  }
+
+  @Override
+  public void reloadCredentials() {
+    certificates.ifPresent(TlsContext::refresh);
   }
 
   /** Ends the threads. Call this after all connections are closed. */

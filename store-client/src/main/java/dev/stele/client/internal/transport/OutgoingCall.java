@@ -33,6 +33,10 @@ public abstract class OutgoingCall<Q, A> {
   @Nullable CallPipeline pipeline;
   volatile boolean started;
 
+  // Set before the call is sent.
+  @Nullable EndpointConnection sentBy;
+  int identity;
+
   // Of the pipeline. Behind this call in its SubmitQueue:
   @Nullable OutgoingCall<?, ?> next;
   // Of the transport thread, once the call is in its pipeline.
@@ -107,11 +111,17 @@ public abstract class OutgoingCall<Q, A> {
     if (outcome == codec().outcome()) {
       answered(shared, codec().answer().apply(answer));
     } else if (outcome == OutcomeCase.REFUSED) {
-      failed(Parser.read(answer.getRefused(), changes, endpoint));
+      fail(Parser.read(answer.getRefused(), changes, endpoint));
     } else {
       Status other = Status.INTERNAL.withDescription("an answer of another kind: " + outcome);
       ended(other, new Metadata(), true, true);
     }
+  }
+
+  /** A refused call has changed nothing, so it may be made again with newer credentials. */
+  private void fail(CallFailure failure) {
+    boolean again = sentBy != null && sentBy.hasReplaced(identity, failure);
+    failed(again ? new CallFailure(failure.exception(), true, false, "", 0) : failure);
   }
 
   private PipelineCodec<Q, A> codec() {
@@ -124,7 +134,7 @@ public abstract class OutgoingCall<Q, A> {
 
   /** The node, or the transport, ended the gRPC call that carried this request alone. */
   final void ended(Status status, Metadata trailers, boolean sent) {
-    failed(Parser.read(status, trailers, changes, sent, endpoint));
+    fail(Parser.read(status, trailers, changes, sent, endpoint));
   }
 
   /**
@@ -136,7 +146,7 @@ public abstract class OutgoingCall<Q, A> {
    *     stream says nothing of what became of this request
    */
   void ended(Status status, Metadata trailers, boolean sent, boolean served) {
-    failed(Parser.readEnd(status, trailers, changes, sent, served, endpoint));
+    fail(Parser.readEnd(status, trailers, changes, sent, served, endpoint));
   }
 
   /**

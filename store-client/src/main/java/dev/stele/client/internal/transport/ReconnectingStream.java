@@ -276,19 +276,30 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
       Status failure =
           status.isOk() ? Status.UNAVAILABLE.withDescription("the node ended the stream") : status;
       stream.execute(
-          () ->
-              stream.broken(this, Parser.read(failure, trailers, false, true, endpoint.address())));
+          () -> {
+            CallFailure read = Parser.read(failure, trailers, false, true, endpoint.address());
+            boolean replaced = isCurrent() && endpoint.hasReplaced(identity, read);
+            stream.broken(this, replaced ? outdated() : read);
+          });
     }
 
-    /** Goes on with the next call if the client has another token by now. Tells whether it does. */
+    /** Continues with the next call if the client has new credentials. Returns whether it does. */
     public boolean isOutdated() {
       if (endpoint.identity() == identity) {
         return false;
       }
-      SteleException reason =
-          new UnavailableException(Reason.NO_QUORUM, "the client has another token", null, null);
-      stream.broken(this, new CallFailure(reason, true, false, "", 0));
+      stream.broken(this, outdated());
       return true;
+    }
+
+    private static CallFailure outdated() {
+      SteleException reason =
+          new UnavailableException(
+              Reason.NO_QUORUM,
+              "the client reconnects with a new certificate or token",
+              null,
+              null);
+      return new CallFailure(reason, true, false, "", 0);
     }
 
     /** The node has said nothing for too long. */

@@ -51,6 +51,7 @@ public final class StartingChannels implements ChannelFactory, AutoCloseable {
   private @Nullable BoundChannel connected;
 
   private String connectedTo = "";
+  private int connectedAs;
 
   private boolean closed;
 
@@ -86,6 +87,11 @@ public final class StartingChannels implements ChannelFactory, AutoCloseable {
     return lasting.identity();
   }
 
+  @Override
+  public void reloadCredentials() {
+    lasting.reloadCredentials();
+  }
+
   /** Whether calls use Netty by now. */
   @Override
   public boolean isPipelined() {
@@ -108,8 +114,9 @@ public final class StartingChannels implements ChannelFactory, AutoCloseable {
   private void load() {
     try {
       String to = String.valueOf(endpoint);
+      int identity = identity();
       BoundChannel made = lasting.open(to);
-      keep(made, to);
+      keep(made, to, identity);
       exchangeNothing(made.channel());
     } finally {
       lasts = true;
@@ -141,17 +148,18 @@ public final class StartingChannels implements ChannelFactory, AutoCloseable {
     }
   }
 
-  private synchronized void keep(BoundChannel made, String to) {
+  private synchronized void keep(BoundChannel made, String to, int identity) {
     if (closed) {
       made.channel().shutdownNow();
     } else {
       connected = made;
       connectedTo = to;
+      connectedAs = identity;
     }
   }
 
   private synchronized @Nullable BoundChannel take(String to) {
-    BoundChannel there = to.equals(connectedTo) ? connected : null;
+    BoundChannel there = to.equals(connectedTo) && connectedAs == identity() ? connected : null;
     if (there != null) {
       connected = null;
     }

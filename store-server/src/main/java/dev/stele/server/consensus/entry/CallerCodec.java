@@ -33,7 +33,9 @@ import java.util.Optional;
  * does not know, and not damage. Field 1 is the format. Field 4 has the callers in the encoding of
  * the core: their number, the kind, name and credential of each, and for each command the place of
  * its caller, from 1, or 0 if it has none. A caller with a JWT has its own kind, and then the time
- * and the groups of the JWT too. Field 5 is the entry of format 1.
+ * and the groups of the JWT too. From feature level 4 on, the credential of a caller with a
+ * certificate is followed by a space and the hash of its public key. Field 5 is the entry of format
+ * 1.
  */
 final class CallerCodec {
   private static final int FORMAT = 2;
@@ -48,6 +50,9 @@ final class CallerCodec {
 
   /** The number of clients with a JWT. */
   private static final int WITH_JWT = 4;
+
+  /** The length of a SHA-256 in hexadecimal. */
+  private static final int HASH_CHARS = 64;
 
   private CallerCodec() {}
 
@@ -99,7 +104,10 @@ final class CallerCodec {
       boolean hasJwt = caller.kind() == Kind.CLIENT && caller.issuedAtMillis() != 0;
       out.putByte(hasJwt ? WITH_JWT : KINDS.indexOf(caller.kind()));
       out.putText(caller.name());
-      out.putText(caller.credential());
+      out.putText(
+          caller.publicKey().isEmpty()
+              ? caller.credential()
+              : caller.credential() + " " + caller.publicKey());
       if (hasJwt) {
         out.putVarint(caller.issuedAtMillis());
         out.putVarint(caller.groups().size());
@@ -148,11 +156,16 @@ final class CallerCodec {
     if (kind > WITH_JWT) {
       throw new MalformedException("a caller is of kind " + kind);
     }
-    if (kind < WITH_JWT) {
-      return new Principal(in.readText(), KINDS.get(kind), in.readText());
-    }
     String name = in.readText();
     String credential = in.readText();
+    if (kind < WITH_JWT) {
+      boolean hasKey =
+          credential.length() == 2 * HASH_CHARS + 1 && credential.charAt(HASH_CHARS) == ' ';
+      return hasKey
+          ? new Principal(name, KINDS.get(kind), credential.substring(0, HASH_CHARS))
+              .withPublicKey(credential.substring(HASH_CHARS + 1))
+          : new Principal(name, KINDS.get(kind), credential);
+    }
     long issuedAtMillis = in.readVarint();
     List<String> groups = new ArrayList<>();
     for (int left = in.readSize(); left > 0; left--) {

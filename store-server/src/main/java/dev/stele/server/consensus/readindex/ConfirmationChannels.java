@@ -123,7 +123,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
     }
     Map<String, PeerLink> before = links;
     links = Map.copyOf(next);
-    before.values().stream().filter(link -> !next.containsValue(link)).forEach(PeerLink::drop);
+    before.values().stream().filter(link -> !next.containsValue(link)).forEach(PeerLink::retire);
   }
 
   @Override
@@ -245,6 +245,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
 
     private final String target;
     private final boolean secured;
+    private final int generation;
     private final Ticker ticker;
     private final ManagedChannel channel;
     private final PeerStub stub;
@@ -253,6 +254,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
     PeerLink(NodeAddress node, NodeTls tls, ClientInterceptor headers, Ticker ticker) {
       this.target = node.api();
       this.secured = tls.to(node.api()).isPresent();
+      this.generation = tls.generation();
       this.ticker = ticker;
       lastReconnectNanos = new AtomicLong(ticker.nanos() - RECONNECT_NANOS);
       // Answers are handled on the thread that reads them: handing them over would cost more.
@@ -274,7 +276,9 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
 
     /** Whether it leads to {@code node}, in the way in which that is called now. */
     boolean fits(NodeAddress node, NodeTls tls) {
-      return target.equals(node.api()) && secured == tls.to(node.api()).isPresent();
+      return target.equals(node.api())
+          && secured == tls.to(node.api()).isPresent()
+          && generation == tls.generation();
     }
 
     /** Calls the peer; the future completes exceptionally when there is no answer in time. */
@@ -302,6 +306,11 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
       if (now - last >= RECONNECT_NANOS && lastReconnectNanos.compareAndSet(last, now)) {
         channel.resetConnectBackoff();
       }
+    }
+
+    /** Closes the connection when the calls in flight have ended, which all have deadlines. */
+    void retire() {
+      channel.shutdown();
     }
 
     /** Closes the connection without waiting. */

@@ -201,12 +201,11 @@ sealed interface AuthRecord {
    * {@code SUBJECT}, or {@code SUBJECT issued before MILLIS} for the JWTs from before a time.
    *
    * @param subject the name of a caller or of a group, or {@code sha256:} and the hash of a
-   *     certificate or token
+   *     certificate or token, or {@code key-sha256:} and the hash of a public key
    * @param issuedBeforeMillis since 1970; {@link Long#MAX_VALUE} if all that the subject shows is
    *     denied. It is compared with the time in the JWT, and with no clock
    */
   record Denial(String subject, long issuedBeforeMillis) implements AuthRecord {
-    static final String CERTIFICATE = "sha256:";
     private static final String BEFORE = " issued before ";
 
     static Denial parse(Bytes body) throws MalformedException {
@@ -226,8 +225,8 @@ sealed interface AuthRecord {
     }
 
     private static String subject(String line) throws MalformedException {
-      return line.startsWith(CERTIFICATE)
-          ? CERTIFICATE + sha256(line.substring(CERTIFICATE.length()))
+      return line.startsWith(Permissions.CERTIFICATE)
+          ? Permissions.CERTIFICATE + sha256(line.substring(Permissions.CERTIFICATE.length()))
           : text(line);
     }
   }

@@ -7,6 +7,15 @@ import java.util.List;
 
 /** A role in a form that answers quickly. */
 record CompiledRole(CompiledRole.Reach read, CompiledRole.Reach write) {
+  /** The built-in role {@code backup}. It may also read the permissions, which no rule can say. */
+  static final CompiledRole BACKUP =
+      of(
+          new Role(
+              List.of(
+                  new Rule(Access.READ, "/"),
+                  new Rule(Access.READ, "cluster"),
+                  new Rule(Access.WRITE, "lease/snapshots/"))));
+
   static CompiledRole of(Role role) {
     return new CompiledRole(Reach.of(role, Access.READ), Reach.of(role, Access.WRITE));
   }

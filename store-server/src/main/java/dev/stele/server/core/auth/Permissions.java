@@ -37,7 +37,7 @@ public final class Permissions {
           RecordIndex.by(denial -> List.of(denial.subject())),
           Mode.OPEN);
 
-  /** The keys of these facts. Only callers with the role {@link #ADMIN} read or write them. */
+  /** The keys of these facts. Only callers with the role {@link #ADMIN} write them. */
   public static final KeyRange KEYS = KeyRange.prefix(Bytes.utf8(KindNames.AUTH + "/"));
 
   /** The fact that says what happens to a call that no rule allows. */
@@ -51,6 +51,15 @@ public final class Permissions {
 
   /** The role that may do everything. Nobody can define it differently. */
   public static final String ADMIN = "admin";
+
+  /** The role that may take full backups. A fact that defines a role of this name replaces it. */
+  public static final String BACKUP = "backup";
+
+  /** How the denial of one certificate or token begins. Its SHA-256 follows. */
+  public static final String CERTIFICATE = "sha256:";
+
+  /** How the denial of all certificates for a public key begins. The key's SHA-256 follows. */
+  public static final String PUBLIC_KEY = "key-sha256:";
 
   private final PersistentMap<CompiledRole> roles;
   private final RecordIndex<Grant> grants;
@@ -203,18 +212,26 @@ public final class Permissions {
     return Optional.of(new Violation(field, message));
   }
 
-  /** What {@code caller} may do. Ask once for all that a caller does at one moment. */
+  /**
+   * What {@code caller} may do at the highest feature level. Ask once for all that a caller does at
+   * one moment.
+   */
   public Rights of(Principal caller) {
     if (caller.kind() == Kind.STORE) {
-      return new Rights(mode, true, List.of());
+      return Rights.ofAdmin(mode);
     }
-    if (isDenied(caller) || !hasValidCredential(caller)) {
-      return new Rights(mode, false, List.of());
+    Optional<String> denial = denial(caller);
+    if (denial.isPresent()) {
+      return Rights.ofExcluded(mode, denial.get());
+    }
+    if (!hasValidCredential(caller)) {
+      return Rights.ofExcluded(mode, "the token of " + caller.name() + " is no longer valid");
     }
     if (caller.kind() == Kind.NODE) {
-      return new Rights(mode, true, List.of());
+      return Rights.ofAdmin(mode);
     }
     boolean admin = false;
+    boolean backup = false;
     List<CompiledRole> held = new ArrayList<>();
     Map<CallerLimit.Of, CallerLimit> limits = new EnumMap<>(CallerLimit.Of.class);
     List<String> found = new ArrayList<>(grantsFor(caller.name()));
@@ -228,10 +245,11 @@ public final class Permissions {
                   limits.merge(of, new CallerLimit(of, most, name), CallerLimit::orGreater));
       for (String role : grant.roles()) {
         admin |= role.equals(ADMIN);
+        backup |= role.equals(BACKUP) && roles.get(role).isEmpty();
         roles.get(role).filter(reach -> !held.contains(reach)).ifPresent(held::add);
       }
     }
-    return new Rights(mode, admin, held, limits);
+    return Rights.of(mode, admin, backup, held, limits);
   }
 
   /** Whether rules are enforced that {@code caller} could not change back. */
@@ -241,10 +259,29 @@ public final class Permissions {
 
   /** Whether {@code caller} may do nothing any more, whatever else is said of it. */
   public boolean isDenied(Principal caller) {
-    return denials.size() > 0
-        && (isDenied(caller, caller.name())
-            || isDenied(caller, Denial.CERTIFICATE + caller.credential())
-            || caller.groups().stream().anyMatch(group -> isDenied(caller, group)));
+    return denial(caller).isPresent();
+  }
+
+  /** What is denied of {@code caller}, as a sentence. Empty if nothing is. */
+  public Optional<String> denial(Principal caller) {
+    if (denials.size() == 0) {
+      return Optional.empty();
+    }
+    String name = caller.name();
+    if (isDenied(caller, name)) {
+      return Optional.of(name + " is denied");
+    }
+    if (isDenied(caller, CERTIFICATE + caller.credential())) {
+      boolean isToken = name.startsWith(Principal.TOKEN) || name.startsWith(Principal.JWT);
+      return Optional.of((isToken ? "the token of " : "the certificate of ") + name + " is denied");
+    }
+    if (!caller.publicKey().isEmpty() && isDenied(caller, PUBLIC_KEY + caller.publicKey())) {
+      return Optional.of("the key of the certificate of " + name + " is denied");
+    }
+    return caller.groups().stream()
+        .filter(group -> isDenied(caller, group))
+        .findFirst()
+        .map(group -> "the group " + group + " of " + name + " is denied");
   }
 
   private boolean isDenied(Principal caller, String subject) {
@@ -276,6 +313,11 @@ public final class Permissions {
     return tokens.containing(sha256).stream()
         .findFirst()
         .map(name -> new TokenHolder(Principal.TOKEN + name, expiry(name, sha256)));
+  }
+
+  /** Whether JWTs name no caller, and callers without a name are served. */
+  public boolean ignoresJwts() {
+    return issuers.size() == 0 && mode != Mode.ENFORCE;
   }
 
   /** The issuer that calls itself {@code iss} in its JWTs. Empty if none does. */

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.auth;
 
+import static dev.stele.server.core.auth.CompiledRole.BACKUP;
+
 import dev.stele.server.core.auth.AuthRecord.Mode;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.model.Limits.FeatureLevels;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -17,20 +20,76 @@ import org.jspecify.annotations.Nullable;
 public final class Rights {
   private final Mode mode;
   private final boolean admin;
+
+  /** Whether the caller has the built-in role {@code backup}, which is not among the roles. */
+  private final boolean backup;
+
   private final List<CompiledRole> roles;
   private final Map<CallerLimit.Of, CallerLimit> limits;
 
-  /** Without limits. */
-  Rights(Mode mode, boolean admin, List<CompiledRole> roles) {
-    this(mode, admin, roles, Collections.emptyMap());
-  }
+  /** Why the caller may do nothing in any mode; null if it is not excluded. */
+  private final @Nullable String exclusion;
 
-  Rights(
-      Mode mode, boolean admin, List<CompiledRole> roles, Map<CallerLimit.Of, CallerLimit> limits) {
+  /** Whether only admins read the permissions, in every mode. */
+  private final boolean hidesPermissions;
+
+  private Rights(
+      Mode mode,
+      boolean admin,
+      boolean backup,
+      List<CompiledRole> roles,
+      Map<CallerLimit.Of, CallerLimit> limits,
+      @Nullable String exclusion,
+      boolean hidesPermissions) {
     this.mode = mode;
     this.admin = admin;
+    this.backup = backup;
     this.roles = roles;
     this.limits = limits;
+    this.exclusion = exclusion;
+    this.hidesPermissions = hidesPermissions;
+  }
+
+  static Rights of(
+      Mode mode,
+      boolean admin,
+      boolean backup,
+      List<CompiledRole> roles,
+      Map<CallerLimit.Of, CallerLimit> limits) {
+    return new Rights(mode, admin, backup, roles, limits, null, false);
+  }
+
+  static Rights ofAdmin(Mode mode) {
+    return of(mode, true, false, List.of(), Collections.emptyMap());
+  }
+
+  static Rights ofExcluded(Mode mode, String why) {
+    return new Rights(mode, false, false, List.of(), Collections.emptyMap(), why, false);
+  }
+
+  /** These rights without the built-in roles that {@code featureLevel} lacks. */
+  public Rights at(int featureLevel) {
+    return backup && featureLevel < FeatureLevels.BACKUP_ROLE
+        ? new Rights(mode, admin, false, roles, limits, exclusion, hidesPermissions)
+        : this;
+  }
+
+  /**
+   * These rights as replicas decide commands of {@code featureLevel}. At level 3 an excluded caller
+   * is one without roles, and only admins read the permissions.
+   */
+  public Rights inLogAt(int featureLevel) {
+    return featureLevel < FeatureLevels.STRICT_DENIALS
+        ? new Rights(mode, admin, false, roles, limits, null, true)
+        : this;
+  }
+
+  /**
+   * The message of a refusal: why the caller may do nothing at all, if that is so, and otherwise
+   * {@code missing}.
+   */
+  public String explain(String missing) {
+    return exclusion == null ? missing : exclusion;
   }
 
   boolean isAdmin() {
@@ -43,9 +102,9 @@ public final class Rights {
       return Verdict.ALLOWED;
     }
     if (key.kind().equals(KindNames.AUTH)) {
-      return Verdict.REFUSED;
+      return permissions(access);
     }
-    if (mode == Mode.OPEN) {
+    if (isOpen() || (backup && BACKUP.reach(access).keys().endAround(key.bytes()) != null)) {
       return Verdict.ALLOWED;
     }
     for (int i = 0; i < roles.size(); i++) {
@@ -66,17 +125,34 @@ public final class Rights {
       return Verdict.ALLOWED;
     }
     if (Permissions.isInside(range)) {
-      return Verdict.REFUSED;
+      return permissions(access);
     }
-    return mode == Mode.OPEN || covers(range, role -> role.reach(access).keys())
+    return isOpen() || covers(range, role -> role.reach(access).keys())
         ? Verdict.ALLOWED
         : unlessAllowed();
+  }
+
+  /**
+   * What a caller that is no admin may do with the permissions. It never writes them, so that no
+   * grant is planted before the rules are enforced. It reads them like any other fact, because a
+   * full backup contains them.
+   */
+  private Verdict permissions(Access access) {
+    if (access == Access.WRITE || hidesPermissions) {
+      return Verdict.REFUSED;
+    }
+    return backup || isOpen() ? Verdict.ALLOWED : unlessAllowed();
+  }
+
+  private boolean isOpen() {
+    return mode == Mode.OPEN && exclusion == null;
   }
 
   /** Whether the caller may read the cluster's state, or change its nodes. */
   public Verdict cluster(Access access) {
     return admin
-            || mode == Mode.OPEN
+            || isOpen()
+            || (backup && BACKUP.reach(access).cluster())
             || roles.stream().anyMatch(role -> role.reach(access).cluster())
         ? Verdict.ALLOWED
         : unlessAllowed();
@@ -93,14 +169,14 @@ public final class Rights {
   }
 
   private Verdict watchers(Access access, KeyRange names) {
-    return admin || mode == Mode.OPEN || covers(names, role -> role.reach(access).watchers())
+    return admin || isOpen() || covers(names, role -> role.reach(access).watchers())
         ? Verdict.ALLOWED
         : unlessAllowed();
   }
 
   /** Whether the caller has any role at all. */
   public Verdict anything() {
-    return admin || mode == Mode.OPEN || !roles.isEmpty() ? Verdict.ALLOWED : unlessAllowed();
+    return admin || backup || isOpen() || !roles.isEmpty() ? Verdict.ALLOWED : unlessAllowed();
   }
 
   /** How much the caller may have of something. Empty if no grant limits it. */
@@ -110,11 +186,11 @@ public final class Rights {
 
   /** What happens to a call that a limit does not allow. */
   public Verdict beyondLimit() {
-    return mode == Mode.OPEN ? Verdict.ALLOWED : unlessAllowed();
+    return isOpen() ? Verdict.ALLOWED : unlessAllowed();
   }
 
   private Verdict unlessAllowed() {
-    return mode == Mode.ENFORCE ? Verdict.REFUSED : Verdict.OBSERVED;
+    return mode == Mode.ENFORCE || exclusion != null ? Verdict.REFUSED : Verdict.OBSERVED;
   }
 
   /** Walks through {@code range}: each role that contains a key leads on to the end of its part. */
@@ -133,7 +209,7 @@ public final class Rights {
   }
 
   private @Nullable Bytes farthest(Bytes at, Function<CompiledRole, KeySet> allowed) {
-    Bytes farthest = null;
+    Bytes farthest = backup ? allowed.apply(BACKUP).endAround(at) : null;
     for (int i = 0; i < roles.size(); i++) {
       Bytes end = allowed.apply(roles.get(i)).endAround(at);
       if (end != null && (farthest == null || end.compareTo(farthest) > 0)) {

@@ -2,6 +2,7 @@
 package dev.stele.server.core.command;
 
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.model.Limits.FeatureLevels;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.OverlayView;
@@ -24,9 +25,11 @@ public record CallerCommand(Principal caller, Command command) implements Comman
    * that has no name or the store knows no callers yet.
    */
   public static Command of(Principal caller, Command command, StoreMeta meta) {
-    return meta.hasPermissions() && caller.kind() != Principal.Kind.ANONYMOUS
-        ? new CallerCommand(caller, command)
-        : command;
+    if (!meta.hasPermissions() || caller.kind() == Principal.Kind.ANONYMOUS) {
+      return command;
+    }
+    boolean knowsKeys = meta.featureLevel() >= FeatureLevels.STRICT_DENIALS;
+    return new CallerCommand(knowsKeys ? caller : caller.withPublicKey(""), command);
   }
 
   @Override

@@ -80,16 +80,19 @@ public final class CommandRights {
   /** Why the caller of {@code view} may not do {@code command}. Empty if it may. */
   static Optional<Refusal> refusal(View view, Command command) {
     return view.meta().hasPermissions()
-        ? Optional.ofNullable(check(view, command, false).refusal)
+        ? Optional.ofNullable(check(view, inLog(view), command, false).refusal)
         : Optional.empty();
   }
 
-  /** The same, with what the mode {@code observe} lets through. */
+  /**
+   * The same for the API listener, with what the mode {@code observe} lets through. It is not
+   * replicated, so it applies denials strictly at every feature level.
+   */
   static Optional<Objection> objection(View view, Command command) {
     if (!view.meta().hasPermissions()) {
       return Optional.empty();
     }
-    CommandRights check = check(view, command, true);
+    CommandRights check = check(view, view.rights(view.caller()), command, true);
     return check.refusal != null
         ? Optional.of(new Objection(Verdict.REFUSED, check.refusal))
         : Optional.ofNullable(check.observed)
@@ -101,12 +104,15 @@ public final class CommandRights {
    * others at which revision it stands, and no more.
    */
   static boolean mayRead(View view, Key key) {
-    return !view.meta().hasPermissions()
-        || view.rights(view.caller()).key(Access.READ, key) != Verdict.REFUSED;
+    return !view.meta().hasPermissions() || inLog(view).key(Access.READ, key) != Verdict.REFUSED;
   }
 
-  private static CommandRights check(View view, Command command, boolean observes) {
-    CommandRights check = new CommandRights(view.caller(), view.rights(view.caller()), observes);
+  private static Rights inLog(View view) {
+    return view.granted(view.caller()).inLogAt(view.meta().featureLevel());
+  }
+
+  private static CommandRights check(View view, Rights rights, Command command, boolean observes) {
+    CommandRights check = new CommandRights(view.caller(), rights, observes);
     check.command(command);
     return check;
   }
@@ -231,7 +237,8 @@ public final class CommandRights {
     if (!counts(verdict)) {
       return;
     }
-    Refusal found = Refusal.of(Reason.FORBIDDEN, field, caller.name() + " may not " + what);
+    Refusal found =
+        Refusal.of(Reason.FORBIDDEN, field, rights.explain(caller.name() + " may not " + what));
     if (verdict == Verdict.REFUSED) {
       refusal = refusal == null ? found : refusal;
     } else {

@@ -242,6 +242,15 @@ public final class Limits {
     /** Limits the rows and the memory of commands and entries: {@link Limits#ENTRY_ROWS}. */
     public static final int METERED_WORK = 4;
 
+    /**
+     * The log refuses writes of denied callers and of deleted tokens in every mode, and knows the
+     * public keys of callers. Below this level only the API listener does.
+     */
+    public static final int STRICT_DENIALS = 4;
+
+    /** The role {@code backup} is built in, unless a fact defines a role of that name. */
+    public static final int BACKUP_ROLE = 4;
+
     private FeatureLevels() {}
   }
 }

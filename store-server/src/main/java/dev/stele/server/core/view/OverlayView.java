@@ -198,8 +198,8 @@ public final class OverlayView implements View {
   }
 
   @Override
-  public Rights rights(Principal who) {
-    return permissions == null ? base.rights(who) : permissions.of(who);
+  public Rights granted(Principal who) {
+    return permissions == null ? base.granted(who) : permissions.of(who);
   }
 
   @Override

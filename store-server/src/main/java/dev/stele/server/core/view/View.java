@@ -62,6 +62,11 @@ public interface View {
 
   /** What {@code caller} may do. */
   default Rights rights(Principal caller) {
+    return permissions().of(caller).at(meta().featureLevel());
+  }
+
+  /** What {@code caller} may do at the highest feature level. Implementations may cache it. */
+  default Rights granted(Principal caller) {
     return permissions().of(caller);
   }
 

@@ -16,7 +16,6 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.server.port.CommandLog.Origin;
@@ -69,6 +68,7 @@ public final class AuthInterceptor implements ServerInterceptor {
   private final ReadIndex readIndex;
   private final AccessGuard accesses;
   private final TokenCallers tokens;
+  private final Revocations revocations;
   private final Ticker ticker;
 
   /** Strangers must not take the places of reads that wait for a majority too. */
@@ -90,8 +90,10 @@ public final class AuthInterceptor implements ServerInterceptor {
       ReadIndex readIndex,
       AccessGuard accesses,
       TokenCallers tokens,
+      Revocations revocations,
       Ticker ticker) {
     this.tokens = tokens;
+    this.revocations = revocations;
     this.ticker = ticker;
     this.store = store;
     this.readIndex = readIndex;
@@ -136,29 +138,66 @@ public final class AuthInterceptor implements ServerInterceptor {
     if (role.isEmpty()) {
       return refuse(call, Reason.FORBIDDEN, "nobody may call this method");
     }
-    if (peer.isPresent() && !method.equals(BELONGING) && isDenied(connection.client().caller())) {
-      return refuse(call, Reason.FORBIDDEN, "the node " + peer.get() + " is denied");
-    }
     if (role.get() == Role.PEER && peer.isEmpty()) {
       return refuse(
           call,
           Failure.of(Reason.UNAUTHENTICATED, "only nodes of the cluster may call this method"),
           introduction(headers.get(Credentials.CHALLENGE)));
     }
-    Admission<Q, R> admission = new Admission<>(role.get(), call, headers, next);
-    Source client = connection.client();
+    Admission<Q, R> admission = new Admission<>(role.get(), call, headers, next, null);
     if (peer.isPresent()) {
-      return admit(admission, ofNode(peer.get(), client, headers));
+      return admitNode(admission, peer.get());
     }
-    return showsToken ? recognise(admission, connection) : admit(admission, client);
+    if (showsToken) {
+      return recognise(admission, connection);
+    }
+    boolean hasToken = headers.containsKey(Credentials.TOKEN);
+    return admit(
+        hasToken ? admission.with(TokenCallers.unknowable()) : admission, connection.client());
   }
 
-  /** A call whose caller is allowed to make it if its rights suffice. */
+  /**
+   * A call whose caller is allowed to make it if its rights suffice.
+   *
+   * @param token what its token showed; null without one
+   */
   private record Admission<Q, R>(
-      Role role, ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {}
+      Role role,
+      ServerCall<Q, R> call,
+      Metadata headers,
+      ServerCallHandler<Q, R> next,
+      @Nullable Shown token) {
+    Admission<Q, R> with(Shown shown) {
+      return new Admission<>(role, call, headers, next, shown);
+    }
+
+    Connection connection() {
+      return Connection.of(call.getAttributes());
+    }
+  }
+
+  /** A denied node is refused without a quorum check, which may need its own calls. */
+  private <Q, R> ServerCall.Listener<Q> admitNode(Admission<Q, R> admission, String id) {
+    Connection connection = admission.connection();
+    Caller certified = connection.client().caller();
+    Caller node = certified.kind() == Kind.NODE ? certified : Caller.nodeWithSecret(id);
+    if (!admission.call().getMethodDescriptor().getFullMethodName().equals(BELONGING)) {
+      Optional<String> denial = revocations.denial(connection, node);
+      if (denial.isPresent()) {
+        return forbid(admission, "node " + id + " was refused: " + denial.get());
+      }
+    }
+    return admit(admission, ofNode(id, node, connection.client().origin(), admission.headers()));
+  }
+
+  private <Q, R> ServerCall.Listener<Q> forbid(Admission<Q, R> admission, String why) {
+    ServerCall.Listener<Q> refused = refuse(admission.call(), Reason.FORBIDDEN, why);
+    revocations.closeIfDenied(admission.connection());
+    return refused;
+  }
 
   private <Q, R> ServerCall.Listener<Q> admit(Admission<Q, R> admission, Source source) {
-    Optional<String> forbidden = refusal(admission.role(), source.caller());
+    Optional<String> forbidden = refusal(admission, source.caller());
     return forbidden.isEmpty()
         ? begin(admission, source)
         : confirm(admission, source, forbidden.get());
@@ -180,8 +219,8 @@ public final class AuthInterceptor implements ServerInterceptor {
         fresh ->
             fresh instanceof ReadIndex.Denied denied
                 ? refuse(call, denied.reason(), unsure + denied.message())
-                : refusal(admission.role(), source.caller())
-                    .map(confirmed -> refuse(call, Reason.FORBIDDEN, confirmed))
+                : refusal(admission, source.caller())
+                    .map(confirmed -> forbid(admission, confirmed))
                     .orElseGet(() -> begin(admission, source)));
   }
 
@@ -190,8 +229,10 @@ public final class AuthInterceptor implements ServerInterceptor {
     if (tooMany.isPresent()) {
       return refuse(admission.call(), tooMany.get(), new Metadata());
     }
+    Credential credential =
+        revocations.credential(admission.connection(), source.caller(), admission.token());
     return Contexts.interceptCall(
-        Context.current().withValue(Source.KEY, source),
+        Context.current().withValue(Source.KEY, source.with(credential)),
         admission.call(),
         admission.headers(),
         admission.next());
@@ -205,7 +246,7 @@ public final class AuthInterceptor implements ServerInterceptor {
       return Optional.empty();
     }
     Principal caller = source.caller().principal();
-    Connection connection = Connection.of(admission.call().getAttributes());
+    Connection connection = admission.connection();
     if (connection.isOf(caller.name())) {
       return Optional.empty();
     }
@@ -249,35 +290,30 @@ public final class AuthInterceptor implements ServerInterceptor {
 
   private <Q, R> ServerCall.Listener<Q> admit(
       Admission<Q, R> admission, Connection connection, Shown shown) {
-    if (shown instanceof TokenCallers.Known known) {
-      Origin origin = connection.client().origin();
-      return admit(
-          admission,
-          new Source(Optional.empty(), false, origin, known.caller(), known.lifeMillis()));
+    if (shown instanceof TokenCallers.Refused refused) {
+      return refuse(admission.call(), refused.failure(), new Metadata());
     }
-    return refuse(admission.call(), ((TokenCallers.Refused) shown).failure(), new Metadata());
+    Source client = connection.client();
+    return admit(
+        admission.with(shown),
+        shown instanceof TokenCallers.Known known
+            ? new Source(Optional.empty(), false, client.origin(), known.caller())
+            : client);
   }
 
   private static @Nullable SocketAddress address(ServerCall<?, ?> call) {
     return call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR);
   }
 
-  /** Whether {@code node} was removed, and could still pass on calls in anybody's name. */
-  private boolean isDenied(Caller node) {
-    StoreMeta meta = store.meta();
-    if (!meta.hasPermissions() || meta.authRevision() == 0) {
-      return false;
-    }
-    try (StateStore.Snapshot snapshot = store.snapshot()) {
-      return snapshot.permissions().isDenied(node.principal());
-    }
-  }
-
-  /** Why {@code caller} may not call methods that need {@code role}. Empty if it may. */
-  private Optional<String> refusal(Role role, Caller caller) {
-    boolean decidedElsewhere = role == Role.ANYBODY || role == Role.BY_REQUEST || role == Role.PEER;
-    if (decidedElsewhere || !store.meta().hasPermissions()) {
+  /** Why {@code caller} may not make the call. Empty if it may. */
+  private Optional<String> refusal(Admission<?, ?> admission, Caller caller) {
+    Role role = admission.role();
+    if (role == Role.ANYBODY || role == Role.PEER || !store.meta().hasPermissions()) {
       return Optional.empty();
+    }
+    Optional<String> denial = revocations.denial(admission.connection(), caller);
+    if (denial.isPresent() || role == Role.BY_REQUEST) {
+      return denial;
     }
     Rights rights;
     try (StateStore.Snapshot snapshot = store.snapshot()) {
@@ -285,31 +321,31 @@ public final class AuthInterceptor implements ServerInterceptor {
     }
     Access access = role == Role.CLUSTER_READER ? Access.READ : Access.WRITE;
     boolean known = role == Role.KNOWN;
-    String why =
-        caller.name() + (known ? " has no role" : " may not " + access.verb() + "the cluster");
-    return accesses.refuses(known ? rights.anything() : rights.cluster(access), () -> why)
+    String missing = known ? " has no role" : " may not " + access.verb() + "the cluster";
+    String why = rights.explain(caller.name() + missing);
+    return accesses.refuses(
+            known ? rights.anything() : rights.cluster(access), caller.name(), () -> why)
         ? Optional.of(why)
         : Optional.empty();
   }
 
-  /** A call of the node {@code id}, on the connection of {@code own}. */
-  private static Source ofNode(String id, Source own, Metadata headers) {
+  /** A call of the node {@code id}, for itself or for a client. */
+  private static Source ofNode(String id, Caller node, Origin origin, Metadata headers) {
     String forwarded = headers.get(Credentials.FORWARDED);
     if (forwarded == null) {
-      boolean certified = own.caller().kind() == Kind.NODE;
-      return new Source(
-          Optional.of(id),
-          false,
-          own.origin(),
-          certified ? own.caller() : Caller.nodeWithSecret(id));
+      return new Source(Optional.of(id), false, origin, node);
     }
-    String caller = headers.get(Credentials.CALLER);
+    // Nodes of older releases send neither.
+    Caller client =
+        Optional.ofNullable(headers.get(Credentials.CALLER))
+            .flatMap(Caller::read)
+            .orElse(Caller.ANONYMOUS);
+    String key = headers.get(Credentials.CALLER_KEY);
     return new Source(
         Optional.of(id),
         true,
         new Origin(forwarded),
-        // Nodes of older releases send none.
-        caller == null ? Caller.ANONYMOUS : Caller.read(caller).orElse(Caller.ANONYMOUS));
+        key == null ? client : client.withPublicKey(key));
   }
 
   /** Proves to the leader that is to add this node that the node knows the cluster's secret. */
@@ -466,6 +502,9 @@ public final class AuthInterceptor implements ServerInterceptor {
 
     /** Who made the forwarded call: the text of a {@link Caller}. */
     public static final Metadata.Key<String> CALLER = key("stele-caller");
+
+    /** {@link Caller#publicKey} of that caller, if it has a certificate. */
+    public static final Metadata.Key<String> CALLER_KEY = key("stele-caller-key");
 
     private Credentials() {}
 

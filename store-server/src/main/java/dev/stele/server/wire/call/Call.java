@@ -168,17 +168,24 @@ public final class Call {
    * @param forwarded whether that node forwards a client's call
    * @param origin the client's connection, also if another node has it
    * @param caller who makes the call; the client, if a node forwards it
-   * @param lifeMillis how long the caller's token was still valid when the call began; {@link
-   *     Long#MAX_VALUE} for ever. Then a stream ends
+   * @param credential with which the call was admitted
    */
   public record Source(
-      Optional<String> peer, boolean forwarded, Origin origin, Caller caller, long lifeMillis) {
+      Optional<String> peer,
+      boolean forwarded,
+      Origin origin,
+      Caller caller,
+      Credential credential) {
     /** Set for every call before its handler runs. */
     public static final Context.Key<Source> KEY = Context.key("stele-source");
 
-    /** One whose right to call does not end by itself. */
+    /** One whose credential is never checked again. */
     public Source(Optional<String> peer, boolean forwarded, Origin origin, Caller caller) {
-      this(peer, forwarded, origin, caller, Long.MAX_VALUE);
+      this(peer, forwarded, origin, caller, Credential.PERMANENT);
+    }
+
+    Source with(Credential admitted) {
+      return new Source(peer, forwarded, origin, caller, admitted);
     }
   }
 

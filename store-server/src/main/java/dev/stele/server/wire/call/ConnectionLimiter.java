@@ -19,6 +19,7 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -28,8 +29,10 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -45,6 +48,9 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
 
   /** Time that a connection beyond the limit has until a node must have called on it. */
   public static final Duration PROBATION = Duration.ofSeconds(2);
+
+  /** Time for the calls of a connection to end before it is cut. */
+  static final Duration CLOSE_GRACE = Duration.ofSeconds(5);
 
   private final String nodeId;
   private final int maxConnections;
@@ -170,6 +176,11 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
     };
   }
 
+  /** Visits the open connections. */
+  void forEach(Consumer<Connection> visitor) {
+    connections.values().forEach(visitor);
+  }
+
   public int open() {
     return open.get();
   }
@@ -209,6 +220,7 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
     private final RefusalThrottle refusals = new RefusalThrottle();
     private volatile Source client;
     private volatile Optional<String> node = Optional.empty();
+    private volatile long expiresAtMillis = Long.MAX_VALUE;
     private volatile boolean plaintext;
     private volatile boolean lacksTls;
     private volatile boolean onProbation;
@@ -221,6 +233,8 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
     private boolean paused;
 
     private long owedNanos;
+
+    private final AtomicBoolean closing = new AtomicBoolean();
 
     /**
      * @param onProbation whether only a node may use it
@@ -239,9 +253,37 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
     }
 
     /** The caller has shown its certificate, and is the node {@code id} if there is one. */
-    void identified(Caller caller, Optional<String> id) {
+    void identified(Caller caller, Optional<String> id, Instant expires) {
       client = new Source(Optional.empty(), false, client.origin(), caller);
       node = id;
+      // Nodes keep their streams: without them the cluster would stop at that moment.
+      expiresAtMillis = id.isEmpty() ? expires.toEpochMilli() : Long.MAX_VALUE;
+    }
+
+    /** When the client's certificate expires, since 1970; {@link Long#MAX_VALUE} for never. */
+    long expiresAtMillis() {
+      return expiresAtMillis;
+    }
+
+    @Nullable SocketAddress address() {
+      return channel == null ? null : channel.remoteAddress();
+    }
+
+    /** Sends GOAWAY, and cuts the connection if its calls last beyond {@link #CLOSE_GRACE}. */
+    void close() {
+      if (channel == null || !closing.compareAndSet(false, true)) {
+        return;
+      }
+      ChannelFuture unused = channel.close();
+      ScheduledFuture<?> cut = schedule(() -> cut(channel), CLOSE_GRACE.toMillis());
+      if (cut != null) {
+        unused = channel.closeFuture().addListener(closed -> cut.cancel(false));
+      }
+    }
+
+    /** Bypasses gRPC's handler, which would wait for all streams. */
+    private static void cut(Channel own) {
+      own.unsafe().close(own.voidPromise());
     }
 
     /**

@@ -9,6 +9,8 @@ import com.nimbusds.jose.crypto.RSASSAVerifier;
 import com.nimbusds.jose.jwk.Curve;
 import com.nimbusds.jose.jwk.ECKey;
 import com.nimbusds.jose.jwk.JWK;
+import com.nimbusds.jose.jwk.KeyOperation;
+import com.nimbusds.jose.jwk.KeyUse;
 import com.nimbusds.jose.jwk.RSAKey;
 import com.nimbusds.jwt.JWTClaimsSet;
 import com.nimbusds.jwt.SignedJWT;
@@ -76,6 +78,49 @@ public final class JwtVerifier {
                 + " bits and EC on P-256 are allowed");
   }
 
+  /**
+   * What the valid key {@code text} says about itself that keeps it from verifying JWTs. Empty if
+   * nothing does. Key sets often have keys for encryption too, so one such key is no error.
+   */
+  public static Optional<String> restriction(String text) {
+    try {
+      return restriction(JWK.parse(text));
+    } catch (ParseException | IllegalArgumentException e) {
+      return Optional.of("is no JWK");
+    }
+  }
+
+  private static Optional<String> restriction(JWK key) {
+    if (key.getKeyUse() != null && !key.getKeyUse().equals(KeyUse.SIGNATURE)) {
+      return Optional.of("has 'use' " + shown(key.getKeyUse()) + " instead of sig");
+    }
+    if (key.getKeyOperations() != null && !key.getKeyOperations().contains(KeyOperation.VERIFY)) {
+      return Optional.of("has 'key_ops' without verify");
+    }
+    JWSAlgorithm supported = key instanceof ECKey ? JWSAlgorithm.ES256 : JWSAlgorithm.RS256;
+    if (key.getAlgorithm() != null && !key.getAlgorithm().equals(supported)) {
+      return Optional.of("has 'alg' " + shown(key.getAlgorithm()) + " instead of " + supported);
+    }
+    return key.getKeyRevocation() == null ? Optional.empty() : Optional.of("is 'revoked'");
+  }
+
+  /** Why {@code now} is not between the key's own {@code nbf} and {@code exp}. */
+  private static Optional<String> outOfForce(JWK key, Instant now) {
+    if (key.getNotBeforeTime() != null
+        && now.isBefore(key.getNotBeforeTime().toInstant().minus(LEEWAY))) {
+      return Optional.of("is not valid before " + key.getNotBeforeTime().toInstant());
+    }
+    return now.toEpochMilli() < expiry(key)
+        ? Optional.empty()
+        : Optional.of("expired at " + key.getExpirationTime().toInstant());
+  }
+
+  private static long expiry(JWK key) {
+    return key.getExpirationTime() == null
+        ? Long.MAX_VALUE
+        : key.getExpirationTime().toInstant().plus(LEEWAY).toEpochMilli();
+  }
+
   static Verdict verify(AccessToken token, Permissions permissions, Instant now) {
     SignedJWT jwt;
     JWTClaimsSet claims;
@@ -93,39 +138,58 @@ public final class JwtVerifier {
     if (issuer.isEmpty()) {
       return new Bad("a JWT is of the unknown issuer '" + shown(claims.getIssuer()) + "'");
     }
-    if (issuer.get().keys().stream().noneMatch(key -> isSignedWith(key, jwt))) {
-      return new Bad("a JWT is signed with none of the keys of issuer " + issuer.get().name());
+    String name = issuer.get().name();
+    String why = "a JWT is signed with none of the keys of issuer " + name;
+    for (String text : issuer.get().keys()) {
+      Optional<JWK> key = signer(text, jwt);
+      if (key.isPresent()) {
+        Optional<String> unfit = restriction(key.get()).or(() -> outOfForce(key.get(), now));
+        if (unfit.isEmpty()) {
+          return named(token, issuer.get(), claims, now, expiry(key.get()));
+        }
+        why = "a JWT is signed with a key of issuer " + name + " that " + unfit.get();
+      }
     }
-    return named(token, issuer.get(), claims, now);
+    return new Bad(why, name);
   }
 
-  private static boolean isSignedWith(String text, SignedJWT jwt) {
-    JWSHeader header = jwt.getHeader();
+  /** The key {@code text}, if {@code jwt} is signed with it. */
+  private static Optional<JWK> signer(String text, SignedJWT jwt) {
     try {
       JWK key = JWK.parse(text);
-      boolean isOther =
-          header.getKeyID() != null
-              && key.getKeyID() != null
-              && !header.getKeyID().equals(key.getKeyID());
-      if (isOther) {
-        return false;
-      }
-      if (header.getAlgorithm().equals(JWSAlgorithm.ES256)) {
-        return key instanceof ECKey ec && jwt.verify(new ECDSAVerifier(ec));
-      }
-      return key instanceof RSAKey rsa && jwt.verify(new RSASSAVerifier(rsa));
+      return isSignedWith(key, jwt) ? Optional.of(key) : Optional.empty();
     } catch (ParseException | JOSEException | IllegalArgumentException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static boolean isSignedWith(JWK key, SignedJWT jwt) throws JOSEException {
+    JWSHeader header = jwt.getHeader();
+    boolean isOther =
+        header.getKeyID() != null
+            && key.getKeyID() != null
+            && !header.getKeyID().equals(key.getKeyID());
+    if (isOther) {
       return false;
     }
+    if (header.getAlgorithm().equals(JWSAlgorithm.ES256)) {
+      return key instanceof ECKey ec && jwt.verify(new ECDSAVerifier(ec));
+    }
+    return key instanceof RSAKey rsa && jwt.verify(new RSASSAVerifier(rsa));
   }
 
   private static Verdict named(
-      AccessToken token, JwtIssuer issuer, JWTClaimsSet claims, Instant now) {
+      AccessToken token,
+      JwtIssuer issuer,
+      JWTClaimsSet claims,
+      Instant now,
+      long keyExpiresAtMillis) {
     String prefix = Principal.JWT + issuer.name() + "/";
     String name = prefix + claims.getSubject();
     // A subject that begins like a group could pass for it.
     if (claims.getSubject() == null || !isName(name) || claims.getSubject().startsWith("@")) {
-      return new Bad("a JWT of issuer " + issuer.name() + " has no 'sub' that can be a name");
+      return new Bad(
+          "a JWT of issuer " + issuer.name() + " has no 'sub' that can be a name", issuer.name());
     }
     if (!claims.getAudience().contains(issuer.audience())) {
       return new Bad(
@@ -135,11 +199,12 @@ public final class JwtVerifier {
               + shown(claims.getAudience())
               + ", not for '"
               + issuer.audience()
-              + "'");
+              + "'",
+          name);
     }
     Optional<String> wrongTime = wrongTime(claims, now);
     if (wrongTime.isPresent()) {
-      return new Bad("the JWT of " + name + " " + wrongTime.get());
+      return new Bad("the JWT of " + name + " " + wrongTime.get(), name);
     }
     Optional<List<String>> groups = groups(issuer, claims);
     if (groups.isEmpty()) {
@@ -150,12 +215,16 @@ public final class JwtVerifier {
               name,
               Limits.CALLER_MAX_GROUPS,
               Limits.CALLER_GROUPS_MAX_BYTES,
-              issuer.groupsClaim()));
+              issuer.groupsClaim()),
+          name);
     }
     long issuedAtMillis = claims.getIssueTime().toInstant().toEpochMilli();
     return new Good(
         new Caller(name, Kind.CLIENT, token.sha256(), groups.get(), issuedAtMillis),
-        claims.getExpirationTime().toInstant().plus(LEEWAY).toEpochMilli());
+        Math.min(
+            keyExpiresAtMillis, claims.getExpirationTime().toInstant().plus(LEEWAY).toEpochMilli()),
+        String.valueOf(claims.getIssuer()),
+        Optional.of(issuer));
   }
 
   private static boolean isName(String name) {

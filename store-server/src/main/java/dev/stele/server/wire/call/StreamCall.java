@@ -18,15 +18,23 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.Status;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ScheduledFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Serves the calls of one bidirectional streaming method. It gives the requests of a call to a
- * {@link RequestListener}, one at a time. Such a call has no deadline.
+ * {@link RequestListener}, one at a time. Such a call has no deadline. It ends without an error
+ * when its caller's {@link Credential} expires, and with one when that is withdrawn.
  */
 public final class StreamCall<Q extends Message>
     implements ServerCallHandler<RequestBytes, ResponseBytes> {
+  /**
+   * How long a method that refuses each request does so before the call ends. Requests in flight
+   * get a clear refusal that way, instead of an unknown outcome.
+   */
+  private static final long REFUSING_MILLIS = 2_000;
+
   private final Parsing<Q> parsing;
   private final StreamMethod<Q> method;
 
@@ -39,9 +47,10 @@ public final class StreamCall<Q extends Message>
   public ServerCall.Listener<RequestBytes> startCall(
       ServerCall<RequestBytes, ResponseBytes> call, Metadata headers) {
     CallTracer tracer = CallTracer.KEY.get();
+    Credential credential = Source.KEY.get().credential();
     ResponseStream responses = new ResponseStream(call, tracer);
-    Listener listener = new Listener(method.open(responses), responses, tracer);
-    listener.endAfter(Source.KEY.get().lifeMillis());
+    Listener listener = new Listener(method.open(responses), responses, tracer, credential);
+    listener.follow();
     call.request(1);
     return listener;
   }
@@ -50,34 +59,72 @@ public final class StreamCall<Q extends Message>
     private final RequestListener<Q> requests;
     private final ResponseStream responses;
     private final CallTracer tracer;
+    private final Credential credential;
+    private Runnable unfollow = () -> {};
     private boolean failed;
+    private boolean over;
     private @Nullable ScheduledFuture<?> expiry;
     private boolean expired;
+    private boolean withdrawn;
 
-    Listener(RequestListener<Q> requests, ResponseStream responses, CallTracer tracer) {
+    Listener(
+        RequestListener<Q> requests,
+        ResponseStream responses,
+        CallTracer tracer,
+        Credential credential) {
       this.requests = requests;
       this.responses = responses;
       this.tracer = tracer;
+      this.credential = credential;
     }
 
-    /**
-     * Ends the call when the token has expired that its caller showed. What has begun is answered.
-     * The caller opens another one with the token that it has then.
-     */
-    void endAfter(long lifeMillis) {
-      if (lifeMillis != Long.MAX_VALUE) {
-        expiry = responses.connection().schedule(this::expire, lifeMillis);
+    void follow() {
+      if (!requests.refusesEachRequest()) {
+        responses.requireWith(credential);
+      }
+      unfollow = credential.onChange(() -> responses.connection().execute(this::recheck));
+      recheck();
+    }
+
+    private void recheck() {
+      if (over || failed || withdrawn) {
+        return;
+      }
+      Optional<Failure> refusal = credential.refusal();
+      withdrawn = refusal.isPresent();
+      if (!withdrawn) {
+        endAfter(credential.lifeMillis());
+      } else if (requests.refusesEachRequest()) {
+        endAfter(REFUSING_MILLIS);
+      } else {
+        fail(refusal.get());
       }
     }
 
+    /**
+     * Ends the call then. What has begun is answered. The caller opens another one with the
+     * credential that it has by that time.
+     */
+    private void endAfter(long lifeMillis) {
+      if (expiry != null) {
+        expiry.cancel(false);
+      }
+      expiry =
+          lifeMillis == Long.MAX_VALUE
+              ? null
+              : responses.connection().schedule(this::expire, lifeMillis);
+    }
+
     private void expire() {
-      if (!failed) {
+      if (!failed && !expired) {
         expired = true;
         requests.finished();
       }
     }
 
     private void ended() {
+      over = true;
+      unfollow.run();
       if (expiry != null) {
         expiry.cancel(false);
       }
@@ -86,6 +133,9 @@ public final class StreamCall<Q extends Message>
 
     @Override
     public void onMessage(RequestBytes message) {
+      if (credential.refusal().isPresent()) {
+        recheck();
+      }
       if (failed || expired) {
         return;
       }
@@ -170,6 +220,14 @@ public final class StreamCall<Q extends Message>
      */
     void request(Q request);
 
+    /**
+     * Whether the method itself refuses each request with {@link Credential#refusal}. Then it may
+     * still answer earlier ones. Otherwise the call fails before its next request or response.
+     */
+    default boolean refusesEachRequest() {
+      return false;
+    }
+
     /** The caller can take more responses again. */
     void ready();
 
@@ -190,6 +248,7 @@ public final class StreamCall<Q extends Message>
   public static final class ResponseStream {
     private final ServerCall<RequestBytes, ResponseBytes> call;
     private final CallTracer tracer;
+    private Credential required = Credential.PERMANENT;
     private int maxUnanswered = Integer.MAX_VALUE;
     private int maxPerRequest;
     private int unanswered;
@@ -201,6 +260,11 @@ public final class StreamCall<Q extends Message>
     ResponseStream(ServerCall<RequestBytes, ResponseBytes> call, CallTracer tracer) {
       this.call = call;
       this.tracer = tracer;
+    }
+
+    /** From now on nothing is sent unless {@code credential} is still accepted. */
+    private synchronized void requireWith(Credential credential) {
+      required = credential;
     }
 
     /**
@@ -257,6 +321,10 @@ public final class StreamCall<Q extends Message>
 
     /** Sends one message, which consists of {@code parts}. */
     public synchronized void send(List<Bytes> parts) {
+      Optional<Failure> refusal = required.refusal();
+      if (refusal.isPresent()) {
+        fail(refusal.get());
+      }
       if (!ended) {
         sendHeaders();
         call.sendMessage(ResponseBytes.of(parts));

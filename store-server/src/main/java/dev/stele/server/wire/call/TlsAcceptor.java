@@ -187,7 +187,7 @@ public final class TlsAcceptor implements AutoCloseable {
     }
 
     private void identified(Channel channel, Peer peer) {
-      connection.identified(caller(peer), peer.node());
+      connection.identified(caller(peer), peer.node(), peer.expires());
       if (peer.node().isEmpty()) {
         closeAt(channel, peer.expires());
       }
@@ -260,6 +260,7 @@ public final class TlsAcceptor implements AutoCloseable {
   /** Who shows the certificate of {@code peer}. */
   public static Caller caller(Peer peer) {
     Kind kind = peer.node().isPresent() ? Kind.NODE : Kind.CLIENT;
-    return new Caller(peer.name().uri(), kind, peer.fingerprint());
+    return new Caller(peer.name().uri(), kind, peer.fingerprint())
+        .withPublicKey(peer.keyFingerprint());
   }
 }

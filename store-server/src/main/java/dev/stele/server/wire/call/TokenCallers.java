@@ -3,6 +3,7 @@ package dev.stele.server.wire.call;
 
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.auth.Permissions.JwtIssuer;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
@@ -68,13 +69,21 @@ public final class TokenCallers {
 
   /**
    * @param expiresAtMillis since 1970; {@link Long#MAX_VALUE} for never
+   * @param iss how the issuer of a JWT calls itself; empty for other tokens
+   * @param issuer by whose keys a JWT was verified
    */
-  record Good(Caller caller, long expiresAtMillis) implements Verdict {}
+  record Good(Caller caller, long expiresAtMillis, String iss, Optional<JwtIssuer> issuer)
+      implements Verdict {}
 
   /**
    * @param why for the node's log
+   * @param whose the caller or issuer that the token belongs to; empty if that is not known
    */
-  record Bad(String why) implements Verdict {}
+  record Bad(String why, String whose) implements Verdict {
+    Bad(String why) {
+      this(why, "");
+    }
+  }
 
   /**
    * @param store has the tokens' hashes, and the issuers of JWTs
@@ -97,6 +106,11 @@ public final class TokenCallers {
     return store.meta().hasPermissions();
   }
 
+  /** The result for a token that comes while there can be none. */
+  static Shown unknowable() {
+    return new Ignored(0);
+  }
+
   /**
    * Finds out who shows a token. The future never completes exceptionally. It is done at once if
    * this node knows the token.
@@ -110,11 +124,11 @@ public final class TokenCallers {
     Optional<AccessToken> token = AccessToken.ofHeader(header);
     if (token.isEmpty()) {
       return CompletableFuture.completedFuture(
-          new Refused(refusal(from, "the header authorization has no 'Bearer TOKEN'", NOT_VALID)));
+          refused(from, new Bad("the header authorization has no 'Bearer TOKEN'")));
     }
     Optional<Good> good = known(token.get());
     return good.isPresent()
-        ? CompletableFuture.completedFuture(shown(good.get()))
+        ? CompletableFuture.completedFuture(new Known(token.get(), good.get()))
         : check(token.get(), from, deadlineNanos);
   }
 
@@ -181,14 +195,18 @@ public final class TokenCallers {
             holder ->
                 clock.millis() < holder.expiresAtMillis()
                     ? new Good(
-                        new Caller(holder.name(), Kind.CLIENT, sha256), holder.expiresAtMillis())
+                        new Caller(holder.name(), Kind.CLIENT, sha256),
+                        holder.expiresAtMillis(),
+                        "",
+                        Optional.empty())
                     : new Bad(
                         "the token of "
                             + holder.name()
                             + " expired at "
                             + Instant.ofEpochMilli(holder.expiresAtMillis())
                             + ", and here it is "
-                            + clock.instant().truncatedTo(ChronoUnit.MINUTES)))
+                            + clock.instant().truncatedTo(ChronoUnit.MINUTES),
+                        holder.name()))
         .orElseGet(() -> new Bad("nobody has a token with the SHA-256 " + sha256));
   }
 
@@ -200,7 +218,7 @@ public final class TokenCallers {
       long deadlineNanos,
       Executor thread) {
     if (first.verdict() instanceof Good good) {
-      return CompletableFuture.completedFuture(shown(good));
+      return CompletableFuture.completedFuture(new Known(token, good));
     }
     return readIndex
         .linearizable(deadlineNanos)
@@ -212,35 +230,96 @@ public final class TokenCallers {
               boolean isLast = store.meta().authRevision() == first.authRevision();
               Verdict last = isLast ? first.verdict() : judge(token);
               return last instanceof Good good
-                  ? shown(good)
-                  : new Refused(refusal(from, ((Bad) last).why(), NOT_VALID));
+                  ? new Known(token, good)
+                  : ignoredOrRefused(token, from, (Bad) last);
             },
             thread);
   }
 
-  private Shown shown(Good good) {
-    long expires = good.expiresAtMillis();
-    return new Known(good.caller(), expires == Long.MAX_VALUE ? expires : expires - clock.millis());
+  /**
+   * A cluster that is being secured serves callers whose JWTs it can't verify yet, as it did below
+   * feature level 3.
+   */
+  private Shown ignoredOrRefused(AccessToken token, @Nullable SocketAddress from, Bad bad) {
+    try (StateStore.Snapshot snapshot = store.snapshot()) {
+      if (token.isJwt() && snapshot.permissions().ignoresJwts()) {
+        accesses.ignored(host(from), bad.why());
+        return new Ignored(snapshot.meta().authRevision());
+      }
+    }
+    return refused(from, bad);
+  }
+
+  /** What a token that was good is worth by {@code permissions}: it is known or refused. */
+  Shown again(Known known, Permissions permissions, @Nullable SocketAddress from) {
+    Good before = known.good();
+    if (before.issuer().isPresent() && before.issuer().equals(permissions.issuer(before.iss()))) {
+      // Saves checking the signatures of all streams whenever a grant changes.
+      return known;
+    }
+    AccessToken token = known.token();
+    Verdict now =
+        token.isJwt()
+            ? JwtVerifier.verify(token, permissions, clock.instant())
+            : judge(token.sha256(), permissions);
+    return now instanceof Good good ? new Known(token, good) : refused(from, (Bad) now);
   }
 
   /** Refuses a caller that shows a token without TLS. */
   public Failure inClear(@Nullable SocketAddress from) {
-    return refusal(from, "a token came without TLS, and has to be replaced", IN_CLEAR);
+    return refusal(from, new Bad("a token came without TLS, and has to be replaced"), IN_CLEAR);
   }
 
-  private Failure refusal(@Nullable SocketAddress from, String why, String told) {
-    String host = from instanceof InetSocketAddress address ? address.getHostString() : "somewhere";
-    accesses.unrecognised(host + ": " + why);
+  private Refused refused(@Nullable SocketAddress from, Bad bad) {
+    return new Refused(refusal(from, bad, NOT_VALID));
+  }
+
+  private Failure refusal(@Nullable SocketAddress from, Bad bad, String told) {
+    String host = host(from);
+    accesses.unrecognised(host + " " + bad.whose(), host + ": " + bad.why());
     return Failure.of(Reason.UNAUTHENTICATED, told);
+  }
+
+  private static String host(@Nullable SocketAddress from) {
+    return from instanceof InetSocketAddress address ? address.getHostString() : "somewhere";
   }
 
   /** What a token has shown. */
   public sealed interface Shown {}
 
+  /** The token names a caller. */
+  public static final class Known implements Shown {
+    private final AccessToken token;
+    private final Good good;
+
+    private Known(AccessToken token, Good good) {
+      this.token = token;
+      this.good = good;
+    }
+
+    public Caller caller() {
+      return good.caller();
+    }
+
+    long expiresAtMillis() {
+      return good.expiresAtMillis();
+    }
+
+    private AccessToken token() {
+      return token;
+    }
+
+    private Good good() {
+      return good;
+    }
+  }
+
   /**
-   * @param lifeMillis how long the token is still valid; {@link Long#MAX_VALUE} for ever
+   * The call is served as if it had no token.
+   *
+   * @param authRevision of the permissions by which the token means nothing
    */
-  public record Known(Caller caller, long lifeMillis) implements Shown {}
+  public record Ignored(long authRevision) implements Shown {}
 
   /** The call must be refused. */
   public record Refused(Failure failure) implements Shown {}

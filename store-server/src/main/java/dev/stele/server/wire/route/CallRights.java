@@ -54,8 +54,8 @@ public final class CallRights {
   private void require(Snapshot snapshot, Call call, Access access, Key key, String field) {
     if (snapshot.meta().hasPermissions()) {
       Principal caller = call.caller().principal();
-      Verdict verdict = rights(snapshot, caller).key(access, key);
-      require(verdict, caller, field, () -> access.verb() + key);
+      Rights rights = rights(snapshot, caller);
+      require(rights, rights.key(access, key), caller, field, () -> access.verb() + key);
     }
   }
 
@@ -63,8 +63,13 @@ public final class CallRights {
   public void requireRead(Snapshot snapshot, Call call, KeyRange range) {
     if (snapshot.meta().hasPermissions()) {
       Principal caller = call.caller().principal();
-      Verdict verdict = rights(snapshot, caller).range(Access.READ, range);
-      require(verdict, caller, "", () -> "read all of the range from '" + range.from() + "'");
+      Rights rights = rights(snapshot, caller);
+      require(
+          rights,
+          rights.range(Access.READ, range),
+          caller,
+          "",
+          () -> "read all of the range from '" + range.from() + "'");
     }
   }
 
@@ -89,11 +94,11 @@ public final class CallRights {
     String field = "expected";
     if (watchers.isEmpty()) {
       Verdict verdict = rights.allWatchers(Access.READ);
-      require(verdict, caller, field, () -> "read the reports of all watchers");
+      require(rights, verdict, caller, field, () -> "read the reports of all watchers");
     }
     for (String watcher : watchers) {
       Verdict verdict = rights.watcher(Access.READ, watcher);
-      require(verdict, caller, field, () -> "read the reports of watcher " + watcher);
+      require(rights, verdict, caller, field, () -> "read the reports of watcher " + watcher);
     }
   }
 
@@ -112,13 +117,14 @@ public final class CallRights {
   Optional<Refusal> refusal(Snapshot snapshot, Principal caller, Command write) {
     return new CallerCommand(caller, write)
         .objection(snapshot)
-        .filter(found -> accesses.refuses(found.verdict(), found.refusal()::message))
+        .filter(found -> accesses.refuses(found.verdict(), caller.name(), found.refusal()::message))
         .map(Objection::refusal);
   }
 
-  private void require(Verdict verdict, Principal caller, String field, Supplier<String> what) {
-    Supplier<String> why = () -> caller.name() + " may not " + what.get();
-    if (accesses.refuses(verdict, why)) {
+  private void require(
+      Rights rights, Verdict verdict, Principal caller, String field, Supplier<String> what) {
+    Supplier<String> why = () -> rights.explain(caller.name() + " may not " + what.get());
+    if (accesses.refuses(verdict, caller.name(), why)) {
       throw new RefusedException(Reason.FORBIDDEN, field, why.get());
     }
   }

@@ -41,6 +41,7 @@ import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -90,6 +91,9 @@ public final class PeerClient implements AutoCloseable {
   private final NodeTls tls;
   private final Map<Target, Connection> connections = new ConcurrentHashMap<>();
 
+  /** Channels with an earlier certificate of this node, until their last calls have ended. */
+  private final Set<ManagedChannel> retired = ConcurrentHashMap.newKeySet();
+
   public PeerClient(EventLoops loops, Ticker ticker, PeerIdentity identity, NodeTls tls) {
     this.tls = tls;
     this.loops = loops;
@@ -99,7 +103,8 @@ public final class PeerClient implements AutoCloseable {
 
   private record Target(String id, String api, boolean encrypted) {}
 
-  private record Connection(ManagedChannel channel, AtomicLong lastReconnectNanos) {}
+  private record Connection(
+      ManagedChannel channel, int generation, AtomicLong lastReconnectNanos) {}
 
   /** The node that answers must have the certificate of {@code id}. */
   private static ChannelCredentials credentials(Optional<TlsContext> encryption, String id) {
@@ -113,23 +118,38 @@ public final class PeerClient implements AutoCloseable {
         .orElseGet(InsecureChannelCredentials::create);
   }
 
-  /** A connection to {@code node}, which is opened when it is first used. */
+  /**
+   * A connection to {@code node}. It is opened when it is first used, and again when this node has
+   * a new certificate, because the old one may be denied next.
+   */
   private Connection connection(NodeAddress node) {
     Optional<TlsContext> encryption = tls.to(node.api());
-    return connections.computeIfAbsent(
-        new Target(node.id(), node.api(), encryption.isPresent()),
-        target ->
-            new Connection(
-                NettyChannelBuilder.forTarget(
-                        "dns:///" + target.api(), credentials(encryption, target.id()))
-                    .eventLoopGroup(loops.group())
-                    .channelType(loops.clientChannel())
-                    .directExecutor()
-                    .disableServiceConfigLookUp()
-                    .keepAliveTime(KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
-                    .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-                    .build(),
-                new AtomicLong(ticker.nanos())));
+    Target target = new Target(node.id(), node.api(), encryption.isPresent());
+    int generation = tls.generation();
+    Connection known = connections.computeIfAbsent(target, to -> open(to, encryption, generation));
+    if (known.generation() >= generation) {
+      return known;
+    }
+    if (connections.remove(target, known)) {
+      retired.removeIf(ManagedChannel::isTerminated);
+      retired.add(known.channel().shutdown());
+    }
+    return connection(node);
+  }
+
+  private Connection open(Target target, Optional<TlsContext> encryption, int generation) {
+    return new Connection(
+        NettyChannelBuilder.forTarget(
+                "dns:///" + target.api(), credentials(encryption, target.id()))
+            .eventLoopGroup(loops.group())
+            .channelType(loops.clientChannel())
+            .directExecutor()
+            .disableServiceConfigLookUp()
+            .keepAliveTime(KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
+            .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+            .build(),
+        generation,
+        new AtomicLong(ticker.nanos()));
   }
 
   /**
@@ -161,6 +181,9 @@ public final class PeerClient implements AutoCloseable {
     Metadata headers = Credentials.of(identity, leader.id());
     headers.put(Credentials.FORWARDED, call.source().origin().name());
     headers.put(Credentials.CALLER, call.caller().text());
+    if (!call.caller().publicKey().isEmpty()) {
+      headers.put(Credentials.CALLER_KEY, call.caller().publicKey());
+    }
     there.start(forwarded, headers);
     there.request(1);
     there.sendMessage(call.request());
@@ -233,6 +256,7 @@ public final class PeerClient implements AutoCloseable {
   @Override
   public void close() {
     connections.values().forEach(connection -> connection.channel().shutdownNow());
+    retired.forEach(ManagedChannel::shutdownNow);
   }
 
   /**

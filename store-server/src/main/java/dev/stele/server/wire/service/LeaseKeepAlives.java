@@ -238,7 +238,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       }
       return !context
           .accesses()
-          .refuses(rights.key(Access.WRITE, lease.key()), () -> mayNotRenew(lease));
+          .refuses(rights.key(Access.WRITE, lease.key()), caller.name(), () -> mayNotRenew(lease));
     }
 
     private String mayNotRenew(LeaseRef lease) {

@@ -32,6 +32,7 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
@@ -111,6 +112,11 @@ final class PipelineStream implements RequestListener<CallBatch> {
     responses.requestNext();
   }
 
+  @Override
+  public boolean refusesEachRequest() {
+    return true;
+  }
+
   /** Registers all calls of {@code batch} before any of them is served. */
   private synchronized List<PipelinedCall> register(CallBatch batch) {
     int count = batch.getCallsCount();
@@ -164,6 +170,11 @@ final class PipelineStream implements RequestListener<CallBatch> {
 
   private void serve(PipelinedCall call, ReadBatch reads) {
     if (call.isAnswered()) {
+      return;
+    }
+    Optional<Failure> withdrawn = source.credential().refusal();
+    if (withdrawn.isPresent()) {
+      call.refuse(withdrawn.get());
       return;
     }
     if (!call.isCounted()) {

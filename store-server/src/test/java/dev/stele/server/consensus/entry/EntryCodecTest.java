@@ -206,11 +206,13 @@ final class EntryCodecTest {
   void eachCallerIsInAnEntryOnceAndMaySendManyCommands() {
     Principal alice = new Principal("alice", Principal.Kind.CLIENT, "ab".repeat(32));
     Principal node = new Principal("n1", Principal.Kind.NODE, "");
+    Principal bob = new Principal("bob", Principal.Kind.CLIENT, "cd".repeat(32));
     List<Command> commands =
         List.of(
             new CallerCommand(alice, EveryCommand.put()),
             EveryCommand.compact(),
             new CallerCommand(node, EveryCommand.once()),
+            new CallerCommand(bob.withPublicKey("ef".repeat(32)), EveryCommand.put()),
             new CallerCommand(alice, EveryCommand.delete()));
     byte[] encoded = EntryCodec.encode(STAMP, commands);
     assertThat(EntryCodec.decode(encoded).commands()).isEqualTo(commands);

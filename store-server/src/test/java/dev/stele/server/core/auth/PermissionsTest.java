@@ -39,9 +39,11 @@ final class PermissionsTest {
     assertThat(rights.range(Access.READ, KeyRange.ALL)).isEqualTo(Verdict.ALLOWED);
     assertThat(rights.cluster(Access.WRITE)).isEqualTo(Verdict.ALLOWED);
     assertThat(rights.watcher(Access.WRITE, "edge")).isEqualTo(Verdict.ALLOWED);
-    assertThat(rights.key(Access.READ, A_ROLE)).isEqualTo(Verdict.REFUSED);
     assertThat(rights.key(Access.WRITE, A_ROLE)).isEqualTo(Verdict.REFUSED);
-    assertThat(rights.range(Access.READ, prefix("stele-auth/"))).isEqualTo(Verdict.REFUSED);
+    assertThat(rights.range(Access.WRITE, Permissions.KEYS)).isEqualTo(Verdict.REFUSED);
+    assertThat(rights.range(Access.READ, Permissions.KEYS)).isEqualTo(Verdict.ALLOWED);
+    assertThat(rights.inLogAt(3).key(Access.READ, A_ROLE)).isEqualTo(Verdict.REFUSED);
+    assertThat(rights.inLogAt(3).range(Access.READ, Permissions.KEYS)).isEqualTo(Verdict.REFUSED);
     assertThat(Permissions.NONE.of(NODE).key(Access.WRITE, A_ROLE)).isEqualTo(Verdict.ALLOWED);
   }
 
@@ -50,11 +52,42 @@ final class PermissionsTest {
     Permissions observing = permissions("mode", "observe");
     Permissions enforcing = permissions("mode", "enforce");
     assertThat(observing.of(ALICE).key(Access.READ, WEB)).isEqualTo(Verdict.OBSERVED);
-    assertThat(observing.of(ALICE).key(Access.READ, A_ROLE)).isEqualTo(Verdict.REFUSED);
+    assertThat(observing.of(ALICE).key(Access.READ, A_ROLE)).isEqualTo(Verdict.OBSERVED);
+    assertThat(observing.of(ALICE).key(Access.WRITE, A_ROLE)).isEqualTo(Verdict.REFUSED);
+    assertThat(enforcing.of(ALICE).key(Access.READ, A_ROLE)).isEqualTo(Verdict.REFUSED);
     assertThat(enforcing.of(ALICE).key(Access.READ, WEB)).isEqualTo(Verdict.REFUSED);
     assertThat(enforcing.of(Principal.STORE).key(Access.WRITE, WEB)).isEqualTo(Verdict.ALLOWED);
     assertThat(enforcing.after(tombstone("mode")).of(ALICE).key(Access.READ, WEB))
         .isEqualTo(Verdict.ALLOWED);
+  }
+
+  @Test
+  void theRoleBackupReadsEverythingFromItsLevelOnUnlessAFactDefinesIt() {
+    Permissions granted =
+        permissions("mode", "enforce").after(fact("grant/b", "role backup\nname " + ALICE.name()));
+    Rights rights = granted.of(ALICE).at(4);
+    assertThat(
+            List.of(
+                rights.anything(),
+                rights.range(Access.READ, KeyRange.ALL),
+                rights.range(Access.READ, Permissions.KEYS),
+                rights.key(Access.READ, WEB),
+                rights.cluster(Access.READ),
+                rights.key(Access.WRITE, Key.of("lease/snapshots/publisher-1"))))
+        .containsOnly(Verdict.ALLOWED);
+    Rights own = granted.after(fact("role/backup", "read desired/")).of(ALICE).at(4);
+    assertThat(
+            List.of(
+                rights.key(Access.WRITE, WEB),
+                rights.key(Access.WRITE, A_ROLE),
+                rights.key(Access.WRITE, Key.of("lease/job")),
+                rights.cluster(Access.WRITE),
+                granted.of(ALICE).at(3).anything(),
+                granted.of(ALICE).inLogAt(3).key(Access.READ, WEB),
+                own.range(Access.READ, Permissions.KEYS),
+                own.cluster(Access.READ)))
+        .containsOnly(Verdict.REFUSED);
+    assertThat(own.key(Access.READ, WEB)).isEqualTo(Verdict.ALLOWED);
   }
 
   @Test

@@ -25,6 +25,7 @@ import io.grpc.Status;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Clock;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
@@ -37,6 +38,8 @@ import org.junit.jupiter.api.Test;
 final class AuthInterceptorTest {
   private static final Caller ALICE = new Caller("spiffe://prod/client/alice", Kind.CLIENT, "a1");
   private static final Caller NODE = new Caller("spiffe://prod/node/n2", Kind.NODE, "b2");
+
+  private static final Instant EXPIRES = Instant.parse("2100-01-01T00:00:00Z");
 
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
   private final ConnectionLimiter limiter =
@@ -51,6 +54,8 @@ final class AuthInterceptorTest {
             throw new IllegalStateException("nobody reads");
           },
           Duration.ZERO);
+  private final TokenCallers tokens =
+      new TokenCallers(store, new NoGate(), accesses, Clock.systemUTC(), Runnable::run);
   private final AuthInterceptor auth =
       new AuthInterceptor(
           new PeerIdentity("n1", "secret"),
@@ -59,7 +64,8 @@ final class AuthInterceptorTest {
           store,
           new NoGate(),
           accesses,
-          new TokenCallers(store, new NoGate(), accesses, Clock.systemUTC(), Runnable::run),
+          tokens,
+          new Revocations(store, accesses, tokens, limiter, Clock.systemUTC()),
           () -> 0);
 
   @AfterEach
@@ -72,7 +78,7 @@ final class AuthInterceptorTest {
   @Test
   void aClientIsWhoItsCertificateSays() {
     assertThat(callerOf(new Metadata())).isEqualTo(Caller.ANONYMOUS);
-    connection.identified(ALICE, Optional.empty());
+    connection.identified(ALICE, Optional.empty(), EXPIRES);
     assertThat(callerOf(new Metadata())).isEqualTo(ALICE);
   }
 
@@ -83,14 +89,14 @@ final class AuthInterceptorTest {
     assertThat(callerOf(forwarded)).isEqualTo(Caller.ANONYMOUS);
     forwarded.put(Credentials.CALLER, ALICE.text());
     assertThat(callerOf(forwarded)).isEqualTo(ALICE);
-    connection.identified(NODE, Optional.of("n2"));
+    connection.identified(NODE, Optional.of("n2"), EXPIRES);
     assertThat(callerOf(forwarded)).isEqualTo(ALICE);
   }
 
   @Test
   void aNodesOwnCallIsTheNodes() {
     assertThat(callerOf(ofNode("n2"))).isEqualTo(Caller.nodeWithSecret("n2"));
-    connection.identified(NODE, Optional.of("n2"));
+    connection.identified(NODE, Optional.of("n2"), EXPIRES);
     assertThat(callerOf(ofNode("n2"))).isEqualTo(NODE);
   }
 
@@ -99,14 +105,14 @@ final class AuthInterceptorTest {
     Metadata posing = new Metadata();
     posing.put(Credentials.CALLER, ALICE.text());
     assertThat(callerOf(posing)).isNull();
-    connection.identified(ALICE, Optional.empty());
+    connection.identified(ALICE, Optional.empty(), EXPIRES);
     assertThat(callerOf(ofNode("n2"))).isNull();
   }
 
   /** A header that earlier releases did not read means nothing before there are permissions. */
   @Test
   void withoutPermissionsATokenIsPassedOver() {
-    connection.identified(ALICE, Optional.empty());
+    connection.identified(ALICE, Optional.empty(), EXPIRES);
     Metadata headers = new Metadata();
     headers.put(Credentials.TOKEN, "Bearer stele_1");
     assertThat(callerOf(headers)).isEqualTo(ALICE);

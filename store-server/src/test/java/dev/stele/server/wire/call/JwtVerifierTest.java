@@ -36,6 +36,7 @@ import java.time.Instant;
 import java.util.Collections;
 import java.util.Date;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -108,11 +109,42 @@ final class JwtVerifierTest {
               List.of("jwt:corp/@admins", "jwt:corp/@ops"),
               NOW.toEpochMilli());
       long expires = NOW.plus(Duration.ofMinutes(61)).toEpochMilli();
-      assertThat(verify(jwt, NOW)).isEqualTo(new Good(alice, expires));
+      Good good = (Good) verify(jwt, NOW);
+      assertThat(good.caller()).isEqualTo(alice);
+      assertThat(good.expiresAtMillis()).isEqualTo(expires);
     }
     assertThat(verify(signed(claims().claim("roles", "ops")), NOW))
         .isInstanceOfSatisfying(
             Good.class, one -> assertThat(one.caller().groups()).containsExactly("jwt:corp/@ops"));
+  }
+
+  @Test
+  void aKeyVerifiesOnlyWhatItSaysOfItself() throws JOSEException {
+    String key = ec.toPublicJWK().toJSONString();
+    AccessToken jwt = AccessToken.of(signed(claims())).orElseThrow();
+    long hourAgo = NOW.getEpochSecond() - 3_600;
+    Map.of(
+            "\"use\":\"enc\"",
+            "has 'use' enc",
+            "\"key_ops\":[\"encrypt\"]",
+            "has 'key_ops' without verify",
+            "\"alg\":\"ECDH-ES\"",
+            "has 'alg' ECDH-ES instead of ES256",
+            "\"exp\":" + hourAgo,
+            "expired at 2026-01-02T02:04:05Z",
+            "\"nbf\":" + (hourAgo + 7_200),
+            "is not valid before",
+            "\"revoked\":{\"revoked_at\":" + hourAgo + "}",
+            "is 'revoked'")
+        .forEach(
+            (member, why) ->
+                assertThat(
+                        JwtVerifier.verify(jwt, issuer("{" + member + "," + key.substring(1)), NOW))
+                    .isInstanceOfSatisfying(Bad.class, bad -> assertThat(bad.why()).contains(why)));
+    String forSignatures = "{\"use\":\"sig\",\"alg\":\"ES256\",\"key_ops\":[\"verify\"],";
+    Permissions both =
+        issuer("{\"use\":\"enc\"," + key.substring(1), forSignatures + key.substring(1));
+    assertThat(JwtVerifier.verify(jwt, both, NOW)).isInstanceOf(Good.class);
   }
 
   @Test
@@ -123,14 +155,16 @@ final class JwtVerifierTest {
         .isEqualTo(
             new Bad(
                 "the JWT of jwt:corp/alice is valid from 2026-01-02T03:04:05Z on, and here it is"
-                    + " 2026-01-02T03:03:00Z"));
+                    + " 2026-01-02T03:03:00Z",
+                "jwt:corp/alice"));
     Instant end = NOW.plus(Duration.ofHours(1));
     assertThat(verify(jwt, end.plusSeconds(59))).isInstanceOf(Good.class);
     assertThat(verify(jwt, end.plusSeconds(60)))
         .isEqualTo(
             new Bad(
                 "the JWT of jwt:corp/alice expired at 2026-01-02T04:04:05Z, and here it is"
-                    + " 2026-01-02T04:05:00Z"));
+                    + " 2026-01-02T04:05:00Z",
+                "jwt:corp/alice"));
     assertBad(
         signed(claims().notBeforeTime(Date.from(NOW.plusSeconds(61)))),
         "is valid from 2026-01-02T03:05:06Z");

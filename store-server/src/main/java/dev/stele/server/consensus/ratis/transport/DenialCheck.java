@@ -48,7 +48,9 @@ record DenialCheck(Predicate<Principal> denied, List<Principal> peers) {
             : tls.context().flatMap(own -> own.peer(engine.getSession()));
     if (shown.isPresent()) {
       Peer peer = shown.get();
-      return List.of(new Principal(peer.name().uri(), Principal.Kind.NODE, peer.fingerprint()));
+      return List.of(
+          new Principal(peer.name().uri(), Principal.Kind.NODE, peer.fingerprint())
+              .withPublicKey(peer.keyFingerprint()));
     }
     List<Principal> names = new ArrayList<>();
     names.add(Caller.nodeWithSecret(node).principal());
