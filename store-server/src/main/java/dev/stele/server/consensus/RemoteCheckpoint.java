@@ -71,7 +71,7 @@ final class RemoteCheckpoint implements AutoCloseable {
     this.groupId = groupId;
     this.headers = PeerHeaders.of(identity, source.id());
     this.channel =
-        NettyChannelBuilder.forTarget(source.api(), PeerCredentials.of(tls, source))
+        NettyChannelBuilder.forTarget(source.apiTarget(), PeerCredentials.of(tls, source))
             .directExecutor()
             .disableRetry()
             .maxInboundMessageSize(MANIFEST_MAX_BYTES)

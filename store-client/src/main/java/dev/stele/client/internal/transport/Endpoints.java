@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -349,6 +350,10 @@ public final class Endpoints {
 
     private static final String HTTPS = "https://";
 
+    /** Labels of letters, digits, - and _. With digits alone it would be a wrong IP address. */
+    private static final Pattern NAME =
+        Pattern.compile("(?=.*[A-Za-z_])\\w[\\w-]*+(?:\\.\\w[\\w-]*+)*+\\.?");
+
     private HostPort() {}
 
     /** Whether {@code text} is {@code host:port}, with a port from 1 to 65,535. */
@@ -374,19 +379,18 @@ public final class Endpoints {
       return false;
     }
 
-    /**
-     * Whether {@code text} is an address that gRPC can connect to. gRPC accepts fewer host names
-     * than {@link #isAddress}.
-     */
+    /** Whether {@code text} is an address whose host is an IP address or may be a name. */
     static boolean isEndpoint(String text) {
-      if (!isAddress(text)) {
-        return false;
-      }
-      int colon = text.lastIndexOf(':');
-      int port = Integer.parseInt(text.substring(colon + 1));
+      return isAddress(text)
+          && (fitsIntoUri(text) || NAME.matcher(text.substring(0, text.lastIndexOf(':'))).matches());
+    }
+
+    /** Whether gRPC's own resolver accepts {@code address}, which {@link #isAddress} accepts. */
+    static boolean fitsIntoUri(String address) {
+      int colon = address.lastIndexOf(':');
+      int port = Integer.parseInt(address.substring(colon + 1));
       try {
-        // gRPC builds a URI from host and port, and cannot use a host that does not fit into one.
-        return new URI(null, null, text.substring(0, colon), port, null, null, null).getHost()
+        return new URI(null, null, address.substring(0, colon), port, null, null, null).getHost()
             != null;
       } catch (URISyntaxException noHost) {
         return false;

@@ -5,6 +5,7 @@ import dev.stele.client.internal.concurrent.Part;
 import dev.stele.client.internal.transport.CallPipeline.TransportThread;
 import dev.stele.client.internal.transport.EndpointConnection.BoundChannel;
 import dev.stele.client.internal.transport.EndpointConnection.ChannelFactory;
+import dev.stele.client.internal.transport.Endpoints.HostPort;
 import dev.stele.tls.TlsContext;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -100,13 +101,10 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
 
   @Override
   public BoundChannel open(String endpoint) {
-    int colon = endpoint.lastIndexOf(':');
-    String host = endpoint.substring(0, colon);
-    int port = Integer.parseInt(endpoint.substring(colon + 1));
     EventLoops all = loops.get();
     EventLoop loop = all.next();
     NettyChannelBuilder channel =
-        NettyChannelBuilder.forAddress(host, port)
+        builder(endpoint)
             .eventLoopGroup(loop)
             .channelType(all.channelType())
             // Our own retries know what may be sent twice, and gRPC's would buffer each call.
@@ -123,6 +121,20 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
         (tls.isEmpty() ? channel.usePlaintext() : channel.sslContext(tls.get())).build();
     restAfterFailures(built);
     return new BoundChannel(built, EventLoops.of(loop));
+  }
+
+  @SuppressWarnings("deprecation") // The alternative registers a resolver for the whole process.
+  private static NettyChannelBuilder builder(String endpoint) {
+    if (!HostPort.fitsIntoUri(endpoint)) {
+      return NettyChannelBuilder.forTarget(HostResolverFactory.SCHEME + ":///" + endpoint)
+          .nameResolverFactory(new HostResolverFactory());
+    }
+    int colon = endpoint.lastIndexOf(':');
+    String host = endpoint.substring(0, colon);
+    // Without a scheme, gRPC takes a host such as "stele" for the scheme of another resolver.
+    return host.indexOf(':') < 0
+        ? NettyChannelBuilder.forTarget("dns:///" + endpoint)
+        : NettyChannelBuilder.forAddress(host, Integer.parseInt(endpoint.substring(colon + 1)));
   }
 
   /**

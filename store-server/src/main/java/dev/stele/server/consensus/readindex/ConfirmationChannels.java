@@ -34,7 +34,12 @@ import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import io.grpc.TlsChannelCredentials;
+import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
+import javax.net.ssl.SSLException;
+import dev.stele.tls.TlsContext;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.StreamObserver;
 import java.util.Collection;
@@ -259,7 +264,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
       lastReconnectNanos = new AtomicLong(ticker.nanos() - RECONNECT_NANOS);
       // Answers are handled on the thread that reads them: handing them over would cost more.
       channel =
-          NettyChannelBuilder.forTarget(target, PeerCredentials.of(tls, node))
+          NettyChannelBuilder.forTarget(node.apiTarget(), PeerCredentials.of(tls, node))
               .directExecutor()
               .disableRetry()
               .keepAliveTime(KEEP_ALIVE_MILLIS, TimeUnit.MILLISECONDS)
@@ -362,15 +367,20 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
 
     /** For one connection to {@code node}, which must then have that node's certificate. */
     public static ChannelCredentials of(NodeTls tls, NodeAddress node) {
-      return tls.to(node.api())
-          .map(
-              own ->
-                  TlsChannelCredentials.newBuilder()
-                      .keyManager(own.keys())
-                      .trustManager(own.node(node.id()))
-                      .build())
-          .orElseGet(InsecureChannelCredentials::create);
+      return tls.to(node.api()).map(own -> encrypted(own, node.id())).orElseGet(InsecureChannelCredentials::create);
     }
+
+  /** With the JDK's TLS: gRPC would prefer BoringSSL, which cannot use Ed25519 keys here. */
+  private static ChannelCredentials encrypted(TlsContext own, String id) {
+    try {
+      SslContextBuilder builder =
+          SslContextBuilder.forClient().keyManager(own.keys()).trustManager(own.node(id));
+      return NettySslContextChannelCredentials.create(
+          GrpcSslContexts.configure(builder, SslProvider.JDK).build());
+    } catch (SSLException e) {
+      throw new IllegalStateException("the JDK has no TLS for gRPC", e);
+    }
+  }
   }
 
   /** Proves to other nodes who calls. */

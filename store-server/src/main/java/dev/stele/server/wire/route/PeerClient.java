@@ -30,7 +30,11 @@ import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import io.grpc.TlsChannelCredentials;
+import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
+import javax.net.ssl.SSLException;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
@@ -108,14 +112,19 @@ public final class PeerClient implements AutoCloseable {
 
   /** The node that answers must have the certificate of {@code id}. */
   private static ChannelCredentials credentials(Optional<TlsContext> encryption, String id) {
-    return encryption
-        .map(
-            own ->
-                TlsChannelCredentials.newBuilder()
-                    .keyManager(own.keys())
-                    .trustManager(own.node(id))
-                    .build())
-        .orElseGet(InsecureChannelCredentials::create);
+    return encryption.map(own -> encrypted(own, id)).orElseGet(InsecureChannelCredentials::create);
+  }
+
+  /** With the JDK's TLS: gRPC would prefer BoringSSL, which cannot use Ed25519 keys here. */
+  private static ChannelCredentials encrypted(TlsContext own, String id) {
+    try {
+      SslContextBuilder builder =
+          SslContextBuilder.forClient().keyManager(own.keys()).trustManager(own.node(id));
+      return NettySslContextChannelCredentials.create(
+          GrpcSslContexts.configure(builder, SslProvider.JDK).build());
+    } catch (SSLException e) {
+      throw new IllegalStateException("the JDK has no TLS for gRPC", e);
+    }
   }
 
   /**
@@ -126,7 +135,7 @@ public final class PeerClient implements AutoCloseable {
     Optional<TlsContext> encryption = tls.to(node.api());
     Target target = new Target(node.id(), node.api(), encryption.isPresent());
     int generation = tls.generation();
-    Connection known = connections.computeIfAbsent(target, to -> open(to, encryption, generation));
+    Connection known = connections.computeIfAbsent(target, to -> open(node, encryption, generation));
     if (known.generation() >= generation) {
       return known;
     }
@@ -137,10 +146,10 @@ public final class PeerClient implements AutoCloseable {
     return connection(node);
   }
 
-  private Connection open(Target target, Optional<TlsContext> encryption, int generation) {
+  private Connection open(NodeAddress node, Optional<TlsContext> encryption, int generation) {
     return new Connection(
         NettyChannelBuilder.forTarget(
-                "dns:///" + target.api(), credentials(encryption, target.id()))
+                node.apiTarget(), credentials(encryption, node.id()))
             .eventLoopGroup(loops.group())
             .channelType(loops.clientChannel())
             .directExecutor()
@@ -342,7 +351,7 @@ public final class PeerClient implements AutoCloseable {
         return new Forwarded.Answered<>(olderLeader());
       }
       if (!sent) {
-        return new Forwarded.NotSent<>("the leader can't be reached: " + status.getCode());
+        return new Forwarded.NotSent<>("the leader can't be reached: " + describe(status));
       }
       Failure unknown =
           Failure.of(

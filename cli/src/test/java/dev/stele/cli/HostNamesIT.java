@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.abort;
+
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.Selector;
+import dev.stele.client.LeaseOptions;
+import dev.stele.client.WatchBatch;
+import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
+import dev.stele.server.boot.StoreServer;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.testing.FreePorts;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A cluster with Ed25519 certificates, under host names that resolve but that gRPC or the JDK would
+ * reject. It runs in a process of its own, because a JVM reads its hosts file only once.
+ */
+final class HostNamesIT {
+  /** From Docker Compose; with a last label that starts with a digit; the scheme of a resolver. */
+  private static final List<String> HOSTS = List.of("stele_n0_1", "n1.2nd", "stele");
+
+  private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+  @TempDir private Path folder;
+
+  @Test
+  void everyNodeServesWritesReadsAndWatchesUnderItsName() throws Exception {
+    String newKey = "req -x509 -newkey ed25519 -nodes -days 30 -subj /CN=%1$s -keyout %1$s.key -out %1$s.crt";
+    openssl(newKey.formatted("ca"));
+    for (int node = 0; node < HOSTS.size(); node++) {
+      openssl(
+          newKey.formatted("n" + node)
+              + " -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE -addext"
+              + (" subjectAltName=URI:spiffe://stele/node/n" + node + ",DNS:" + HOSTS.get(node)));
+    }
+    Files.writeString(folder.resolve("hosts"), "127.0.0.1 localhost " + String.join(" ", HOSTS));
+    run(
+        List.of(
+            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+            "-XX:TieredStopAtLevel=1",
+            "-Djdk.net.hosts.file=hosts",
+            "-cp",
+            System.getProperty("java.class.path"),
+            Cluster.class.getName()));
+  }
+
+  private void openssl(String arguments) throws InterruptedException {
+    try {
+      run(List.of(("openssl " + arguments).split(" ", -1)));
+    } catch (IOException missing) {
+      abort("openssl is not installed");
+    }
+  }
+
+  private void run(List<String> command) throws IOException, InterruptedException {
+    Path log = folder.resolve("log");
+    Process process =
+        new ProcessBuilder(command)
+            .directory(folder.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(log.toFile())
+            .start();
+    try {
+      boolean succeeded = process.waitFor(5, TimeUnit.MINUTES) && process.exitValue() == 0;
+      assertThat(succeeded).as(Files.readString(log)).isTrue();
+    } finally {
+      process.destroyForcibly();
+    }
+  }
+
+  /** The process. It exits with code 0 if every node has served its client. */
+  static final class Cluster {
+    private Cluster() {}
+
+    public static void main(String[] args) throws Exception {
+      Thread.currentThread()
+          .setUncaughtExceptionHandler(
+              (thread, failure) -> {
+                failure.printStackTrace();
+                Runtime.getRuntime().halt(1);
+              });
+      int port = FreePorts.findRow(3 * HOSTS.size());
+      List<String> nodes = new ArrayList<>();
+      for (int node = 0; node < HOSTS.size(); node++) {
+        String host = HOSTS.get(node);
+        int api = port + 3 * node;
+        nodes.add("n" + node + "=" + host + ":" + api + "/" + host + ":" + (api + 1));
+      }
+      List<StoreServer> servers = new ArrayList<>();
+      for (int node = 0; node < HOSTS.size(); node++) {
+        servers.add(start("n" + node, port + 3 * node, String.join(",", nodes)));
+      }
+      for (int node = 0; node < HOSTS.size(); node++) {
+        assertThat(servers.get(node).awaitReady(PATIENCE)).isTrue();
+        use(HOSTS.get(node) + ":" + (port + 3 * node), "n" + node);
+      }
+      Runtime.getRuntime().halt(0);
+    }
+
+    private static StoreServer start(String id, int port, String nodes) {
+      return StoreServer.start(
+          StoreConfig.builder()
+              .dataDir(Path.of(id).toAbsolutePath())
+              .ports(port)
+              .set("node.id", id)
+              .set("cluster.nodes", nodes)
+              .set("cluster.secret", "sixteen-characters-or-more")
+              .set("raft.election-timeout-min", "2s")
+              .set("raft.election-timeout-max", "4s")
+              .set("tls.mode", "require")
+              .set("tls.cert", id + ".crt")
+              .set("tls.key", id + ".key")
+              .set("tls.ca", "ca.crt")
+              .build());
+    }
+
+    private static void use(String endpoint, String id) throws Exception {
+      try (StoreClient client =
+          StoreClient.builder()
+              .endpoints(endpoint)
+              .discovery(false)
+              .requestTimeout(PATIENCE)
+              .tls(Path.of("ca.crt"), Path.of(id + ".crt"), Path.of(id + ".key"))
+              .build()) {
+        LeaseHandle lease =
+            client.leases().acquire(id, LeaseOptions.ttl(Duration.ofSeconds(60))).join();
+        assertThat(client.facts().get(Keys.desired("absent")).join().fact()).isEmpty();
+        assertThat(client.cluster().compareStates().join().complete()).isTrue();
+        CompletableFuture<WatchBatch> released = new CompletableFuture<>();
+        client.watch(Selector.prefix("lease/")).from(lease.token() + 1).start(released::complete);
+        lease.release().join();
+        assertThat(released.get(PATIENCE.toSeconds(), TimeUnit.SECONDS).events()).hasSize(1);
+      }
+    }
+  }
+}
