@@ -67,6 +67,18 @@ final class PinningTest {
   }
 
   @Test
+  void anUnreachableLeaderThatWasOnlyLearnedIsTriedOnceWhileTheGivenEndpointWorks() {
+    cluster.a.failsAlways(io.grpc.Status.UNAVAILABLE.asRuntimeException());
+    StoreClient client = cluster.client("b:1");
+    for (int i = 0; i < 5; i++) {
+      client.facts().get(WEB).join();
+      cluster.time.advance(Duration.ofSeconds(10));
+    }
+    assertThat(cluster.a.calls()).isEqualTo(1);
+    assertThat(cluster.b.calls()).isEqualTo(5);
+  }
+
+  @Test
   void anAnswerThatAFollowerPassedOnDoesNotMakeItTheLeader() {
     cluster.b.header = FakeCluster.header("a:1", "a:1", 1, 10);
     StoreClient client = cluster.client("b:1", "a:1", "c:1");

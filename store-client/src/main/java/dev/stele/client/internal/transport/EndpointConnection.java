@@ -167,6 +167,11 @@ public final class EndpointConnection {
     backsOffUntilNanos = nowNanos + BACKOFF_CAP_NANOS;
   }
 
+  /** Whether the last attempt here failed. */
+  boolean hasFailed() {
+    return failures.get() != 0;
+  }
+
   boolean isBackingOff(long nowNanos) {
     return failures.get() != 0 && backsOffUntilNanos - nowNanos > 0;
   }

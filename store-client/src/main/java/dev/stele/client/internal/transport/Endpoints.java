@@ -95,7 +95,7 @@ public final class Endpoints {
    */
   public EndpointConnection pick(Route route, @Nullable EndpointConnection avoid, long nowNanos) {
     Leader known = route == Route.LEADER ? leader() : null;
-    if (known != null && known.endpoint != avoid && !known.endpoint.isBackingOff(nowNanos)) {
+    if (known != null && known.endpoint != avoid && isWorthTrying(known.endpoint, nowNanos)) {
       return known.endpoint;
     }
     EndpointConnection best = null;
@@ -116,6 +116,19 @@ public final class Endpoints {
       }
     }
     return best != null ? best : configured.get(first);
+  }
+
+  /**
+   * A leader whose address only the cluster has named gets one chance while a configured endpoint
+   * works. Behind a tunnel, each further attempt would cost a connect timeout.
+   */
+  private boolean isWorthTrying(EndpointConnection leading, long nowNanos) {
+    if (!leading.hasFailed()) {
+      return true;
+    }
+    return !leading.isBackingOff(nowNanos)
+        && (configured.contains(leading)
+            || configured.stream().allMatch(EndpointConnection::hasFailed));
   }
 
   /**
