@@ -4,6 +4,7 @@ package dev.stele.cli.command;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
@@ -42,7 +43,7 @@ import picocli.CommandLine.Parameters;
 public final class CertShowCommand implements Callable<Integer> {
   private final Terminal terminal;
 
-  @Parameters(paramLabel = "FILE", arity = "1..*", description = "A certificate or a chain.")
+  @Parameters(paramLabel = "FILE", arity = "1..*", description = "A certificate or a chain; - for standard input.")
   private List<Path> files = new ArrayList<>();
 
   @Mixin private OutputOption output = new OutputOption();
@@ -58,7 +59,8 @@ public final class CertShowCommand implements Callable<Integer> {
   public Integer call() throws CertificateProblem {
     List<Found> all = new ArrayList<>();
     for (Path file : files) {
-      PemFiles.certificates(terminal.resolve(file)).forEach(one -> all.add(new Found(file, one)));
+      Path readable = FileArguments.readable(terminal, "FILE", file, FileArguments.SMALL_BYTES);
+      PemFiles.certificates(readable).forEach(one -> all.add(new Found(file, one)));
     }
     Instant now = Instant.now();
     if (output.isJson()) {

@@ -181,9 +181,27 @@ public final class ReplicaRunCommand extends StoreCommand {
             // Also closed here, because the process may exit as soon as this returns.
             try (held;
                 Replica replica = draft.start()) {
+              if (once && from == null && cache == null) {
+                awaitTheStore(replica, new TlsCheck(client));
+              }
               return follow(replica, output);
             }
           });
+    }
+  }
+
+  /** Without files to start from, a TLS failure leaves nothing to wait for. */
+  private void awaitTheStore(Replica replica, TlsCheck tls) {
+    while (true) {
+      try {
+        replica.awaitReady(TlsCheck.EVERY);
+        return;
+      } catch (UnavailableException nothing) {
+        tls.poll(replica.status().trouble().isPresent());
+        if (System.nanoTime() - startedNanos >= timeout().toNanos()) {
+          throw nothing;
+        }
+      }
     }
   }
 

@@ -4,7 +4,8 @@ package dev.stele.cli.command;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.TlsException;
 import java.time.Duration;
-import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 import java.util.concurrent.CompletionException;
 
 /** Streams reconnect forever. A command that waits for one uses this to report TLS failures. */
@@ -12,17 +13,26 @@ final class TlsCheck {
   /** How often a waiting command should check. */
   static final Duration EVERY = Duration.ofMillis(100);
 
-  private TlsCheck() {}
+  private final StoreClient client;
+  private @Nullable CompletableFuture<?> probe;
+
+  TlsCheck(StoreClient client) {
+    this.client = client;
+  }
 
   /**
-   * Returns normally unless TLS fails at every endpoint that can be reached.
+   * Throws once it is known that TLS fails at every reachable endpoint. A stream's failure concerns
+   * only one endpoint, so a request finds that out. Never blocks.
    *
-   * @param cause why the stream last failed, which concerns only one endpoint
+   * @param troubled whether the stream has failed
    */
-  static void failIfNoNodeIsUsable(StoreClient client, Optional<? extends Throwable> cause) {
-    if (cause.orElse(null) instanceof TlsException) {
+  void poll(boolean troubled) {
+    if (probe == null && troubled) {
+      probe = client.cluster().status();
+    }
+    if (probe != null && probe.isCompletedExceptionally()) {
       try {
-        client.cluster().status().join();
+        probe.join();
       } catch (CompletionException e) {
         if (e.getCause() instanceof TlsException everywhere) {
           throw everywhere;

@@ -127,13 +127,14 @@ public final class WatchCommand extends StoreCommand {
   }
 
   private void awaitBegin(StoreClient client, Watch watch, WatchPrinter printer) throws Exception {
+    TlsCheck tls = new TlsCheck(client);
     long deadlineNanos = System.nanoTime() + timeout().toNanos();
     while (System.nanoTime() - deadlineNanos < 0) {
       try {
         printer.begun().get(TlsCheck.EVERY.toMillis(), TimeUnit.MILLISECONDS);
         return;
       } catch (TimeoutException notYet) {
-        TlsCheck.failIfNoNodeIsUsable(client, watch.status().cause());
+        tls.poll(watch.status().cause().isPresent());
       }
     }
     throw CliException.unavailable(

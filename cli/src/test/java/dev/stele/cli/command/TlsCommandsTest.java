@@ -131,6 +131,9 @@ final class TlsCommandsTest {
         "list desired/",
         "watch desired/",
         "cluster status",
+        "replica run --selector=desired/ --once --to-file=-",
+        "member register m --address=127.0.0.1:1",
+        "snapshot save -",
         "lease acquire a --ttl=10s --wait=10m"
       })
   void everyCommandReportsARefusedCertificateAtOnce(String command, @TempDir Path other) {
