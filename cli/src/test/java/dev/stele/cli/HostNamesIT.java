@@ -4,12 +4,12 @@ package dev.stele.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.abort;
 
-import dev.stele.client.LeaseHandle;
-import dev.stele.client.Selector;
-import dev.stele.client.LeaseOptions;
-import dev.stele.client.WatchBatch;
 import dev.stele.client.Keys;
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseOptions;
+import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
+import dev.stele.client.WatchBatch;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.testing.FreePorts;
@@ -38,7 +38,8 @@ final class HostNamesIT {
 
   @Test
   void everyNodeServesWritesReadsAndWatchesUnderItsName() throws Exception {
-    String newKey = "req -x509 -newkey ed25519 -nodes -days 30 -subj /CN=%1$s -keyout %1$s.key -out %1$s.crt";
+    String newKey =
+        "req -x509 -newkey ed25519 -nodes -days 30 -subj /CN=%1$s -keyout %1$s.key -out %1$s.crt";
     openssl(newKey.formatted("ca"));
     for (int node = 0; node < HOSTS.size(); node++) {
       openssl(

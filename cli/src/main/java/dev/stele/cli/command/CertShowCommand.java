@@ -43,7 +43,10 @@ import picocli.CommandLine.Parameters;
 public final class CertShowCommand implements Callable<Integer> {
   private final Terminal terminal;
 
-  @Parameters(paramLabel = "FILE", arity = "1..*", description = "A certificate or a chain; - for standard input.")
+  @Parameters(
+      paramLabel = "FILE",
+      arity = "1..*",
+      description = "A certificate or a chain; - for standard input.")
   private List<Path> files = new ArrayList<>();
 
   @Mixin private OutputOption output = new OutputOption();

@@ -5,8 +5,8 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.error.TlsException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
 import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
 
 /** Streams reconnect forever. A command that waits for one uses this to report TLS failures. */
 final class TlsCheck {

@@ -395,7 +395,8 @@ public final class Endpoints {
     /** Whether {@code text} is an address whose host is an IP address or may be a name. */
     static boolean isEndpoint(String text) {
       return isAddress(text)
-          && (fitsIntoUri(text) || NAME.matcher(text.substring(0, text.lastIndexOf(':'))).matches());
+          && (fitsIntoUri(text)
+              || NAME.matcher(text.substring(0, text.lastIndexOf(':'))).matches());
     }
 
     /** Whether gRPC's own resolver accepts {@code address}, which {@link #isAddress} accepts. */

@@ -21,6 +21,7 @@ import dev.stele.server.port.PeerQueries.ConfirmedIndex;
 import dev.stele.server.port.PeerQueries.IndexAnswer;
 import dev.stele.server.port.PeerQueries.NotConfirmed;
 import dev.stele.server.port.Ticker;
+import dev.stele.tls.TlsContext;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ChannelCredentials;
@@ -35,12 +36,10 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
-import javax.net.ssl.SSLException;
-import dev.stele.tls.TlsContext;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.StreamObserver;
 import java.util.Collection;
 import java.util.HashMap;
@@ -51,6 +50,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -367,20 +367,22 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
 
     /** For one connection to {@code node}, which must then have that node's certificate. */
     public static ChannelCredentials of(NodeTls tls, NodeAddress node) {
-      return tls.to(node.api()).map(own -> encrypted(own, node.id())).orElseGet(InsecureChannelCredentials::create);
+      return tls.to(node.api())
+          .map(own -> encrypted(own, node.id()))
+          .orElseGet(InsecureChannelCredentials::create);
     }
 
-  /** With the JDK's TLS: gRPC would prefer BoringSSL, which cannot use Ed25519 keys here. */
-  private static ChannelCredentials encrypted(TlsContext own, String id) {
-    try {
-      SslContextBuilder builder =
-          SslContextBuilder.forClient().keyManager(own.keys()).trustManager(own.node(id));
-      return NettySslContextChannelCredentials.create(
-          GrpcSslContexts.configure(builder, SslProvider.JDK).build());
-    } catch (SSLException e) {
-      throw new IllegalStateException("the JDK has no TLS for gRPC", e);
+    /** With the JDK's TLS: gRPC would prefer BoringSSL, which cannot use Ed25519 keys here. */
+    private static ChannelCredentials encrypted(TlsContext own, String id) {
+      try {
+        SslContextBuilder builder =
+            SslContextBuilder.forClient().keyManager(own.keys()).trustManager(own.node(id));
+        return NettySslContextChannelCredentials.create(
+            GrpcSslContexts.configure(builder, SslProvider.JDK).build());
+      } catch (SSLException e) {
+        throw new IllegalStateException("the JDK has no TLS for gRPC", e);
+      }
     }
-  }
   }
 
   /** Proves to other nodes who calls. */

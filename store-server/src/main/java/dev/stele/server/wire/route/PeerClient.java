@@ -31,11 +31,10 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
-import javax.net.ssl.SSLException;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
 import java.io.ByteArrayInputStream;
@@ -51,6 +50,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -135,7 +135,8 @@ public final class PeerClient implements AutoCloseable {
     Optional<TlsContext> encryption = tls.to(node.api());
     Target target = new Target(node.id(), node.api(), encryption.isPresent());
     int generation = tls.generation();
-    Connection known = connections.computeIfAbsent(target, to -> open(node, encryption, generation));
+    Connection known =
+        connections.computeIfAbsent(target, to -> open(node, encryption, generation));
     if (known.generation() >= generation) {
       return known;
     }
@@ -148,8 +149,7 @@ public final class PeerClient implements AutoCloseable {
 
   private Connection open(NodeAddress node, Optional<TlsContext> encryption, int generation) {
     return new Connection(
-        NettyChannelBuilder.forTarget(
-                node.apiTarget(), credentials(encryption, node.id()))
+        NettyChannelBuilder.forTarget(node.apiTarget(), credentials(encryption, node.id()))
             .eventLoopGroup(loops.group())
             .channelType(loops.clientChannel())
             .directExecutor()
