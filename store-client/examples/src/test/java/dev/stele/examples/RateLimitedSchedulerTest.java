@@ -34,12 +34,12 @@ final class RateLimitedSchedulerTest {
 
   @Test
   void aRateLimitDelaysMachinesButLosesNone(@TempDir Path cache) throws Exception {
-    List<String> machines = List.of("m1", "m2", "m3", "m4", "m5", "m6", "m7", "m8");
+    List<String> machines = List.of("m1", "m2", "m3", "m4", "m5");
     AtomicInteger assigned = new AtomicInteger();
     try (StoreClient admin = client("root").build();
         StoreClient limited = client("scheduler").retryBudget(RetryBudget.none()).build()) {
       String grant =
-          "name " + CertificateName.client("stele", "scheduler").uri() + "\nlimit writes 3";
+          "name " + CertificateName.client("stele", "scheduler").uri() + "\nlimit writes 1";
       Calls.await(admin.facts().put(Keys.raw("stele-auth/grant/slow"), grant.getBytes(UTF_8)));
       RegionScheduler.addMachines(admin, "eu", machines);
       try (Worker worker = new Worker(admin, "eu", "w1", 8, mine -> assigned.set(mine.size()));
