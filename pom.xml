@@ -48,6 +48,7 @@
     <module>store-client</module>
     <module>store-client/bom</module>
     <module>store-client/examples</module>
+    <module>store-client/spring-boot-starter</module>
     <module>cli</module>
     <module>cli/package</module>
     <module>bench</module>
@@ -101,6 +102,10 @@
     <re2j.version>1.8</re2j.version>
     <bucket4j.version>8.19.0</bucket4j.version>
     <nimbus-jose-jwt.version>10.10</nimbus-jose-jwt.version>
+    <!-- The starter is compiled against these, and against Boot 4's health types. -->
+    <spring-boot.version>3.5.16</spring-boot.version>
+    <spring-framework.version>6.2.19</spring-framework.version>
+    <spring-boot-4.version>4.1.1</spring-boot-4.version>
     <picocli.version>4.7.7</picocli.version>
     <jspecify.version>1.0.1</jspecify.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
@@ -134,6 +139,7 @@
     <!-- What applications have beside the client. -->
     <older-grpc.version>1.68.0</older-grpc.version>
     <older-protobuf.version>3.25.5</older-protobuf.version>
+    <older-spring-boot.version>3.2.12</older-spring-boot.version>
     <older-slf4j.version>1.7.36</older-slf4j.version>
 
     <!-- What builds -->

@@ -48,6 +48,11 @@
       </dependency>
       <dependency>
         <groupId>dev.stele</groupId>
+        <artifactId>stele-spring-boot-starter</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.stele</groupId>
         <artifactId>stele-testing</artifactId>
         <version>${project.version}</version>
       </dependency>

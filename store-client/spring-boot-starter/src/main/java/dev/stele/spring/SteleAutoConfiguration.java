@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring;
+
+import dev.stele.client.StoreClient;
+import dev.stele.client.StoreClientBuilder;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.observation.ObservationRegistry;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+
+/** Creates the client, runs controllers and electors, and adds metrics and a health indicator. */
+@AutoConfiguration
+@ConditionalOnProperty(name = "stele.enabled", matchIfMissing = true)
+@EnableConfigurationProperties(SteleProperties.class)
+public class SteleAutoConfiguration {
+  private static final String HEALTH_ENABLED =
+      "${management.health.stele.enabled:${management.health.defaults.enabled:true}}";
+
+  @Bean
+  @ConditionalOnMissingBean
+  StoreClient steleClient(
+      SteleProperties properties,
+      ObjectProvider<ObservationRegistry> observations,
+      ObjectProvider<SteleClientCustomizer> customizers) {
+    StoreClientBuilder builder = properties.builder();
+    observations.ifUnique(builder::observationRegistry);
+    customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
+    return builder.build();
+  }
+
+  @Bean
+  SteleLifecycle steleLifecycle(
+      StoreClient client,
+      SteleProperties properties,
+      ObjectProvider<SteleController<?>> controllers,
+      ObjectProvider<SteleElector> electors,
+      ObjectProvider<SteleLifecycle.Observer> observer) {
+    return new SteleLifecycle(
+        client,
+        properties,
+        controllers,
+        electors,
+        observer.getIfAvailable(() -> SteleLifecycle.Observer.NONE));
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(MeterRegistry.class)
+  static class Metrics {
+    @Bean
+    SteleMeters steleMeters(ObjectProvider<MeterRegistry> registries) {
+      return new SteleMeters(registries);
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
+  @ConditionalOnExpression(HEALTH_ENABLED)
+  static class Boot3Health {
+    @Bean
+    @ConditionalOnMissingBean(name = "steleHealthIndicator")
+    org.springframework.boot.actuate.health.HealthIndicator steleHealthIndicator(
+        StoreClient client, SteleLifecycle lifecycle, SteleProperties properties) {
+      return () -> {
+        SteleHealth health = SteleHealth.check(client, lifecycle, properties.healthTimeout());
+        return org.springframework.boot.actuate.health.Health.status(health.up() ? "UP" : "DOWN")
+            .withDetails(health.details())
+            .build();
+      };
+    }
+  }
+
+  /** Boot 4 moved the health types to another package. */
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
+  @ConditionalOnExpression(HEALTH_ENABLED)
+  static class Boot4Health {
+    @Bean
+    @ConditionalOnMissingBean(name = "steleHealthIndicator")
+    org.springframework.boot.health.contributor.HealthIndicator steleHealthIndicator(
+        StoreClient client, SteleLifecycle lifecycle, SteleProperties properties) {
+      return () -> {
+        SteleHealth health = SteleHealth.check(client, lifecycle, properties.healthTimeout());
+        return org.springframework.boot.health.contributor.Health.status(
+                health.up() ? "UP" : "DOWN")
+            .withDetails(health.details())
+            .build();
+      };
+    }
+  }
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.spring;
+
+import dev.stele.client.ConnectionStatus;
+import dev.stele.client.StoreClient;
+import dev.stele.client.controller.Controller;
+import dev.stele.client.controller.Controller.ControllerStatus;
+import dev.stele.client.controller.Elector;
+import dev.stele.client.controller.Elector.ElectorState;
+import dev.stele.client.controller.Elector.ElectorStatus;
+import dev.stele.client.controller.Problem;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The result of a health check, independent of the Spring Boot version. A standby is healthy, and
+ * so is a controller with failing keys: neither means that this process cannot work.
+ *
+ * @param up whether the client is connected, all controllers are ready, and no elector is pausing
+ *     after a failure
+ */
+record SteleHealth(boolean up, Map<String, Object> details) {
+  static SteleHealth check(StoreClient client, SteleLifecycle lifecycle, Duration timeout) {
+    ConnectionStatus late =
+        new ConnectionStatus(
+            ConnectionStatus.State.UNREACHABLE,
+            Optional.empty(),
+            Optional.empty(),
+            Optional.of(
+                "no node responded within stele.health-timeout (" + timeout.toMillis() + " ms)"));
+    ConnectionStatus connection =
+        client
+            .connectionStatus()
+            .completeOnTimeout(late, timeout.toMillis(), TimeUnit.MILLISECONDS)
+            .join();
+    boolean up = connection.isConnected();
+    Map<String, Object> details = new LinkedHashMap<>();
+    details.put("connection", connection.state().name());
+    connection.leader().ifPresent(leader -> details.put("leader", leader));
+    connection.problem().ifPresent(problem -> details.put("problem", problem));
+
+    Map<String, Object> controllers = new LinkedHashMap<>();
+    for (Map.Entry<String, Controller> controller : lifecycle.controllers().entrySet()) {
+      ControllerStatus status = controller.getValue().status();
+      up &= status.ready();
+      controllers.put(controller.getKey(), describe(status));
+    }
+    Map<String, Object> electors = new LinkedHashMap<>();
+    for (Map.Entry<String, Elector> elector : lifecycle.electors().entrySet()) {
+      ElectorStatus status = elector.getValue().status();
+      up &= status.state() != ElectorState.PAUSING || status.trouble().isEmpty();
+      electors.put(elector.getKey(), describe(status));
+    }
+    details.put("controllers", controllers);
+    details.put("electors", electors);
+    return new SteleHealth(up, details);
+  }
+
+  private static Map<String, Object> describe(ControllerStatus status) {
+    Map<String, Object> details = describe(status.election());
+    details.put("ready", status.ready());
+    details.put("failingKeys", status.failing().size());
+    details.put("stuckKeys", status.stuck().size());
+    details.put("problems", status.problems().stream().map(Problem::toString).toList());
+    return details;
+  }
+
+  private static Map<String, Object> describe(ElectorStatus status) {
+    Map<String, Object> details = new LinkedHashMap<>();
+    details.put("state", status.state().name());
+    status.trouble().ifPresent(trouble -> details.put("trouble", trouble));
+    return details;
+  }
+}
