@@ -71,7 +71,7 @@ node:
 # The listener for clients and the other nodes' calls.
 api:
   # Where clients and the other nodes are served (gRPC). Whoever reaches it may do everything,
-  # unless permissions are enforced: see docs/security.md.
+  # unless permissions are enforced: see docs/operations/security.md.
   # STELE_API_LISTEN: host:port to listen on; port 0 takes any free one
   listen: 127.0.0.1:7400
 

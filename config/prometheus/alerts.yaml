@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # What is worth waking somebody (severity: page) or a look in the morning (severity: ticket).
-# Each alert's runbook is a section of docs/operations.md. For one cluster a Prometheus; with several, add a label
+# Each alert's runbook is a section of the manual. For one cluster a Prometheus; with several, add a label
 # for the cluster to the scrape job and to each "by".
 groups:
   - name: stele
@@ -13,7 +13,7 @@ groups:
         annotations:
           summary: No node leads
           description: For 10 s no node has said that it leads. Nothing is written, and only local reads are answered.
-          runbook: docs/operations.md#no-leader
+          runbook: docs/operations/troubleshoot.md#no-leader
 
       - alert: SteleNodeDown
         expr: up{job="stele"} == 0
@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} is down
           description: Its metrics could not be read for 30 s. One more lost node may be the majority.
-          runbook: docs/operations.md#a-node-is-down
+          runbook: docs/operations/troubleshoot.md#node-down
 
       - alert: SteleElections
         expr: max(changes(stele_term[10m])) > 3
@@ -32,7 +32,7 @@ groups:
         annotations:
           summary: Leaders don't stay
           description: The term changed {{ $value }} times within 10 minutes. Each election costs about a second of writes.
-          runbook: docs/operations.md#leaders-dont-stay
+          runbook: docs/operations/troubleshoot.md#frequent-elections
 
       - alert: SteleLagging
         expr: max by (peer) (stele_raft_lag) > 1000
@@ -42,7 +42,7 @@ groups:
         annotations:
           summary: Node {{ $labels.peer }} lags behind
           description: The leader knows of {{ $value }} committed entries that it does not have, for a minute.
-          runbook: docs/operations.md#a-node-lags-behind
+          runbook: docs/operations/troubleshoot.md#replication-lag
 
       - alert: SteleApplyStuck
         expr: stele_raft_committed - stele_raft_applied > 128
@@ -52,7 +52,7 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} does not apply what is committed
           description: It is {{ $value }} entries behind its own log for 30 s, and not ready.
-          runbook: docs/operations.md#a-node-lags-behind
+          runbook: docs/operations/troubleshoot.md#replication-lag
 
       - alert: SteleCommitSlow
         expr: histogram_quantile(0.99, sum by (le) (rate(stele_commit_seconds_bucket[5m]))) > 0.5
@@ -62,7 +62,7 @@ groups:
         annotations:
           summary: Commits are slow
           description: One write in a hundred has waited {{ $value }} s or more from being proposed to being decided, for 5 minutes.
-          runbook: docs/operations.md#commits-are-slow
+          runbook: docs/operations/troubleshoot.md#slow-commits
 
       - alert: SteleFsyncSlow
         expr: histogram_quantile(0.99, sum by (node, le) (rate(stele_fsync_seconds_bucket[5m]))) > 0.1
@@ -72,7 +72,7 @@ groups:
         annotations:
           summary: The disk of node {{ $labels.node }} is slow
           description: One sync of the log in a hundred takes {{ $value }} s or more, for 5 minutes.
-          runbook: docs/operations.md#commits-are-slow
+          runbook: docs/operations/troubleshoot.md#slow-commits
 
       - alert: SteleQueueFilling
         expr: stele_proposer_queue > 4096
@@ -82,7 +82,7 @@ groups:
         annotations:
           summary: Writes queue up at node {{ $labels.node }}
           description: "{{ $value }} commands wait; beyond 8,192 they are refused as OVERLOADED."
-          runbook: docs/operations.md#writes-queue-up-or-are-refused
+          runbook: docs/operations/troubleshoot.md#overload
 
       - alert: SteleRefusing
         expr: sum by (reason) (rate(stele_rejected_total{reason=~"OVERLOADED|OVER_BUDGET|KIND_FULL|STORE_FULL|LIMIT_REACHED"}[5m])) > 0
@@ -92,7 +92,7 @@ groups:
         annotations:
           summary: Requests are refused as {{ $labels.reason }}
           description: "{{ $value }} a second, for a minute and more."
-          runbook: docs/operations.md#writes-queue-up-or-are-refused
+          runbook: docs/operations/troubleshoot.md#overload
 
       - alert: SteleNoQuorum
         expr: sum(rate(stele_rejected_total{reason="NO_QUORUM"}[1m])) > 0
@@ -102,7 +102,7 @@ groups:
         annotations:
           summary: Requests fail for want of a majority
           description: "{{ $value }} a second. Nodes that run can't reach each other, or not enough of them run."
-          runbook: docs/operations.md#no-leader
+          runbook: docs/operations/troubleshoot.md#no-leader
 
       - alert: SteleCorrupt
         expr: max by (node) (stele_alarm{alarm="CORRUPT"}) == 1
@@ -111,7 +111,7 @@ groups:
         annotations:
           summary: The state of node {{ $labels.node }} is corrupt
           description: It differs from what a majority has, or is damaged on the disk. The node serves nothing and is to be replaced; one more lost node may be the majority.
-          runbook: docs/operations.md#nodes-differ
+          runbook: docs/operations/corruption.md#a-node-is-corrupt
 
       - alert: SteleDisputed
         expr: max(stele_alarm{alarm="DISPUTED"}) == 1
@@ -120,7 +120,7 @@ groups:
         annotations:
           summary: The nodes' states differ, and no majority agrees
           description: Nothing is written until one does. Start the nodes that are down; if all run, somebody has to choose.
-          runbook: docs/operations.md#nodes-differ
+          runbook: docs/operations/corruption.md#the-cluster-is-disputed
 
       - alert: SteleScrubFails
         expr: sum by (node) (increase(stele_scrub_passes_total{outcome="failed"}[1d])) > 0
@@ -129,7 +129,7 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} can't read its files again
           description: A pass that looks for damage on the disk was given up. The log of the node says why.
-          runbook: docs/operations.md#damage-at-rest
+          runbook: docs/operations/corruption.md#disk-scrubbing
 
       - alert: SteleStoreFilling
         expr: stele_store_used_bytes / stele_store_limit_bytes > 0.8
@@ -139,7 +139,7 @@ groups:
         annotations:
           summary: The store is nearly full
           description: Node {{ $labels.node }} holds {{ $value | humanizePercentage }} of the bytes that facts may have. At 100 % writes end as STORE_FULL.
-          runbook: docs/operations.md#the-store-or-a-kind-is-nearly-full
+          runbook: docs/operations/troubleshoot.md#store-or-kind-nearly-full
 
       - alert: SteleKindFilling
         expr: max by (kind) (stele_facts / stele_facts_limit) > 0.8
@@ -149,7 +149,7 @@ groups:
         annotations:
           summary: Kind {{ $labels.kind }} is nearly full
           description: It has {{ $value | humanizePercentage }} of the facts that it may have. At 100 % new ones end as KIND_FULL.
-          runbook: docs/operations.md#the-store-or-a-kind-is-nearly-full
+          runbook: docs/operations/troubleshoot.md#store-or-kind-nearly-full
 
       - alert: SteleCertificate
         expr: stele_alarm{alarm="CERTIFICATE"} == 1
@@ -158,7 +158,7 @@ groups:
         annotations:
           summary: A certificate of node {{ $labels.node }} expires within 14 days, or new ones can't be used
           description: The node goes on with those that it has. Its log and stele cluster status say which, and why.
-          runbook: docs/operations.md#a-certificate-expires
+          runbook: docs/operations/troubleshoot.md#certificate-expiry
 
       - alert: SteleSecret
         expr: stele_alarm{alarm="SECRET"} == 1
@@ -167,7 +167,7 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} can't use its file of the cluster's secrets
           description: The node goes on with those that it has. Once the others accept none of them, they refuse it.
-          runbook: docs/operations.md#the-clusters-secret
+          runbook: docs/operations/rotate-credentials.md#cluster-secret
 
       - alert: SteleDiskLow
         expr: stele_alarm{alarm="DISK_LOW"} == 1
@@ -176,7 +176,7 @@ groups:
         annotations:
           summary: The disk of node {{ $labels.node }} is low
           description: It has less room than storage.reserve. New data are refused when it leads, or when no majority has room.
-          runbook: docs/operations.md#a-disk-is-low
+          runbook: docs/operations/troubleshoot.md#low-disk-space
 
       - alert: SteleLeasesExpire
         expr: sum(rate(stele_leases_lost_total{reason="EXPIRED"}[5m])) > 1
@@ -186,7 +186,7 @@ groups:
         annotations:
           summary: Leases run out
           description: "{{ $value }} a second end because nobody renewed them in time, for 5 minutes and more."
-          runbook: docs/operations.md#leases-run-out
+          runbook: docs/operations/troubleshoot.md#leases-expire
 
       - alert: SteleRenewalsNotConfirmed
         expr: sum(rate(stele_renewals_total{outcome="not_confirmed"}[1m])) > 0
@@ -196,7 +196,7 @@ groups:
         annotations:
           summary: Renewals of leases are not confirmed
           description: "{{ $value }} a second, for a minute. Their holders stop acting when that lasts longer than their TTL."
-          runbook: docs/operations.md#leases-run-out
+          runbook: docs/operations/troubleshoot.md#leases-expire
 
       - alert: SteleLeasesFilling
         expr: max(stele_leases) > 80000
@@ -206,7 +206,7 @@ groups:
         annotations:
           summary: Nearly as many leases are held as can be
           description: "{{ $value }} are held; beyond 100,000 an acquisition ends as LIMIT_REACHED."
-          runbook: docs/operations.md#leases-run-out
+          runbook: docs/operations/troubleshoot.md#leases-expire
 
       - alert: SteleHeapFull
         expr: sum by (node) (jvm_memory_used_bytes{area="heap"}) / sum by (node) (jvm_memory_max_bytes{area="heap"} > 0) > 0.95
@@ -216,4 +216,4 @@ groups:
         annotations:
           summary: The heap of node {{ $labels.node }} is nearly full
           description: "{{ $value | humanizePercentage }} of it is used for two minutes. Long pauses and elections follow."
-          runbook: docs/operations.md#the-heap-is-full
+          runbook: docs/operations/troubleshoot.md#heap-full

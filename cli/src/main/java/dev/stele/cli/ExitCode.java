@@ -109,8 +109,8 @@ public final class ExitCode {
             "Nothing was changed. 'stele cluster status' shows who answers: bring voters that are down"
                 + " back, or add one, first.";
         case CORRUPT ->
-            "Nothing was changed. 'stele cluster status' shows the alarm, and docs/operations.md, Nodes"
-                + " differ, says what to do.";
+            "Nothing was changed. 'stele cluster status' shows the alarm, and"
+                + " docs/operations/corruption.md says what to do.";
       };
     }
   }
@@ -146,7 +146,7 @@ public final class ExitCode {
         new Ending(
             "TLS_FAILED",
             ExitCode.UNAVAILABLE,
-            "Nothing was changed. docs/security.md, Clients, says what to do about it.");
+            "Nothing was changed. See docs/operations/tls.md#tls-errors.");
 
     /** For a reason of the store's. */
     static Ending of(Reason reason) {

@@ -44,7 +44,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Measures what docs/controllers.md says of the speed of caches and controllers, and prints it. */
+/** Measures what docs/internals/performance.md reports about controllers, and prints it. */
 @Tag("long")
 final class ControllerFiguresTest {
   private static final FactKind<String> THING = Kinds.json("thing");

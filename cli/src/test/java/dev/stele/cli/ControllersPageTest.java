@@ -23,25 +23,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The code in docs/controllers.md compiles as it stands there, and does what it says. */
+/** The code in docs/guides/controllers.md compiles as it stands there, and does what it says. */
 final class ControllersPageTest {
-  private static final String IMPORTS =
-      """
-      import dev.stele.client.*;
-      import dev.stele.client.controller.*;
-      import dev.stele.client.informer.*;
-      import dev.stele.client.kind.*;
-      import dev.stele.client.rollout.*;
-      import java.time.Duration;
-      import java.util.List;
-      """;
-
   @TempDir Path directory;
 
   @Test
   void theControllerKeepsWhatIsWantedAndTheOtherLinesRun() throws Exception {
-    PageCode code = new PageCode(directory, IMPORTS);
-    List<String> blocks = PageCode.blocks(PageCode.page("docs/controllers.md"));
+    PageCode code = new PageCode(directory);
+    List<String> blocks = PageCode.blocks(PageCode.page("docs/guides/controllers.md"));
     String program = blocks.get(0);
     try (LocalCluster cluster = LocalCluster.start(1);
         StoreClient store = PatientClient.connect(cluster);
@@ -56,7 +45,7 @@ final class ControllersPageTest {
         assertThat(controller.status().failing()).isEmpty();
       }
       for (String lines : blocks.subList(1, blocks.size())) {
-        runWithStore(code, lines, cluster.endpoints());
+        code.run(lines, store);
       }
     }
   }
@@ -75,17 +64,5 @@ final class ControllersPageTest {
             (proxy, method, arguments) -> machines.put((String) arguments[0], (Long) arguments[1]));
     Method start = loader.loadClass("WebController").getMethod("start", StoreClient.class, type);
     return (Controller) start.invoke(null, store, outside);
-  }
-
-  private static void runWithStore(PageCode code, String lines, List<String> endpoints)
-      throws Exception {
-    code.run(
-        "try (StoreClient store = "
-            + PatientClient.class.getName()
-            + ".connect(\""
-            + String.join(",", endpoints)
-            + "\")) {\n"
-            + lines
-            + "}\n");
   }
 }

@@ -3,6 +3,7 @@ package dev.stele.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.client.StoreClient;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.net.URI;
@@ -11,7 +12,10 @@ import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import javax.tools.JavaCompiler;
 import javax.tools.JavaFileObject;
 import javax.tools.SimpleJavaFileObject;
@@ -20,18 +24,15 @@ import javax.tools.ToolProvider;
 /** The Java code of a page, compiled as it stands there. */
 final class PageCode {
   private static final Pattern JAVA_BLOCK = Pattern.compile("(?s)```java\n(.*?)```");
+  private static final Pattern IMPORT = Pattern.compile("(?m)^import .*;$");
+  private static final Pattern TYPE = Pattern.compile("(?m)^(?:\\w+ )*(?:class|record) (\\w+)");
+  private static final String STORE = StoreClient.class.getName() + " store";
 
   private final Path directory;
-  private final String imports;
 
-  /**
-   * Code that is compiled into a directory.
-   *
-   * @param imports what the page leaves out
-   */
-  PageCode(Path directory, String imports) {
+  /** Code that is compiled into a directory. */
+  PageCode(Path directory) {
     this.directory = directory;
-    this.imports = imports;
   }
 
   static List<String> blocks(Path page) throws IOException {
@@ -43,18 +44,42 @@ final class PageCode {
     return Path.of("").toAbsolutePath().getParent().resolve(name);
   }
 
-  /** Runs lines that stand in no class. */
-  void run(String lines) throws Exception {
-    String source =
-        "public final class Lines {\n  public static void run() throws Exception {\n"
-            + lines
-            + "  }\n}\n";
-    try (URLClassLoader loader = compile("Lines", source)) {
+  /** The class that a block declares; empty if the block consists of statements. */
+  static Optional<String> typeOf(String block) {
+    return TYPE.matcher(block).results().map(it -> it.group(1)).findFirst();
+  }
+
+  /** Runs a block of statements that needs nothing from outside. */
+  void run(String block) throws Exception {
+    try (URLClassLoader loader = compile("Lines", wrap(block, ""))) {
       loader.loadClass("Lines").getMethod("run").invoke(null);
     }
   }
 
-  /** Classes of a source without its imports. */
+  /** Runs a block of statements that uses a client named {@code store}. */
+  void run(String block, StoreClient store) throws Exception {
+    try (URLClassLoader loader = compile("Lines", wrap(block, STORE))) {
+      loader.loadClass("Lines").getMethod("run", StoreClient.class).invoke(null, store);
+    }
+  }
+
+  /** Compiles a block of either sort, with no imports but its own. */
+  void check(String block) throws IOException {
+    Optional<String> type = typeOf(block);
+    String parameter = block.contains("StoreClient store =") ? "" : STORE;
+    compile(type.orElse("Lines"), type.isPresent() ? block : wrap(block, parameter)).close();
+  }
+
+  private static String wrap(String block, String parameter) {
+    return IMPORT.matcher(block).results().map(MatchResult::group).collect(Collectors.joining())
+        + "public final class Lines { public static void run("
+        + parameter
+        + ") throws Exception {"
+        + IMPORT.matcher(block).replaceAll("")
+        + "}}";
+  }
+
+  /** Compiles a block that declares a class. */
   URLClassLoader compile(String name, String source) throws IOException {
     Path classes = Files.createDirectories(directory.resolve("classes"));
     JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
@@ -68,7 +93,7 @@ final class PageCode {
                 null,
                 List.of("-proc:none", "-nowarn", "-d", classes.toString()),
                 null,
-                List.of(new Source(name, imports + source)))
+                List.of(new Source(name, source)))
             .call();
     assertThat(compiled).as(messages.toString()).isTrue();
     return new URLClassLoader(new URL[] {classes.toUri().toURL()}, PageCode.class.getClassLoader());

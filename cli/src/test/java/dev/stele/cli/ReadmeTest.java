@@ -12,6 +12,7 @@ import dev.stele.server.testing.LocalCluster;
 import java.io.IOException;
 import java.net.URLClassLoader;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -26,28 +27,12 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 import org.junit.platform.launcher.listeners.TestExecutionSummary;
 
 /**
- * The Java code in the README and in docs/java.md compiles as it stands there, and does what it
+ * The Java code in the README and in the Java guides compiles as it stands there, and does what it
  * says.
  */
 final class ReadmeTest {
   /** Addresses that a reader has a cluster at, and a test has not. */
   private static final String READERS_CLUSTER = "\"127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420\"";
-
-  private static final String IMPORTS =
-      """
-      import static org.junit.jupiter.api.Assertions.*;
-      import dev.stele.client.*;
-      import dev.stele.client.kind.*;
-      import dev.stele.server.boot.*;
-      import dev.stele.server.boot.config.*;
-      import dev.stele.server.testing.*;
-      import dev.stele.tls.*;
-      import java.nio.file.Path;
-      import java.time.Duration;
-      import java.util.concurrent.*;
-      import org.junit.jupiter.api.*;
-      import org.junit.jupiter.api.extension.*;
-      """;
 
   private static List<String> blocks;
 
@@ -56,7 +41,10 @@ final class ReadmeTest {
   @BeforeAll
   static void read() throws IOException {
     List<String> ofReadme = PageCode.blocks(PageCode.page("README.md"));
-    blocks = PageCode.blocks(PageCode.page("docs/java.md"));
+    blocks = new ArrayList<>();
+    for (String guide : List.of("java", "embedding", "testing")) {
+      blocks.addAll(PageCode.blocks(PageCode.page("docs/guides/" + guide + ".md")));
+    }
     assertThat(blocks).as("the page repeats the README's lines as they are").containsAll(ofReadme);
   }
 
@@ -67,7 +55,7 @@ final class ReadmeTest {
   }
 
   private PageCode code() {
-    return new PageCode(directory, IMPORTS);
+    return new PageCode(directory);
   }
 
   private static String theOneWith(String text) {

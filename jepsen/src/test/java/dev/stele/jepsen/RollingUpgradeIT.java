@@ -113,7 +113,7 @@ final class RollingUpgradeIT {
     upgradeUnderLoad(List.of(released, launcher), installed());
   }
 
-  /** The steps of {@code docs/security.md} for an open cluster. */
+  /** The steps of {@code docs/operations/security.md} for an open cluster. */
   @Tag("long")
   @ParameterizedTest
   @MethodSource("releases")

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("long")
 final class SecuredHostsIT {
-  private static final String SECTION = "## Three hosts from nothing";
+  private static final String SECTION = "## A new cluster";
 
   private static final Pattern BLOCK = Pattern.compile("(?s)```(console|yaml)\n(.*?)```");
 
@@ -36,7 +36,7 @@ final class SecuredHostsIT {
   @Test
   void threeHostsAreSecuredByTheDocumentedCommandsAlone() throws Exception {
     assumeTrue(Sandbox.best() == Sandbox.ADMINISTRATOR, "needs root, and namespaces");
-    writeCommands(Files.readString(Path.of("..", "docs", "security.md")));
+    writeCommands(Files.readString(Path.of("..", "docs/operations/security.md")));
     URL script = Objects.requireNonNull(getClass().getResource("secured-hosts.sh"));
     String launcher = Path.of("..", "stele").toAbsolutePath().normalize().toString();
     Process run =

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Three hosts and an operator's machine, each with a network of its own, and what docs/security.md says to do there.
+# Three hosts and an operator's machine, each with a network of its own, and what docs/operations/security.md says to do there.
 #
 #   secured-hosts.sh STELE FOLDER
 #

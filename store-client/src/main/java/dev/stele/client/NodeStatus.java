@@ -87,7 +87,8 @@ public record NodeStatus(
   }
 
   /**
-   * A problem that the node cannot solve by itself; {@code docs/operations.md} says what to do.
+   * A problem that the node cannot solve by itself; {@code docs/operations/monitor.md} says what to
+   * do.
    *
    * @param name {@code CORRUPT}, {@code DISPUTED} or {@code DISK_LOW}; newer nodes may know more
    * @param detail why, for people

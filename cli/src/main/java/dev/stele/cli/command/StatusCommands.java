@@ -42,7 +42,7 @@ public final class StatusCommands {
             + " does not answer is shown as not healthy, with the reason.",
         "The hash is that of a node's state where it stands now; nodes that stand at different"
             + " indexes have different ones. 'stele hash' compares them at one index.",
-        "Alarms are listed below the table; docs/operations.md says what to do about each."
+        "Alarms are listed below the table; docs/operations/monitor.md explains each."
       },
       footerHeading = "%nExamples:%n",
       footer = {"  stele cluster status", "  stele cluster status -o json | jq -r .leader"})
@@ -379,7 +379,7 @@ public final class StatusCommands {
     private void printTable(StateComparison compared) {
       String verdict = "equal";
       if (differs(compared)) {
-        verdict = "THEY DIFFER: stop writing, and see docs/operations.md";
+        verdict = "THEY DIFFER: stop writing, and see docs/operations/corruption.md";
       } else if (!compared.equal()) {
         verdict = "equal as far as known";
       }

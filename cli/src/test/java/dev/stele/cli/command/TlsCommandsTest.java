@@ -108,8 +108,7 @@ final class TlsCommandsTest {
   void aNodeThatIsAnotherHostIsNotBelieved() {
     String elsewhere = endpoint.replace("127.0.0.1", "localhost");
     assertThat(put("--endpoints", elsewhere, "--ca", file("ca.crt")).err())
-        .contains(
-            "localhost answers with a certificate for 127.0.0.1", "docs/security.md, Clients");
+        .contains("localhost answers with a certificate for 127.0.0.1", "docs/operations/tls.md");
   }
 
   @Test
@@ -118,7 +117,7 @@ final class TlsCommandsTest {
     cli.run("cert", "client", "eve", "--dir", other.toString());
     String eve = other.resolve("eve.crt").toString();
     assertThat(put("--endpoints", endpoint, "--ca", file("ca.crt"), "--cert", eve).err())
-        .contains("ended the handshake", "its log says why", "docs/security.md, Clients");
+        .contains("ended the handshake", "its log says why", "docs/operations/tls.md");
   }
 
   /** The timeout is longer than the test may take: none of these commands may wait for it. */
@@ -195,7 +194,7 @@ final class TlsCommandsTest {
     try (StoreServer other = StoreServer.start(open)) {
       String address = other.apiAddress().toString();
       assertThat(put("--endpoints", address, "--ca", file("ca.crt")).err())
-          .contains("answers without TLS", "docs/security.md, Clients");
+          .contains("answers without TLS", "docs/operations/tls.md");
     }
   }
 

@@ -4,7 +4,7 @@ package dev.stele.client.error;
 /**
  * Why a request failed: the reasons of the protocol. For failures that the client finds by itself
  * it uses the nearest one: NO_QUORUM if it reached no node, OUTCOME_UNKNOWN if a write got no
- * answer, CORRUPT if an answer breaks a promise. {@code docs/errors.md} describes each.
+ * answer, CORRUPT if an answer breaks a promise. {@code docs/reference/errors.md} describes each.
  */
 public enum Reason {
   INVALID_FIELD,

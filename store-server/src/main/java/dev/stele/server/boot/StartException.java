@@ -29,7 +29,8 @@ public class StartException extends RuntimeException {
   }
 
   /**
-   * The exit code for a process that runs nothing but the node. docs/operations.md lists the codes.
+   * The exit code for a process that runs nothing but the node. docs/operations/run.md lists the
+   * codes.
    */
   public int exitCode() {
     return exitCode;

@@ -173,7 +173,7 @@ record StorageComponents(
           .addKeyValue("node", nodeId)
           .addKeyValue("alarm", alarm)
           .addKeyValue("why", why)
-          .log("alarm: docs/operations.md says what to do");
+          .log("alarm: docs/operations/monitor.md says what to do");
     }
 
     @Override

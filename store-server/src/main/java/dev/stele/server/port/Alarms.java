@@ -83,8 +83,8 @@ public final class Alarms {
   }
 
   /**
-   * A condition of one node that an operator has to look at. {@code docs/operations.md} says what
-   * to do.
+   * A condition of one node that an operator has to look at. {@code docs/operations/monitor.md}
+   * says what to do.
    */
   public enum Alarm {
     /**
@@ -126,13 +126,13 @@ public final class Alarms {
       Map<Alarm, String> raised = alarms.raised();
       if (raised.containsKey(Alarm.CORRUPT)) {
         return Optional.of(
-            "this node's state is corrupt, and it serves no more: replace it (docs/operations.md,"
-                + " Nodes differ)");
+            "this node's state is corrupt, and it serves no more: replace it"
+                + " (docs/operations/corruption.md)");
       }
       if (raised.containsKey(Alarm.DISPUTED)) {
         return Optional.of(
             "the nodes' states differ and no majority agrees, so nothing is written until it does:"
-                + " start the nodes that are down, or choose (docs/operations.md, Nodes differ)");
+                + " start the nodes that are down, or choose (docs/operations/corruption.md)");
       }
       return Optional.empty();
     }

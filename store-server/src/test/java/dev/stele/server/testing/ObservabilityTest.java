@@ -44,7 +44,7 @@ final class ObservabilityTest {
   private static final Path DASHBOARD = ROOT.resolve("config/grafana/stele-dashboard.json");
   private static final Path ALERTS = ROOT.resolve("config/prometheus/alerts.yaml");
   private static final Path SCRAPE = ROOT.resolve("config/prometheus/prometheus.yaml");
-  private static final Path OPERATIONS = ROOT.resolve("docs/operations.md");
+  private static final Path REFERENCE = ROOT.resolve("docs/reference/metrics.md");
   private static final Path RELEASED = ROOT.resolve("cli/src/test/released");
 
   private static final Pattern SAMPLE =
@@ -182,11 +182,6 @@ final class ObservabilityTest {
 
   @Test
   void everyAlertLooksAtSomethingThatThereIsAndTellsWhatToDo() throws IOException {
-    Set<String> anchors =
-        Files.readAllLines(OPERATIONS).stream()
-            .filter(line -> line.startsWith("#"))
-            .map(ObservabilityTest::anchor)
-            .collect(Collectors.toSet());
     Set<String> names = new HashSet<>();
     for (Map<?, ?> rule : rules()) {
       String name = (String) rule.get("alert");
@@ -197,10 +192,8 @@ final class ObservabilityTest {
       Map<?, ?> annotations = (Map<?, ?>) rule.get("annotations");
       assertThat((String) annotations.get("summary")).isNotBlank();
       assertThat((String) annotations.get("description")).isNotBlank();
-      assertThat((String) annotations.get("runbook")).startsWith("docs/operations.md#");
-      assertThat(anchors)
-          .as(name)
-          .contains(((String) annotations.get("runbook")).replaceFirst(".*#", ""));
+      // LinksTest checks that the page and the section exist.
+      assertThat((String) annotations.get("runbook")).as(name).matches("docs/.+\\.md#.+");
     }
     assertThat(names).hasSizeGreaterThan(10);
   }
@@ -218,7 +211,7 @@ final class ObservabilityTest {
   void theDocsListEveryMetricOfOursAndNoOther() throws IOException {
     Set<String> documented =
         DOCUMENTED
-            .matcher(Files.readString(OPERATIONS))
+            .matcher(Files.readString(REFERENCE))
             .results()
             .map(it -> it.group(1))
             .collect(Collectors.toSet());
@@ -289,15 +282,6 @@ final class ObservabilityTest {
     return metric.equals("stele_leases_lost_total")
         ? List.of("EXPIRED", "RELEASED")
         : Stream.of(Reason.values()).map(Reason::name).toList();
-  }
-
-  /** The anchor that GitHub makes from a heading. */
-  private static String anchor(String heading) {
-    return heading
-        .replaceFirst("#+ ", "")
-        .toLowerCase(java.util.Locale.ROOT)
-        .replaceAll("[^a-z0-9 _-]", "")
-        .replace(' ', '-');
   }
 
   private static JsonNode dashboard() throws IOException {

@@ -14,14 +14,14 @@ import org.junit.jupiter.api.Test;
 
 /** The operators' table of what calls may take names each call that is served, and no other. */
 final class CallTableTest {
-  private static final Path OPERATIONS =
-      Path.of("").toAbsolutePath().getParent().resolve("docs/operations.md");
+  private static final Path PAGE =
+      Path.of("").toAbsolutePath().getParent().resolve("docs/reference/resource-limits.md");
 
-  private static final String SECTION = "### What each call may take";
+  private static final String SECTION = "## Cost of each RPC";
   private static final Pattern CALL = Pattern.compile("`([A-Z][A-Za-z]+\\.[A-Z][A-Za-z]+)`");
 
   private static List<String> documented() throws IOException {
-    return Files.readString(OPERATIONS)
+    return Files.readString(PAGE)
         .lines()
         .dropWhile(line -> !line.equals(SECTION))
         .skip(1)

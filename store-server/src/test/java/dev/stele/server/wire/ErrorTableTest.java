@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** The core's reasons, the wire's, the table and the docs say the same. */
 final class ErrorTableTest {
-  private static final Path DOCS = Path.of("../docs/errors.md");
+  private static final Path DOCS = Path.of("../docs/reference/errors.md");
 
   @Test
   void theReasonsOfTheCoreTheWireAndTheTableAreTheSame() {

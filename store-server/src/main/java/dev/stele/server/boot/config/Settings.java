@@ -143,7 +143,7 @@ public final class Settings {
           listener(true),
           new Endpoint("127.0.0.1", 7400),
           "Where clients and the other nodes are served (gRPC). Whoever reaches it may do"
-              + " everything, unless permissions are enforced: see docs/security.md.");
+              + " everything, unless permissions are enforced: see docs/operations/security.md.");
 
   static final Setting<Integer> API_MAX_CONNECTIONS =
       new Setting<>(

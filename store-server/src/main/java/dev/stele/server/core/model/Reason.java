@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.model;
 
-/** Why a request was refused. {@code docs/errors.md} explains each reason. */
+/** Why a request was refused. {@code docs/reference/errors.md} explains each reason. */
 public enum Reason {
   INVALID_FIELD,
   BODY_TOO_LARGE,

@@ -117,8 +117,8 @@ public final class StatusMapping {
   }
 
   /**
-   * The gRPC status and the retry advice of each {@link Reason}. {@code docs/errors.md} explains
-   * the same table.
+   * The gRPC status and the retry advice of each {@link Reason}. {@code docs/reference/errors.md}
+   * explains the same table.
    */
   public enum ErrorTable {
     INVALID_FIELD(
@@ -156,7 +156,7 @@ public final class StatusMapping {
         Status.Code.DATA_LOSS,
         false,
         0,
-        "a node's state is in doubt: operations.md, Nodes differ, says what to do"),
+        "a node's state is in doubt: see docs/operations/corruption.md"),
     POOL_EXHAUSTED(
         Status.Code.RESOURCE_EXHAUSTED,
         false,

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.client.StoreClient;
+import dev.stele.client.kind.Pool;
+import dev.stele.server.testing.LocalCluster;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Named;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Every Java example in the manual compiles with the imports that it shows. */
+final class JavaExamplesTest {
+  /** Guides whose examples need only a cluster. Other tests run the rest where they can. */
+  private static final List<String> RUNNABLE =
+      List.of(
+          "transactions",
+          "retries",
+          "watches",
+          "leases",
+          "members",
+          "claims",
+          "leader-election",
+          "informers",
+          "workers",
+          "rollouts");
+
+  @TempDir Path directory;
+
+  static List<Named<String>> examples() throws IOException {
+    List<Named<String>> examples = new ArrayList<>();
+    for (Path page : Manual.pages()) {
+      for (String block : PageCode.blocks(page)) {
+        // Spring is not on this module's class path.
+        if (!block.contains("import org.springframework")) {
+          examples.add(Named.of(Manual.ROOT.relativize(page).toString(), block));
+        }
+      }
+    }
+    return examples;
+  }
+
+  @ParameterizedTest
+  @MethodSource("examples")
+  void compiles(String block) throws IOException {
+    new PageCode(directory).check(block);
+  }
+
+  @Test
+  void theGuidesRunAgainstACluster() throws Exception {
+    try (LocalCluster cluster = LocalCluster.start(1)) {
+      try (StoreClient store = PatientClient.connect(cluster)) {
+        store.claims().define("shards", Pool.listed()).join();
+        store.claims().add("shards", List.of("a")).join();
+      }
+      for (String guide : RUNNABLE) {
+        List<String> blocks = PageCode.blocks(PageCode.page("docs/guides/" + guide + ".md"));
+        assertThat(blocks).as(guide).isNotEmpty();
+        for (String block : blocks) {
+          if (PageCode.typeOf(block).isEmpty()) {
+            try (StoreClient store = PatientClient.connect(cluster)) {
+              new PageCode(directory).run(block, store);
+            }
+          }
+        }
+      }
+    }
+  }
+}
