@@ -1,48 +1,44 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Policies of kinds that a new cluster begins with. Name this file in server.yaml:
+# Initial kind policies for a new cluster. Refer to this file in server.yaml:
 #
 #   cluster:
 #     kinds-file: kinds.yaml
 #
-# It counts only when the cluster is formed, and the file of the node that leads first is the one
-# that does: keep it the same at all of them. From then on the policies are facts of the store,
-# `kind/<name>`; `stele kind list` shows them and `stele kind set` changes them. A mistake in here
-# is an error at every start.
+# A node validates it at every start, but only the first leader's file is applied, when the cluster
+# forms. Keep it the same on all nodes. Afterwards, use `stele kind list` and `stele kind set`.
 #
-# Everything below is an example; take the # away from what you need.
+# Everything below is an example; uncomment what you need.
 
 kinds:
-  # A kind of your own: its facts are deploys/<name>. The name is a-z, 0-9 and -, a letter first,
-  # 32 characters at most.
+  # Your own kind, with the keys deploys/<name>. A kind's name has up to 32 characters of a-z, 0-9
+  # and -, starting with a letter.
   # deploys:
-  #   # json: every body is one JSON value, stored as it was given. bytes: anything. It can't be
-  #   # changed while the kind has facts. A built-in kind (claim, config, desired, endpoint, member,
-  #   # rollout) has its own type: leave this out there.
+  #   # json: each body is one JSON value, stored as given. bytes: anything. Cannot change while the
+  #   # kind has facts. Omit it for the built-in kinds: claim, config, desired, endpoint, failover,
+  #   # member, pool and rollout.
   #   type: json
   #
-  #   # The largest body, 0B to 256KiB. Default: 16KiB.
+  #   # The maximum body size, 0B to 256KiB. Default: 16KiB.
   #   max-body: 4KiB
   #
-  #   # How many facts of the kind there may be, at least 1. Default: 100000.
+  #   # The maximum number of facts, at least 1. Default: 100000.
   #   max-facts: 2000
   #
-  #   # How many writes a second the leader lets through on average, so that a flood never reaches
-  #   # the log; 1 to 1000000. Default: no budget.
+  #   # The rate limit for writes, 1 to 1000000. Default: none.
   #   writes-per-second: 50
   #
-  #   # How many at once. Goes with writes-per-second. Default: as many as that.
+  #   # The burst size. Requires writes-per-second, and defaults to it.
   #   write-burst: 200
   #
-  #   # What becomes of a fact when the lease that it is bound to ends, in the same revision. delete: it
-  #   # goes. mark-lost: a member's health becomes LOST. retire: a claim's state becomes RETIRED, and its
-  #   # owner stays. idle: a claim's state becomes IDLE, without an owner. Default: mark-lost for member,
-  #   # idle for claim, delete for any other.
+  #   # What happens to a fact when its lease ends. delete: it is deleted. mark-lost: a member's
+  #   # health becomes LOST. retire: a claim becomes RETIRED and keeps its owner. idle: a claim
+  #   # becomes IDLE. Default: mark-lost for member, idle for claim, otherwise delete.
   #   on-lease-loss: delete
   #
-  #   # A JSON Schema (2020-12, or 2019-09 or draft 7 if its $schema says so) that each body must
-  #   # fulfil when it is written; at most 64 KiB. References stay inside the schema, and patterns
-  #   # have no look-around or back-references. Default: none.
+  #   # A JSON Schema of up to 64 KiB that each written body must satisfy: 2020-12, or 2019-09 or
+  #   # draft 7 if $schema says so. References must stay within the schema, and patterns cannot use
+  #   # lookaround or backreferences. Default: none.
   #   schema: |
   #     {
   #       "type": "object",
@@ -51,7 +47,7 @@ kinds:
   #       "additionalProperties": false
   #     }
 
-  # A built-in kind with other limits than the standard ones.
+  # Other limits for built-in kinds.
   # config:
   #   max-body: 256KiB
   #   max-facts: 10000

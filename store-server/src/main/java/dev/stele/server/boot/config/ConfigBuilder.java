@@ -35,7 +35,7 @@ public final class ConfigBuilder {
           List.of(
               new ConfigProblem(
                   List.of(Settings.API_LISTEN.name()),
-                  "\"" + first + "\" is wrong; right is a port from 1 to " + LAST_PORT)));
+                  "\"" + first + "\" is invalid; expected a port from 1 to " + LAST_PORT)));
     }
     return set(Settings.API_LISTEN.name(), "127.0.0.1:" + first)
         .set(Settings.RAFT_LISTEN.name(), "127.0.0.1:" + (first + 1))

@@ -58,7 +58,7 @@ final class ConfigFile {
     String text;
     try {
       if (Files.size(file) > MAX_BYTES) {
-        reader.problem("--config", "\"" + file + "\" is wrong; right is a file of at most 1MiB");
+        reader.problem("--config", "\"" + file + "\" is too large; expected a file of at most 1MiB");
         return;
       }
       text = SavedText.of(Files.readAllBytes(file));
@@ -75,8 +75,8 @@ final class ConfigFile {
           "--config",
           "\""
               + file
-              + "\" is empty; right is a file like config/server.yaml, or /dev/null where variables"
-              + " say everything");
+              + "\" is empty; expected a file like config/server.yaml, or /dev/null to use"
+ + " environment variables only");
       return;
     }
     reader.parse(text);
@@ -90,10 +90,10 @@ final class ConfigFile {
       root = new Yaml(new SafeConstructor(options)).compose(new StringReader(text));
     } catch (MarkedYAMLException e) {
       int line = e.getProblemMark() == null ? 1 : e.getProblemMark().getLine() + 1;
-      problem("--config", "(" + name + " line " + line + ") is no YAML: " + e.getProblem());
+      problem("--config", "(" + name + " line " + line + ") is not valid YAML: " + e.getProblem());
       return;
     } catch (YAMLException e) {
-      problem("--config", "(" + name + ") is no YAML: " + e.getMessage());
+      problem("--config", "(" + name + ") is not valid YAML: " + e.getMessage());
       return;
     }
     if (root == null || isEmpty(root)) {
@@ -102,7 +102,7 @@ final class ConfigFile {
     if (root instanceof MappingNode mapping) {
       section("", mapping);
     } else {
-      problem("--config", "(" + where(root) + ") is wrong; right are sections of keys");
+      problem("--config", "(" + where(root) + ") is invalid; expected sections of keys");
     }
   }
 
@@ -130,7 +130,7 @@ final class ConfigFile {
     int line = keyNode.getStartMark().getLine() + 1;
     Integer earlier = lines.putIfAbsent(key, line);
     if (earlier != null) {
-      problem(key, "stands in " + name + " twice, in lines " + earlier + " and " + line);
+      problem(key, "is set in " + name + " twice, in lines " + earlier + " and " + line);
       return;
     }
     String text = textOf(key, value);
@@ -150,7 +150,7 @@ final class ConfigFile {
     if (value instanceof SequenceNode sequence && key.equals(Settings.CLUSTER_NODES.name())) {
       return nodes(sequence);
     }
-    problem(key, "(" + where(value) + ") is wrong; right is a single value");
+    problem(key, "(" + where(value) + ") is invalid; expected a single value");
     return null;
   }
 
@@ -165,7 +165,7 @@ final class ConfigFile {
       } else if (item instanceof ScalarNode scalar) {
         nodes.add(scalar.getValue());
       } else {
-        problem("cluster.nodes", "(" + where(item) + ") is wrong; right is id, api and raft");
+        problem("cluster.nodes", "(" + where(item) + ") is invalid; expected id, api and raft");
       }
     }
     return problems.size() > before ? null : String.join(",", nodes);
@@ -183,7 +183,7 @@ final class ConfigFile {
                 + where(entry.getKeyNode())
                 + ") "
                 + (known ? "\"" + field + "\" needs a value" : "\"" + field + "\" is unknown")
-                + "; right are id, api and raft");
+                + "; expected id, api and raft");
       } else if (fields.put(field, value.getValue()) != null) {
         problem("cluster.nodes", "(" + where(entry.getKeyNode()) + ") has \"" + field + "\" twice");
       }
@@ -213,13 +213,11 @@ final class ConfigFile {
     private static final int WIDTH = 100;
 
     private static final String HEAD =
-        "The configuration of one node: every key with its default. What is left out has its"
-            + " default.\n"
-            + "A variable (named beside each key) wins over this file, and --set section.key=value over"
-            + " both.\n"
-            + "`stele config print` shows what is in effect, and where each value is from.\n"
-            + "Durations: 500ms, 10s, 5m, 1h. Sizes: 512B, 64KiB, 32MiB, 4GiB. An unknown key is an"
-            + " error.";
+        "The configuration of one node, with every key at its default. You can omit any"
+ + " key.\nEnvironment variables override this file, and --set section.key=value"
+ + " overrides both.\n`stele config print` shows each effective value and its"
+ + " source.\nDurations: 500ms, 10s, 5m, 1h. Sizes: 512B, 64KiB, 32MiB, 4GiB. An"
+ + " unknown key is an error.";
 
     private DefaultFile() {}
 

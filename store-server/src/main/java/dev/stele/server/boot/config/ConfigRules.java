@@ -50,8 +50,8 @@ final class ConfigRules {
       warnings.add(
           "raft.listen is "
               + config.raft().listen()
-              + ": whoever sits between the nodes can rewrite the store, because Raft messages are"
-              + " neither signed nor encrypted without tls.mode: require");
+              + ": an attacker on the network can rewrite the store, because Raft messages are"
+ + " neither signed nor encrypted without tls.mode: require");
     }
     if (config.cluster().nodes().size() > 1 || config.cluster().join()) {
       NodeAddress told = config.address();
@@ -66,14 +66,15 @@ final class ConfigRules {
     if (config.tls().mode() != Mode.REQUIRE) {
       warnings.add(
           listen
-              + "whoever sits between can read and change what clients say, without tls.mode:"
-              + " require. `stele cert` makes the certificates for it");
+              + "an attacker on the network can read and change client traffic without tls.mode:"
+ + " require. Create certificates with `stele cert`");
     }
     if (!config.cluster().auth().equals(ENFORCE)) {
       warnings.add(
           listen
-              + "whoever reaches it can read and write everything, unless `stele auth mode enforce`"
-              + " was run. Set cluster.auth: enforce for a new cluster, or to say that it was");
+              + "any client that reaches it can read and write everything, unless `stele auth"
+ + " mode enforce` was run. Set cluster.auth: enforce for a new cluster, or to"
+ + " silence this warning");
     }
   }
 
@@ -82,7 +83,7 @@ final class ConfigRules {
       Setting<Endpoint> key, Endpoint listen, String told, List<String> warnings) {
     if (!told.endsWith(":" + listen.port())) {
       warnings.add(
-          "%s is %s, and cluster.nodes tells the others to reach this node at %s: unless something passes that on, they can't"
+          "%s is %s, but cluster.nodes advertises this node at %s: peers cannot reach it unless that address is forwarded"
               .formatted(key, listen, told));
     }
   }
@@ -92,12 +93,12 @@ final class ConfigRules {
     Set<String> addresses = new HashSet<>();
     for (NodeAddress node : nodes) {
       if (!ids.add(node.id())) {
-        report("the id " + node.id() + " stands there twice", Settings.CLUSTER_NODES);
+        report("the id " + node.id() + " is listed twice", Settings.CLUSTER_NODES);
       }
       for (String address : List.of(node.api(), node.raft())) {
         if (!addresses.add(address)) {
           report(
-              address + " stands there twice; every listener of every node needs its own",
+              address + " is listed twice; every listener needs its own address",
               Settings.CLUSTER_NODES);
         }
       }
@@ -110,7 +111,7 @@ final class ConfigRules {
       report(
           "\""
               + id
-              + "\" is not in cluster.nodes; right is one of "
+              + "\" is not in cluster.nodes; expected one of "
               + String.join(", ", ids)
               + SpellingHint.of(id, ids.stream())
                   .filter(near -> near.distance() <= 2)
@@ -131,7 +132,7 @@ final class ConfigRules {
       Setting<Endpoint> key, Endpoint value, Setting<Endpoint> otherKey, Endpoint other) {
     if (value.port() > 0 && value.equals(other)) {
       report(
-          "\"" + value + "\" is also " + otherKey + "; right is a port of its own", key, otherKey);
+          "\"" + value + "\" is also " + otherKey + "; each listener needs its own port", key, otherKey);
     }
   }
 
@@ -142,7 +143,7 @@ final class ConfigRules {
               + Quantities.print(raft.electionTimeoutMax())
               + "\" must be longer than raft.election-timeout-min, which is "
               + Quantities.print(raft.electionTimeoutMin())
-              + ": nodes that all wait equally long split the vote",
+              + ": equal timeouts cause split votes",
           Settings.RAFT_ELECTION_TIMEOUT_MAX,
           Settings.RAFT_ELECTION_TIMEOUT_MIN);
     }
@@ -152,7 +153,7 @@ final class ConfigRules {
     if (!cluster.secretFile().isEmpty()) {
       if (!cluster.secret().isEmpty()) {
         report(
-            "is set, and cluster.secret too; right is one of the two",
+            "cannot be set together with cluster.secret",
             Settings.CLUSTER_SECRET_FILE,
             Settings.CLUSTER_SECRET);
       }
@@ -163,7 +164,8 @@ final class ConfigRules {
     }
     if (cluster.nodes().size() > 1) {
       report(
-          "must be set, because cluster.nodes has more than one node: they refuse calls without it",
+          "must be set, because cluster.nodes has more than one node: nodes authenticate"
+ + " each other with it",
           Settings.CLUSTER_SECRET,
           Settings.CLUSTER_NODES);
     } else if (cluster.join()) {
@@ -187,7 +189,8 @@ final class ConfigRules {
             + key
             + " is \""
             + listen
-            + "\", which other machines can reach: without it anybody there could speak as a node",
+            + "\", which other machines can reach: without it, any of them could impersonate a"
+ + " node",
         Settings.CLUSTER_SECRET,
         key);
   }
@@ -196,7 +199,7 @@ final class ConfigRules {
     if (tls.mode() == Mode.OFF) {
       if (http.tls()) {
         report(
-            "\"true\" needs certificates; right is tls.mode: allow or require", Settings.HTTP_TLS);
+            "\"true\" requires tls.mode: allow or require", Settings.HTTP_TLS);
       }
       return;
     }
@@ -208,7 +211,7 @@ final class ConfigRules {
   private void fileIsSet(Setting<String> key, String file, StoreConfig.Tls tls) {
     if (file.isEmpty()) {
       report(
-          "must be set, because tls.mode is \"%s\"; 'stele cert' makes the files"
+          "must be set, because tls.mode is \"%s\"; 'stele cert' creates the files"
               .formatted(Settings.TLS_MODE.show(tls.mode())),
           key,
           Settings.TLS_MODE);
@@ -223,10 +226,8 @@ final class ConfigRules {
           "\""
               + raft.listen()
               + "\" can be reached by other machines, and Raft messages are neither signed nor"
-              + " encrypted."
-              + " Right is tls.mode: require, a loopback address, or"
-              + " raft.allow-unauthenticated-network: true in a network where nobody else can reach"
-              + " the port",
+ + " encrypted. Use tls.mode: require or a loopback address. On a trusted network,"
+ + " you can set raft.allow-unauthenticated-network: true",
           Settings.RAFT_LISTEN,
           Settings.RAFT_ALLOW_UNAUTHENTICATED_NETWORK);
     }
@@ -246,8 +247,8 @@ final class ConfigRules {
     }
     if (auth.equals(ENFORCE) && tls.mode() == Mode.OFF) {
       report(
-          "\"enforce\" needs tls.mode: allow or require, because without a certificate nobody could"
-              + " give the first permission",
+          "\"enforce\" needs tls.mode: allow or require, because only a node certificate"
+ + " can create the first admin",
           Settings.CLUSTER_AUTH,
           Settings.TLS_MODE);
     }
@@ -258,8 +259,7 @@ final class ConfigRules {
       report(
           "\""
               + api
-              + "\" takes any free port, where the other nodes would not find it; right is"
-              + " the port that cluster.nodes tells them",
+              + "\" picks a random port, which peers cannot find; use the port in cluster.nodes",
           Settings.API_LISTEN,
           Settings.CLUSTER_NODES);
     }

@@ -77,7 +77,7 @@ final class KindsFile {
     KindsFile reader = new KindsFile(file, problems);
     try {
       if (Files.size(file) > ConfigFile.MAX_BYTES) {
-        reader.problem("is too large; right is a file of at most 1MiB");
+        reader.problem("is too large; expected a file of at most 1MiB");
         return Collections.emptySortedMap();
       }
       return reader.parse(SavedText.of(Files.readAllBytes(file)));
@@ -97,18 +97,18 @@ final class KindsFile {
       options.setCodePointLimit(ConfigFile.MAX_BYTES);
       root = new Yaml(new SafeConstructor(options)).compose(new StringReader(text));
     } catch (YAMLException e) {
-      problem("is no YAML: " + e.getMessage());
+      problem("is not valid YAML: " + e.getMessage());
       return policies;
     }
     if (root == null || isEmpty(root)) {
       return policies;
     }
-    for (NodeTuple entry : entries(root, "right is kinds: and below it a mapping for each kind")) {
+    for (NodeTuple entry : entries(root, "expected kinds: and below it a mapping for each kind")) {
       if (!text(entry.getKeyNode()).equals("kinds")) {
         problem(
-            entry.getKeyNode(), "\"" + text(entry.getKeyNode()) + "\" is unknown; right is kinds");
+            entry.getKeyNode(), "\"" + text(entry.getKeyNode()) + "\" is unknown; expected kinds");
       } else if (!isEmpty(entry.getValueNode())) {
-        for (NodeTuple kind : entries(entry.getValueNode(), "right is a mapping for each kind")) {
+        for (NodeTuple kind : entries(entry.getValueNode(), "expected a mapping for each kind")) {
           kind(kind, policies);
         }
       }
@@ -125,7 +125,7 @@ final class KindsFile {
     } else if (kind.equals(KindNames.KIND) || kind.equals(KindNames.LEASE)) {
       problem(entry.getKeyNode(), "the policy of kind " + kind + " is fixed");
     } else if (policies.containsKey(kind)) {
-      problem(entry.getKeyNode(), "kind " + kind + " stands here twice");
+      problem(entry.getKeyNode(), "kind " + kind + " is listed twice");
     } else {
       policies.put(kind, KindPolicy.STANDARD);
       int before = problems.size();
@@ -156,7 +156,7 @@ final class KindsFile {
       } else if (!(entry.getValueNode() instanceof ScalarNode) || isEmpty(entry.getValueNode())) {
         problem(entry.getKeyNode(), "kind %s: %s needs a single value".formatted(kind, field));
       } else if (fields.put(field, entry.getValueNode()) != null) {
-        problem(entry.getKeyNode(), "kind %s: %s stands here twice".formatted(kind, field));
+        problem(entry.getKeyNode(), "kind %s: %s is listed twice".formatted(kind, field));
       }
     }
     return fields;
@@ -171,7 +171,7 @@ final class KindsFile {
     long burst = quantity(kind, fields, BURST, perSecond, KindsFile::count);
     boolean budget = fields.containsKey(PER_SECOND);
     if (fields.containsKey(BURST) && !budget) {
-      problem(kind, fields.get(BURST), BURST + " goes with " + PER_SECOND);
+      problem(kind, fields.get(BURST), BURST + " requires " + PER_SECOND);
     }
     return new KindPolicy(
         type(kind, fields),
@@ -187,7 +187,7 @@ final class KindsFile {
     Node node = fields.get(TYPE);
     if (node == null) {
       if (!builtIn) {
-        problem("kind " + kind + ": " + TYPE + " is missing; right is json or bytes");
+        problem("kind " + kind + ": " + TYPE + " is missing; expected json or bytes");
       }
       return BodyType.BUILT_IN;
     }
@@ -199,7 +199,7 @@ final class KindsFile {
       case "json" -> BodyType.JSON;
       case "bytes" -> BodyType.BYTES;
       default -> {
-        problem(kind, node, TYPE + " is \"" + text(node) + "\"; right is json or bytes");
+        problem(kind, node, TYPE + " is \"" + text(node) + "\"; expected json or bytes");
         yield BodyType.BYTES;
       }
     };
@@ -222,7 +222,7 @@ final class KindsFile {
             ON_LEASE_LOSS
                 + " is \""
                 + text(node)
-                + "\"; right is delete, mark-lost, retire or idle");
+                + "\"; expected delete, mark-lost, retire or idle");
         yield Optional.empty();
       }
     };
@@ -242,14 +242,14 @@ final class KindsFile {
       return reading.read(text(node));
     } catch (BadValue bad) {
       problem(
-          kind, node, "%s is \"%s\"; right is %s".formatted(field, text(node), bad.getMessage()));
+          kind, node, "%s is \"%s\"; expected %s".formatted(field, text(node), bad.getMessage()));
       return otherwise;
     }
   }
 
   private static long count(String text) throws BadValue {
     if (!text.matches("[0-9]{1,18}")) {
-      throw new BadValue("a whole number");
+      throw new BadValue("an integer");
     }
     return Long.parseLong(text);
   }
@@ -285,7 +285,7 @@ final class KindsFile {
       problem(
           String.format(
               Locale.ROOT,
-              "has policies of %d bytes; at most %d are allowed, more are added by `stele kind set`",
+              "has policies of %d bytes; at most %d are allowed, add more with `stele kind set`",
               bytes,
               MAX_POLICY_BYTES));
     }
@@ -295,7 +295,7 @@ final class KindsFile {
     if (node instanceof MappingNode mapping) {
       return mapping.getValue();
     }
-    problem(node, "is wrong; " + right);
+    problem(node, "is invalid; " + right);
     return List.of();
   }
 

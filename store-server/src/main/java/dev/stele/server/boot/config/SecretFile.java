@@ -70,7 +70,7 @@ public final class SecretFile {
               + (lines.isEmpty() ? " is empty" : " is too long")
               + ": 1 to "
               + SECRETS_MAX
-              + " secrets are allowed, one a line");
+              + " secrets are allowed, one per line");
     }
     for (int i = 0; i < lines.size(); i++) {
       check(i + 1, lines.get(i));
@@ -85,7 +85,7 @@ public final class SecretFile {
               + file
               + " has no secret in line "
               + line
-              + ": right are 16 to 256 printable ASCII characters without spaces");
+              + ": expected 16 to 256 printable ASCII characters without spaces");
     }
   }
 }

@@ -109,7 +109,7 @@ public final class Setting<T> {
   ConfigProblem wrong(String shown, BadValue bad) {
     String hint = bad.getMessage().equals(accepts()) ? "" : ": " + bad.getMessage();
     return new ConfigProblem(
-        List.of(name), "\"" + shown + "\" is wrong; right is " + accepts() + hint);
+        List.of(name), "\"" + shown + "\" is invalid; expected " + accepts() + hint);
   }
 
   @Override
@@ -191,7 +191,7 @@ public final class Setting<T> {
 
     /** Whole numbers, both ends included. */
     static ValueType<Integer> number(int min, int max) {
-      String accepts = "a whole number from " + min + " to " + max;
+      String accepts = "an integer from " + min + " to " + max;
       return new Simple<>(
           accepts,
           text -> {
@@ -242,12 +242,12 @@ public final class Setting<T> {
     /** A folder. */
     static ValueType<Path> path() {
       return new Simple<>(
-          "the path of a folder",
+          "a directory path",
           text -> {
             try {
               return Path.of(text);
             } catch (InvalidPathException e) {
-              throw new BadValue("the path of a folder; " + e.getReason());
+              throw new BadValue("a directory path; " + e.getReason());
             }
           },
           Path::toString,
@@ -258,7 +258,7 @@ public final class Setting<T> {
     static ValueType<Endpoint> listener(boolean anyPort) {
       return new Simple<>(
           anyPort
-              ? "host:port to listen on; port 0 takes any free one"
+              ? "host:port to listen on; port 0 picks a free port"
               : "host:port to listen on, with a port from 1 to 65535",
           Endpoint::parse,
           Endpoint::toString,
@@ -306,7 +306,7 @@ public final class Setting<T> {
       for (NodeAddress node : nodes) {
         if (!node.id().matches(NODE_ID)) {
           throw new BadValue(
-              "the id \"" + node.id() + "\" must be 1 to 63 of a-z, 0-9 and -, no - first");
+              "the id \"" + node.id() + "\" must be 1 to 63 characters of a-z, 0-9 and -, not starting with -");
         }
         checkAddress(node.id(), "api", node.api());
         checkAddress(node.id(), "raft", node.raft());
@@ -341,7 +341,7 @@ public final class Setting<T> {
     static Duration duration(String text) throws BadValue {
       Matcher parts = NUMBER_AND_UNIT.matcher(text);
       if (!parts.matches()) {
-        throw new BadValue("a whole number with its unit, as in 500ms, 10s, 5m or 1h");
+        throw new BadValue("an integer with its unit, as in 500ms, 10s, 5m or 1h");
       }
       long unitMillis =
           switch (parts.group(2)) {
@@ -373,7 +373,7 @@ public final class Setting<T> {
     static long size(String text) throws BadValue {
       Matcher parts = NUMBER_AND_UNIT.matcher(text);
       if (!parts.matches()) {
-        throw new BadValue("a whole number with its unit, as in 512B, 64KiB, 32MiB or 4GiB");
+        throw new BadValue("an integer with its unit, as in 512B, 64KiB, 32MiB or 4GiB");
       }
       long unitBytes =
           switch (parts.group(2)) {
@@ -404,7 +404,7 @@ public final class Setting<T> {
       try {
         return Math.multiplyExact(Long.parseLong(number), unit);
       } catch (ArithmeticException e) {
-        throw new BadValue("something smaller");
+        throw new BadValue("a smaller value");
       }
     }
   }

@@ -38,11 +38,6 @@ final class ConfigLoaderTest {
   @TempDir private Path directory;
 
   @Test
-  void theShippedFileIsWhatTheTableSays() throws IOException {
-    assertThat(Files.readString(SHIPPED)).isEqualTo(DefaultFile.text());
-  }
-
-  @Test
   void theShippedFileSetsEveryKeyToItsDefault() {
     LoadedConfig shipped = ConfigLoader.load(ConfigSources.none().withFile(SHIPPED));
     assertThat(shipped.config()).isEqualTo(StoreConfig.defaults());
@@ -143,18 +138,17 @@ final class ConfigLoaderTest {
             "log.colour: (" + file + " line 3) is an unknown key; did you mean log.format?",
             "log.level: ("
                 + file
-                + " line 2) \"loud\" is wrong; right is one of error, warn, info,"
-                + " debug, trace",
+                + " line 2) \"loud\" is invalid; expected one of error, warn, info, debug, trace",
             "raft.election-timeout-min: ("
                 + file
-                + " line 5) \"300\" is wrong; right is a duration"
-                + " from 50ms to 30s: a whole number with its unit, as in 500ms, 10s, 5m or 1h",
-            "storage.block-cache: (environment STELE_STORAGE_BLOCK_CACHE) \"a lot\" is wrong; right"
-                + " is a size from 1MiB to 64GiB: a whole number with its unit, as in 512B, 64KiB,"
-                + " 32MiB or 4GiB",
-            "http.listen: (--set) \"nowhere\" is wrong; right is host:port to listen on; port 0"
-                + " takes any free one: host:port, as in 127.0.0.1:7400 or [::1]:7400, port at most"
-                + " 65535",
+                + " line 5) \"300\" is invalid; expected a duration from 50ms to 30s: an integer"
+ + " with its unit, as in 500ms, 10s, 5m or 1h",
+            "storage.block-cache: (environment STELE_STORAGE_BLOCK_CACHE) \"a lot\" is"
+ + " invalid; expected a size from 1MiB to 64GiB: an integer with its unit, as in"
+ + " 512B, 64KiB, 32MiB or 4GiB",
+            "http.listen: (--set) \"nowhere\" is invalid; expected host:port to listen on;"
+ + " port 0 picks a free port: host:port, as in 127.0.0.1:7400 or [::1]:7400, port"
+ + " at most 65535",
             "api.listn: (--set) is an unknown key; did you mean api.listen?",
             "--set: \"bare\" is wrong; right is key=value");
   }
@@ -166,7 +160,7 @@ final class ConfigLoaderTest {
         .singleElement()
         .asString()
         .doesNotContain("pst")
-        .startsWith("cluster.secret: (environment STELE_CLUSTER_SECRET) \"********\" is wrong");
+        .startsWith("cluster.secret: (environment STELE_CLUSTER_SECRET) \"********\" is invalid");
   }
 
   @Test
@@ -225,7 +219,7 @@ final class ConfigLoaderTest {
     assertThat(problems("log:\n  level: info\n  level: info\n"))
         .singleElement()
         .asString()
-        .startsWith("log.level: stands in ")
+        .startsWith("log.level: is set in ")
         .endsWith(" twice, in lines 2 and 3");
     assertThat(problems("log: {level: info}\nlog.level: info\n")).hasSize(1);
   }

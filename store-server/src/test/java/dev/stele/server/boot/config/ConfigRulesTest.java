@@ -21,7 +21,7 @@ final class ConfigRulesTest {
   void theNodeMustBeOneOfTheCluster() {
     assertThat(problems("node.id", "n1"))
         .containsExactly(
-            "node.id: \"n1\" is not in cluster.nodes; right is one of n0 (did you mean n0?)");
+            "node.id: \"n1\" is not in cluster.nodes; expected one of n0 (did you mean n0?)");
   }
 
   @Test
@@ -33,16 +33,17 @@ final class ConfigRulesTest {
                 "cluster.nodes",
                 "n0=127.0.0.1:7400/127.0.0.1:7401,n0=127.0.0.1:7410/127.0.0.1:7401"))
         .containsExactly(
-            "cluster.nodes: the id n0 stands there twice",
-            "cluster.nodes: 127.0.0.1:7401 stands there twice; every listener of every node needs"
-                + " its own");
+            "cluster.nodes: the id n0 is listed twice",
+            "cluster.nodes: 127.0.0.1:7401 is listed twice; every listener needs its own"
+ + " address");
   }
 
   @Test
   void everyListenerHasItsOwnPort() {
     assertThat(problems("raft.listen", "127.0.0.1:7400", "http.listen", "127.0.0.1:7400"))
         .hasSize(3)
-        .contains("raft.listen: \"127.0.0.1:7400\" is also api.listen; right is a port of its own");
+        .contains("raft.listen: \"127.0.0.1:7400\" is also api.listen; each listener needs its own"
+ + " port");
     assertThat(problems("api.listen", "127.0.0.1:0", "http.listen", "127.0.0.1:0")).isEmpty();
   }
 
@@ -52,7 +53,7 @@ final class ConfigRulesTest {
         .singleElement()
         .asString()
         .startsWith("raft.election-timeout-max: \"400ms\" must be longer than")
-        .contains("split the vote");
+        .contains("split votes");
     assertThat(problems("raft.election-timeout-min", "400ms", "raft.election-timeout-max", "401ms"))
         .isEmpty();
   }
@@ -72,7 +73,7 @@ final class ConfigRulesTest {
     assertThat(problems("cluster.secret", SECRET, "cluster.secret-file", "secrets"))
         .singleElement()
         .asString()
-        .startsWith("cluster.secret-file: is set, and cluster.secret too");
+        .startsWith("cluster.secret-file: cannot be set together with cluster.secret");
   }
 
   @Test
@@ -179,7 +180,7 @@ final class ConfigRulesTest {
     assertThat(ConfigLoader.load(none.withOverrides(List.of(secret, nodes, raft))).warnings())
         .singleElement()
         .asString()
-        .startsWith("raft.listen is 127.0.0.1:7999, and cluster.nodes tells the others to reach");
+        .startsWith("raft.listen is 127.0.0.1:7999, but cluster.nodes advertises");
   }
 
   @Test
@@ -189,7 +190,7 @@ final class ConfigRulesTest {
                 "cluster.nodes", TWO_NODES, "cluster.secret", SECRET, "api.listen", "127.0.0.1:0"))
         .singleElement()
         .asString()
-        .startsWith("api.listen: \"127.0.0.1:0\" takes any free port");
+        .startsWith("api.listen: \"127.0.0.1:0\" picks a random port");
   }
 
   @Test

@@ -92,9 +92,9 @@ final class KindsFileTest {
         "kinds: {a: {}}                                      | kind a: type is missing",
         "kinds: {config: {type: json}}                       | kind config: type is fixed",
         "kinds: {a: {typ: json}}                             | did you mean type?",
-        "kinds: {a: {type: json, type: json}}                | type stands here twice",
+        "kinds: {a: {type: json, type: json}}                | type is listed twice",
         "kinds: {a: {type: [json]}}                          | type needs a single value",
-        "kinds: {a: {type: json}, a: {type: json}}           | kind a stands here twice",
+        "kinds: {a: {type: json}, a: {type: json}}           | kind a is listed twice",
         "kinds: {A: {type: json}}                            | \"A\" has a kind that is not",
         "kinds: {lease: {}}                                  | the policy of kind lease is fixed",
         "kinds: {kind: {}}                                   | the policy of kind kind is fixed",
@@ -103,18 +103,21 @@ final class KindsFileTest {
         "kinds: {a: {type: json, max-facts: 0}}              | kind a: max-facts is 0",
         "kinds: {a: {type: json, max-facts: -1}}             | kind a: max-facts is \"-1\"",
         "kinds: {a: {type: json, writes-per-second: 0}}      | kind a: writes-per-second is 0",
-        "kinds: {a: {type: json, write-burst: 1}}            | write-burst goes with",
-        "kinds: {a: {type: json, on-lease-loss: keep}}       | on-lease-loss is \"keep\"; right is",
+        "kinds: {a: {type: json, write-burst: 1}}            | write-burst requires",
+        "kinds: {a: {type: json, on-lease-loss: keep}}       | on-lease-loss is \"keep\";"
+ + " expected",
         "kinds: {a: {type: json, on-lease-loss: idle}}       | kind a: on-lease-loss is IDLE",
         "kinds: {member: {on-lease-loss: retire}}            | kind member: on-lease-loss is RETIRE",
         "kinds: {claim: {on-lease-loss: mark-lost}}          | kind claim: on-lease-loss is MARK_LOST",
         "kinds: {a: {type: bytes, schema: '{}'}}             | kind a: schema goes with",
         "kinds: {a: {type: json, schema: '{'}}               | kind a: schema is no JSON",
         "kinds: {a: {type: json, schema: '{\"type\":1}'}}    | kind a: schema is no JSON Schema",
-        "kind: {a: {type: json}}                             | \"kind\" is unknown; right is kinds",
-        "kinds: [a]                                          | right is a mapping for each kind",
+        "kind: {a: {type: json}}                             | \"kind\" is unknown;"
+ + " expected kinds",
+        "kinds: [a]                                          | expected a mapping for"
+ + " each kind",
         "kinds: {a: json}                                    | kind a has the fields",
-        "a: [                                                | is no YAML"
+        "a: [                                                | is not valid YAML"
       })
   void isRefusedWithFileKindAndField(String text, String problem) {
     ConfigException refused = catchThrowableOfType(ConfigException.class, () -> load(text));

@@ -36,7 +36,7 @@ final class SecretFileTest {
     for (String wrong : List.of("", OLD.substring(1), NEW + "x", "with a space in it", OLD + "é")) {
       assertThatThrownBy(with(OLD + "\n" + wrong + "\n" + OLD)::read)
           .isInstanceOf(IOException.class)
-          .hasMessageContaining("secrets has no secret in line 2: right are 16 to 256")
+          .hasMessageContaining("secrets has no secret in line 2: expected 16 to 256")
           .hasMessageNotContaining(OLD);
     }
     assertThatThrownBy(with("")::read).hasMessageContaining("is empty");

@@ -144,7 +144,7 @@ final class SettingsTest {
                 assertThat(e.problems()).hasSize(1);
                 assertThat(e.problems().get(0).toString())
                     .startsWith(key + ": ")
-                    .contains("\"" + shown + "\"", "right is ");
+                    .contains("\"" + shown + "\"", "expected ");
               });
     }
   }
@@ -208,7 +208,7 @@ final class SettingsTest {
   void aNodeWithoutIdOrAddressIsRefused(String nodes) {
     assertThatThrownBy(() -> StoreConfig.of(Map.of("cluster.nodes", nodes)))
         .isInstanceOf(ConfigException.class)
-        .hasMessageContaining("cluster.nodes: (--set) \"" + nodes + "\" is wrong");
+        .hasMessageContaining("cluster.nodes: (--set) \"" + nodes + "\" is invalid");
   }
 
   @Test
@@ -225,7 +225,7 @@ final class SettingsTest {
         .isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> new StoreConfig.Node("N", Path.of("x"), Duration.ZERO, 0))
         .isInstanceOf(ConfigException.class)
-        .hasMessageContaining("node.id: \"N\" is wrong");
+        .hasMessageContaining("node.id: \"N\" is invalid");
   }
 
   @Test
