@@ -370,7 +370,7 @@ public final class MemberReports {
 
     private static Counter reports(MeterRegistry meters, String outcome) {
       return Counter.builder("stele.members.reports")
-          .description("what members said of themselves, at the leader")
+          .description("Member reports handled by the leader")
           .tag("outcome", outcome)
           .register(meters);
     }

@@ -75,7 +75,7 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
   /** Adds the metrics of the store. */
   void watch(RocksStateStore store) {
     Gauge.builder("stele.store.unsettled.bytes", store, RocksStateStore::unwrittenBytes)
-        .description("of the heap, what applied entries left and RocksDB was not told yet")
+        .description("Estimated heap used by applied writes that are not yet in RocksDB")
         .register(registry);
     Gauge.builder("stele.store.files", store, RocksStateStore::files)
         .description("Number of RocksDB data files")
@@ -84,13 +84,13 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
         .description("Disk space of history, above and below the compaction revision")
         .register(registry);
     FunctionCounter.builder("stele.store.waits", store, RocksStateStore::waits)
-        .description("entries that waited because RocksDB did not keep up")
+        .description("Log entries that waited for RocksDB: the disk is too slow")
         .register(registry);
   }
 
   void watch(DiskSpaceMonitor disk) {
     Gauge.builder("stele.disk.free.bytes", disk, DiskSpaceMonitor::freeBytes)
-        .description("room under the data directory, where there is least")
+        .description("Free disk space under the data directory; the minimum over its disks")
         .register(registry);
   }
 
@@ -98,7 +98,7 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
   void watch(Alarms alarms) {
     for (Alarm alarm : Alarm.values()) {
       Gauge.builder("stele.alarm", alarms, all -> all.isRaised(alarm) ? 1 : 0)
-          .description("1 while this node raises the alarm")
+          .description("1 while the alarm is raised on this node")
           .tag("alarm", alarm.name())
           .register(registry);
     }

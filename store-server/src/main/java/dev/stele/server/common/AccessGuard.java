@@ -61,7 +61,10 @@ public final class AccessGuard {
    */
   public AccessGuard(
       MeterRegistry meters, Ticker ticker, Leadership leadership, Duration staleAccess) {
-    this.observed = meters.counter("stele.auth.observed");
+    this.observed =
+        Counter.builder("stele.auth.observed")
+            .description("Requests served in mode observe that enforce would reject")
+            .register(meters);
     this.ticker = ticker;
     this.leadership = leadership;
     this.staleAccess = staleAccess;

@@ -83,7 +83,7 @@ public final class CheckpointDownloader implements AutoCloseable {
     this.selfId = setup.identity().memberId();
     this.copied =
         Counter.builder("stele.checkpoint.bytes")
-            .description("copied of other nodes' state, because the log could not give it")
+            .description("Bytes of snapshots downloaded from peers")
             .baseUnit("bytes")
             .register(setup.meters());
   }

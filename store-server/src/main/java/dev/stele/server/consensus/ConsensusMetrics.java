@@ -43,40 +43,54 @@ final class ConsensusMetrics {
     this.meta = meta;
     this.store = store;
     this.peerCommits = peerCommits;
-    this.facts =
-        MultiGauge.builder("stele.facts").description("live facts by kind").register(meters);
+    this.facts = MultiGauge.builder("stele.facts").description("Number of facts").register(meters);
     this.factsLimit =
         MultiGauge.builder("stele.facts.limit")
-            .description("facts that a kind may have")
+            .description("Maximum number of facts")
             .register(meters);
     this.lag =
         MultiGauge.builder("stele.raft.lag")
-            .description("committed entries that a peer is not known to have; at the leader only")
+            .description("Committed log entries that a peer has not acknowledged; leader only")
             .register(meters);
   }
 
   void bind() {
-    gauge("stele.leader", "1 at the leader", it -> role() == Role.LEADER ? 1 : 0);
+    gauge("stele.leader", "1 on the leader, 0 on other nodes", it -> role() == Role.LEADER ? 1 : 0);
     gauge("stele.term", "Raft term", it -> it.leadership.standing().term());
-    gauge("stele.revision", "of the last applied change", it -> it.meta.get().revision());
-    gauge("stele.floor", "oldest readable revision", it -> it.meta.get().floor());
-    gauge("stele.reclaimed", "below the floor, freed through here", it -> it.store.reclaimed());
+    gauge("stele.revision", "Last applied revision", it -> it.meta.get().revision());
+    gauge(
+        "stele.floor",
+        "Compaction revision: the oldest readable revision",
+        it -> it.meta.get().floor());
+    gauge(
+        "stele.reclaimed",
+        "Revision through which compacted history has been freed",
+        it -> it.store.reclaimed());
     gauge(
         "stele.raft.committed",
-        "index of the last log entry known to be committed",
+        "Commit index known to this node",
         it -> it.leadership.standing().commitIndex());
     gauge(
         "stele.raft.applied",
-        "index of the last applied log entry",
+        "Index of the last applied log entry",
         it -> it.store.applied().index());
-    gauge("stele.sessions", "client sessions", it -> it.meta.get().sessions().count());
+    gauge("stele.sessions", "Number of client sessions", it -> it.meta.get().sessions().count());
     gauge(
         "stele.sessions.bytes",
-        "of client sessions and the replies that they keep",
+        "Size of client sessions and their stored responses",
         it -> it.meta.get().sessions().bytes());
-    gauge("stele.store.bytes", "on disk and in write buffers", it -> it.store.sizeBytes());
-    gauge("stele.store.used.bytes", "of all keys and bodies", it -> it.meta.get().usage().bytes());
-    gauge("stele.store.limit.bytes", "that they may have", it -> Limits.STORE_MAX_BYTES);
+    gauge(
+        "stele.store.bytes",
+        "Size of the store on disk and in write buffers",
+        it -> it.store.sizeBytes());
+    gauge(
+        "stele.store.used.bytes",
+        "Total size of all keys and bodies",
+        it -> it.meta.get().usage().bytes());
+    gauge(
+        "stele.store.limit.bytes",
+        "Maximum total size of all keys and bodies",
+        it -> Limits.STORE_MAX_BYTES);
     refresh();
   }
 

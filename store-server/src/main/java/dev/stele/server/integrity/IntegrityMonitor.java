@@ -257,13 +257,13 @@ public final class IntegrityMonitor implements AutoCloseable {
       ScrubMeters(MeterRegistry registry) {
         bytes =
             Counter.builder("stele.scrub.bytes")
-                .description("read again from the disk to look for damage")
+                .description("Bytes scrubbed; one pass reads about twice the store size")
                 .register(registry);
         for (Outcome outcome : Outcome.values()) {
           passes.put(
               outcome,
               Counter.builder("stele.scrub.passes")
-                  .description("whole passes over what is on the disk")
+                  .description("Completed disk scrubs")
                   .tag("outcome", outcome.name().toLowerCase(Locale.ROOT))
                   .register(registry));
         }

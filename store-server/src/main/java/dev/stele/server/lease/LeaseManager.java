@@ -377,16 +377,16 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
      */
     LeaseMetrics(MeterRegistry meters, Supplier<Number> held, Supplier<Number> waiters) {
       Gauge.builder("stele.leases", held)
-          .description("leases that are held, at the node that counts for them: the leader")
+          .description("Leases that are held; 0 except on the leader")
           .register(meters);
       Gauge.builder("stele.lease.waiters", waiters)
-          .description("calls that wait for a lease, at the leader")
+          .description("Requests waiting for a lease; leader only")
           .register(meters);
       for (Loss loss : Loss.values()) {
         lost.put(
             loss,
             Counter.builder("stele.leases.lost")
-                .description("leases that nobody holds any more, counted at the leader")
+                .description("Leases that expired or were released; leader only")
                 .tag("reason", loss.name())
                 .register(meters));
       }
@@ -397,7 +397,7 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
 
     private static Counter renewals(MeterRegistry meters, String outcome) {
       return Counter.builder("stele.renewals")
-          .description("renewals of leases")
+          .description("Lease renewals")
           .tag("outcome", outcome)
           .register(meters);
     }

@@ -76,7 +76,7 @@ final class DrainTimeouts implements Task {
     this.wake = wake;
     this.meters = new TaskMeters(registry, "drains");
     Gauge.builder("stele.janitor.drains", this, it -> it.counted())
-        .description("claims that drain and whose time is counted, at the leader")
+        .description("Draining claims whose deadline is being timed; 0 except on the leader")
         .register(registry);
   }
 

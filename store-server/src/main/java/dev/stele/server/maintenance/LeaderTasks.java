@@ -171,7 +171,7 @@ public final class LeaderTasks implements AutoCloseable {
     TaskMeters(MeterRegistry meters, String task) {
       steps =
           Timer.builder("stele.janitor.steps")
-              .description("steps of the work that the leader does for all")
+              .description("Duration of background maintenance steps on the leader")
               .tag("task", task)
               .register(meters);
       done = items(meters, task, "done");
@@ -181,7 +181,7 @@ public final class LeaderTasks implements AutoCloseable {
 
     private static Counter items(MeterRegistry meters, String task, String outcome) {
       return Counter.builder("stele.janitor.items")
-          .description("what became of what the leader proposed to do for all")
+          .description("Background maintenance commands proposed by the leader")
           .tag("task", task)
           .tag("outcome", outcome)
           .register(meters);

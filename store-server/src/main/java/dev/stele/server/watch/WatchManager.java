@@ -231,13 +231,13 @@ public final class WatchManager implements AutoCloseable {
 
     WatchMetrics(MeterRegistry meters, WatchFeed feed) {
       Gauge.builder("stele.watchers", watchers, AtomicInteger::get)
-          .description("watches that go on at this node")
+          .description("Active watches on this node")
           .register(meters);
       Gauge.builder("stele.watch.lag", this, metrics -> metrics.lag(feed.applied()))
-          .description("revisions that the watch that is furthest behind has not passed")
+          .description("Lag of the slowest watch, in revisions")
           .register(meters);
       Gauge.builder("stele.watch.ring.bytes", feed, it -> it.buffer().bytes())
-          .description("recent revisions that are kept in memory for watches")
+          .description("Memory used to cache recent events for watches")
           .baseUnit("bytes")
           .register(meters);
       synced = events(meters, "live");
@@ -246,8 +246,7 @@ public final class WatchManager implements AutoCloseable {
 
     private static Counter events(MeterRegistry meters, String from) {
       return Counter.builder("stele.watch.events")
-          .description(
-              "events that were sent, to watches that keep up and to those that are behind")
+          .description("Watch events sent")
           .tag("watch", from)
           .register(meters);
     }

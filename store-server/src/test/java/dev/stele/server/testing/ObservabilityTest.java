@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.proto.v1.WatchResponse.ResponseCase;
 import dev.stele.proto.v1.WatcherName;
+import dev.stele.server.GeneratedFile;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.wire.WatchCall;
 import io.grpc.ManagedChannel;
@@ -32,7 +33,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -44,22 +44,21 @@ final class ObservabilityTest {
   private static final Path DASHBOARD = ROOT.resolve("config/grafana/stele-dashboard.json");
   private static final Path ALERTS = ROOT.resolve("config/prometheus/alerts.yaml");
   private static final Path SCRAPE = ROOT.resolve("config/prometheus/prometheus.yaml");
-  private static final Path REFERENCE = ROOT.resolve("docs/reference/metrics.md");
   private static final Path RELEASED = ROOT.resolve("cli/src/test/released");
 
   private static final Pattern SAMPLE =
       Pattern.compile("([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\\{(.*)})? [^ ]+");
   private static final Pattern LABEL = Pattern.compile("([a-zA-Z_][a-zA-Z0-9_]*)=\"");
-  private static final Pattern DOCUMENTED = Pattern.compile("`(stele_[a-z_]+)`");
-
-  /** The suffixes that Micrometer adds to names. */
-  private static final Pattern SUFFIX = Pattern.compile("_(bucket|count|sum|max)$");
+  private static final Pattern METADATA = Pattern.compile("# (HELP|TYPE) (stele_\\w+) +(.+)");
 
   /** The labels that Prometheus itself adds to each sample. */
   private static final Set<String> TARGET_LABELS = Set.of("job", "instance");
 
   /** By metric: the labels that three nodes export after some work. */
   private static final Map<String, Set<String>> EXPOSED = new TreeMap<>();
+
+  private static final Map<String, String> TYPES = new TreeMap<>();
+  private static final Map<String, String> HELP = new TreeMap<>();
 
   @BeforeAll
   static void readTheMetricsOfAClusterThatWorked() throws InterruptedException, IOException {
@@ -113,6 +112,13 @@ final class ObservabilityTest {
           http.send(HttpRequest.newBuilder(metrics).build(), HttpResponse.BodyHandlers.ofString())
               .body();
       page.lines().filter(line -> !line.startsWith("#")).forEach(ObservabilityTest::note);
+      METADATA
+          .matcher(page)
+          .results()
+          .filter(line -> !line.group(2).endsWith("_max"))
+          .forEach(
+              line ->
+                  (line.group(1).equals("HELP") ? HELP : TYPES).put(line.group(2), line.group(3)));
     }
   }
 
@@ -208,19 +214,20 @@ final class ObservabilityTest {
   }
 
   @Test
-  void theDocsListEveryMetricOfOursAndNoOther() throws IOException {
-    Set<String> documented =
-        DOCUMENTED
-            .matcher(Files.readString(REFERENCE))
-            .results()
-            .map(it -> it.group(1))
-            .collect(Collectors.toSet());
-    Set<String> exposed =
-        EXPOSED.keySet().stream()
-            .filter(name -> name.startsWith("stele_"))
-            .map(name -> SUFFIX.matcher(name).replaceFirst(""))
-            .collect(Collectors.toSet());
-    assertThat(documented).containsExactlyInAnyOrderElementsOf(exposed);
+  void theMetricsReferenceIsCurrent() throws IOException {
+    StringBuilder page = new StringBuilder("\n## Metrics\n\n");
+    page.append("| name | type | labels | description |\n|---|---|---|---|\n");
+    TYPES.forEach(
+        (name, type) -> {
+          Set<String> labels = new TreeSet<>(EXPOSED.getOrDefault(name + "_count", Set.of()));
+          labels.addAll(EXPOSED.getOrDefault(name, Set.of()));
+          labels.remove("node");
+          page.append(
+              "| `%s` | %s | %s | %s |\n"
+                  .formatted(name, type, String.join(", ", labels), HELP.getOrDefault(name, "")));
+        });
+    assertThat(TYPES).containsKeys("stele_leader", "stele_commit_seconds");
+    GeneratedFile.assertPageCurrent("docs/reference/metrics.md", page.toString());
   }
 
   /**

@@ -58,7 +58,8 @@ final class ConfigFile {
     String text;
     try {
       if (Files.size(file) > MAX_BYTES) {
-        reader.problem("--config", "\"" + file + "\" is too large; expected a file of at most 1MiB");
+        reader.problem(
+            "--config", "\"" + file + "\" is too large; expected a file of at most 1MiB");
         return;
       }
       text = SavedText.of(Files.readAllBytes(file));
@@ -76,7 +77,7 @@ final class ConfigFile {
           "\""
               + file
               + "\" is empty; expected a file like config/server.yaml, or /dev/null to use"
- + " environment variables only");
+              + " environment variables only");
       return;
     }
     reader.parse(text);
@@ -214,10 +215,10 @@ final class ConfigFile {
 
     private static final String HEAD =
         "The configuration of one node, with every key at its default. You can omit any"
- + " key.\nEnvironment variables override this file, and --set section.key=value"
- + " overrides both.\n`stele config print` shows each effective value and its"
- + " source.\nDurations: 500ms, 10s, 5m, 1h. Sizes: 512B, 64KiB, 32MiB, 4GiB. An"
- + " unknown key is an error.";
+            + " key.\nEnvironment variables override this file, and --set section.key=value"
+            + " overrides both.\n`stele config print` shows each effective value and its"
+            + " source.\nDurations: 500ms, 10s, 5m, 1h. Sizes: 512B, 64KiB, 32MiB, 4GiB. An"
+            + " unknown key is an error.";
 
     private DefaultFile() {}
 

@@ -51,7 +51,7 @@ final class ConfigRules {
           "raft.listen is "
               + config.raft().listen()
               + ": an attacker on the network can rewrite the store, because Raft messages are"
- + " neither signed nor encrypted without tls.mode: require");
+              + " neither signed nor encrypted without tls.mode: require");
     }
     if (config.cluster().nodes().size() > 1 || config.cluster().join()) {
       NodeAddress told = config.address();
@@ -67,14 +67,14 @@ final class ConfigRules {
       warnings.add(
           listen
               + "an attacker on the network can read and change client traffic without tls.mode:"
- + " require. Create certificates with `stele cert`");
+              + " require. Create certificates with `stele cert`");
     }
     if (!config.cluster().auth().equals(ENFORCE)) {
       warnings.add(
           listen
               + "any client that reaches it can read and write everything, unless `stele auth"
- + " mode enforce` was run. Set cluster.auth: enforce for a new cluster, or to"
- + " silence this warning");
+              + " mode enforce` was run. Set cluster.auth: enforce for a new cluster, or to"
+              + " silence this warning");
     }
   }
 
@@ -132,7 +132,9 @@ final class ConfigRules {
       Setting<Endpoint> key, Endpoint value, Setting<Endpoint> otherKey, Endpoint other) {
     if (value.port() > 0 && value.equals(other)) {
       report(
-          "\"" + value + "\" is also " + otherKey + "; each listener needs its own port", key, otherKey);
+          "\"" + value + "\" is also " + otherKey + "; each listener needs its own port",
+          key,
+          otherKey);
     }
   }
 
@@ -165,7 +167,7 @@ final class ConfigRules {
     if (cluster.nodes().size() > 1) {
       report(
           "must be set, because cluster.nodes has more than one node: nodes authenticate"
- + " each other with it",
+              + " each other with it",
           Settings.CLUSTER_SECRET,
           Settings.CLUSTER_NODES);
     } else if (cluster.join()) {
@@ -190,7 +192,7 @@ final class ConfigRules {
             + " is \""
             + listen
             + "\", which other machines can reach: without it, any of them could impersonate a"
- + " node",
+            + " node",
         Settings.CLUSTER_SECRET,
         key);
   }
@@ -198,8 +200,7 @@ final class ConfigRules {
   private void certificatesAreSet(StoreConfig.Http http, StoreConfig.Tls tls) {
     if (tls.mode() == Mode.OFF) {
       if (http.tls()) {
-        report(
-            "\"true\" requires tls.mode: allow or require", Settings.HTTP_TLS);
+        report("\"true\" requires tls.mode: allow or require", Settings.HTTP_TLS);
       }
       return;
     }
@@ -226,8 +227,8 @@ final class ConfigRules {
           "\""
               + raft.listen()
               + "\" can be reached by other machines, and Raft messages are neither signed nor"
- + " encrypted. Use tls.mode: require or a loopback address. On a trusted network,"
- + " you can set raft.allow-unauthenticated-network: true",
+              + " encrypted. Use tls.mode: require or a loopback address. On a trusted network,"
+              + " you can set raft.allow-unauthenticated-network: true",
           Settings.RAFT_LISTEN,
           Settings.RAFT_ALLOW_UNAUTHENTICATED_NETWORK);
     }
@@ -248,7 +249,7 @@ final class ConfigRules {
     if (auth.equals(ENFORCE) && tls.mode() == Mode.OFF) {
       report(
           "\"enforce\" needs tls.mode: allow or require, because only a node certificate"
- + " can create the first admin",
+              + " can create the first admin",
           Settings.CLUSTER_AUTH,
           Settings.TLS_MODE);
     }

@@ -306,7 +306,9 @@ public final class Setting<T> {
       for (NodeAddress node : nodes) {
         if (!node.id().matches(NODE_ID)) {
           throw new BadValue(
-              "the id \"" + node.id() + "\" must be 1 to 63 characters of a-z, 0-9 and -, not starting with -");
+              "the id \""
+                  + node.id()
+                  + "\" must be 1 to 63 characters of a-z, 0-9 and -, not starting with -");
         }
         checkAddress(node.id(), "api", node.api());
         checkAddress(node.id(), "raft", node.raft());

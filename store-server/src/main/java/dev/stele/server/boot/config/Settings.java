@@ -45,10 +45,12 @@ public final class Settings {
   static final Setting<String> CLUSTER_NAME =
       new Setting<>(
           "cluster.name",
-          text("[a-z][a-z0-9-]{0,62}", "1 to 63 characters of a-z, 0-9 and -, starting with a letter"),
+          text(
+              "[a-z][a-z0-9-]{0,62}",
+              "1 to 63 characters of a-z, 0-9 and -, starting with a letter"),
           "stele",
           "The cluster's name, which cannot change. A node rejects data and peers from"
- + " other clusters.");
+              + " other clusters.");
 
   static final Setting<String> CLUSTER_SECRET =
       new Setting<>(
@@ -58,8 +60,8 @@ public final class Settings {
                   "16 to 256 printable ASCII characters without spaces, or empty"),
               "",
               "The shared secret that authenticates nodes to each other. Required with more"
- + " than one node, or with a listener that is not on loopback. Prefer the"
- + " environment variable or cluster.secret-file to this key.")
+                  + " than one node, or with a listener that is not on loopback. Prefer the"
+                  + " environment variable or cluster.secret-file to this key.")
           .asSecret();
 
   static final Setting<String> CLUSTER_SECRET_FILE =
@@ -68,9 +70,9 @@ public final class Settings {
           file(),
           "",
           "A file to use instead of cluster.secret, with one secret per line. The node uses"
- + " the first and accepts all. The file is reloaded when it changes, so the secret"
- + " can be rotated online. A relative path starts at the configuration file's"
- + " directory.");
+              + " the first and accepts all. The file is reloaded when it changes, so the secret"
+              + " can be rotated online. A relative path starts at the configuration file's"
+              + " directory.");
 
   static final Setting<List<NodeAddress>> CLUSTER_NODES =
       new Setting<>(
@@ -78,8 +80,8 @@ public final class Settings {
           new NodesType(),
           List.of(new NodeAddress("n0", "127.0.0.1:7400", "127.0.0.1:7401")),
           "The initial members of the cluster; use the same list on every node. Each has an"
- + " id, an API address and a Raft address. In a variable or with --set:"
- + " id=api/raft,id=api/raft.");
+              + " id, an API address and a Raft address. In a variable or with --set:"
+              + " id=api/raft,id=api/raft.");
 
   static final Setting<Boolean> CLUSTER_JOIN =
       new Setting<>(
@@ -87,7 +89,7 @@ public final class Settings {
           flag(),
           false,
           "If true, a node without data waits for `stele cluster add` instead of forming a"
- + " cluster.");
+              + " cluster.");
 
   static final Setting<String> CLUSTER_KINDS_FILE =
       new Setting<>(
@@ -95,8 +97,8 @@ public final class Settings {
           file(),
           "",
           "A file of initial kind policies, such as kinds.yaml. It is validated at every"
- + " start, but applied only when the cluster forms; afterwards use `stele kind"
- + " set`. A relative path starts at the configuration file's directory.");
+              + " start, but applied only when the cluster forms; afterwards use `stele kind"
+              + " set`. A relative path starts at the configuration file's directory.");
 
   static final Setting<String> CLUSTER_AUTH =
       new Setting<>(
@@ -104,8 +106,8 @@ public final class Settings {
           text("|open|observe|enforce", "open, observe or enforce, or empty"),
           "",
           "The initial authorization mode, for requests that no role allows: open or empty"
- + " serves them, observe serves and counts them, and enforce rejects them. Applied"
- + " only when the cluster forms; afterwards use `stele auth mode`.");
+              + " serves them, observe serves and counts them, and enforce rejects them. Applied"
+              + " only when the cluster forms; afterwards use `stele auth mode`.");
 
   static final Setting<String> NODE_ID =
       new Setting<>(
@@ -127,7 +129,7 @@ public final class Settings {
           duration(Duration.ZERO, Duration.ofMinutes(10)),
           Duration.ofSeconds(10),
           "How long a graceful shutdown waits for requests in flight and for a leadership"
- + " transfer.");
+              + " transfer.");
 
   static final Setting<Integer> NODE_MAX_FEATURE_LEVEL =
       new Setting<>(
@@ -135,7 +137,7 @@ public final class Settings {
           number(0, Limits.FEATURE_LEVEL_MAX),
           0,
           "The highest feature level that the node supports, to emulate an older release in"
- + " an upgrade rehearsal. 0: no limit.");
+              + " an upgrade rehearsal. 0: no limit.");
 
   static final Setting<Endpoint> API_LISTEN =
       new Setting<>(
@@ -143,7 +145,7 @@ public final class Settings {
           listener(true),
           new Endpoint("127.0.0.1", 7400),
           "The gRPC address for clients and peers. Any client that reaches it has full"
- + " access unless authorization is enforced: see docs/operations/security.md.");
+              + " access unless authorization is enforced: see docs/operations/security.md.");
 
   static final Setting<Integer> API_MAX_CONNECTIONS =
       new Setting<>(
@@ -151,7 +153,7 @@ public final class Settings {
           number(0, RequestLimits.CONNECTIONS_MAX),
           0,
           "The maximum number of client connections, excluding peers. 0: one per 64 KiB of"
- + " heap, at least 1024.");
+              + " heap, at least 1024.");
 
   static final Setting<Endpoint> RAFT_LISTEN =
       new Setting<>(
@@ -166,8 +168,8 @@ public final class Settings {
           flag(),
           false,
           "Must be true if raft.listen is not on loopback and tls.mode is not require. Raft"
- + " traffic is then neither signed nor encrypted after the handshake, so an"
- + " attacker on the network can rewrite the store.");
+              + " traffic is then neither signed nor encrypted after the handshake, so an"
+              + " attacker on the network can rewrite the store.");
 
   static final Setting<Duration> RAFT_ELECTION_TIMEOUT_MIN =
       new Setting<>(
@@ -175,8 +177,8 @@ public final class Settings {
           duration(Duration.ofMillis(50), Duration.ofSeconds(30)),
           Duration.ofMillis(300),
           "The minimum election timeout. A follower that hears nothing from the leader"
- + " starts an election after a random time between the minimum and the maximum. It"
- + " should exceed any disk or garbage collection pause.");
+              + " starts an election after a random time between the minimum and the maximum. It"
+              + " should exceed any disk or garbage collection pause.");
 
   static final Setting<Duration> RAFT_ELECTION_TIMEOUT_MAX =
       new Setting<>(
@@ -184,7 +186,7 @@ public final class Settings {
           duration(Duration.ofMillis(100), Duration.ofSeconds(60)),
           Duration.ofMillis(600),
           "The maximum election timeout. A follower can take twice this long to detect a"
- + " silent leader. A leader without a quorum for this long steps down.");
+              + " silent leader. A leader without a quorum for this long steps down.");
 
   static final Setting<Long> RAFT_SEGMENT_SIZE =
       new Setting<>(
@@ -192,7 +194,7 @@ public final class Settings {
           size(MIB, GIB),
           8 * MIB,
           "The size of a Raft log segment. A segment is deleted as a whole, once all its"
- + " entries are flushed to the store.");
+              + " entries are flushed to the store.");
 
   static final Setting<Long> RAFT_KEEP_LOG =
       new Setting<>(
@@ -200,15 +202,14 @@ public final class Settings {
           size(0, 1024 * GIB),
           256 * MIB,
           "How much Raft log to keep for nodes that are down or lagging. A node that is"
- + " further behind installs a snapshot from a peer, which takes longer.");
+              + " further behind installs a snapshot from a peer, which takes longer.");
 
   static final Setting<Long> RAFT_CHECKPOINT_RATE =
       new Setting<>(
           "raft.checkpoint-rate",
           size(MIB, 4 * GIB),
           64 * MIB,
-          "The total bytes per second that this node sends to peers that install a"
- + " snapshot.");
+          "The total bytes per second that this node sends to peers that install a" + " snapshot.");
 
   static final Setting<Long> RAFT_MIN_FREE_SPACE =
       new Setting<>(
@@ -226,10 +227,7 @@ public final class Settings {
 
   static final Setting<Boolean> HTTP_TLS =
       new Setting<>(
-          "http.tls",
-          flag(),
-          false,
-          "Serves the HTTP endpoints over HTTPS only, with tls.cert.");
+          "http.tls", flag(), false, "Serves the HTTP endpoints over HTTPS only, with tls.cert.");
 
   static final Setting<NodeTls.Mode> TLS_MODE =
       new Setting<>(
@@ -237,7 +235,7 @@ public final class Settings {
           choice(NodeTls.Mode.class),
           NodeTls.Mode.OFF,
           "TLS for client and peer connections. off: plaintext only. allow: both, for"
- + " migration. require: TLS only.");
+              + " migration. require: TLS only.");
 
   static final Setting<String> TLS_CERT =
       new Setting<>(
@@ -245,25 +243,17 @@ public final class Settings {
           file(),
           "",
           "This node's certificate (PEM), followed by any intermediate CAs. Its only URI"
- + " SAN must be spiffe://CLUSTER/node/ID. All TLS files are reloaded when they"
- + " change; a relative path starts at the configuration file's directory.");
+              + " SAN must be spiffe://CLUSTER/node/ID. All TLS files are reloaded when they"
+              + " change; a relative path starts at the configuration file's directory.");
 
   static final Setting<String> TLS_KEY =
       new Setting<>("tls.key", file(), "", "The certificate's private key (PEM, PKCS #8).");
 
   static final Setting<String> TLS_CA =
-      new Setting<>(
-          "tls.ca",
-          file(),
-          "",
-          "CA certificates to trust for nodes and clients.");
+      new Setting<>("tls.ca", file(), "", "CA certificates to trust for nodes and clients.");
 
   static final Setting<String> TLS_CLIENT_CA =
-      new Setting<>(
-          "tls.client-ca",
-          file(),
-          "",
-          "More CA certificates, trusted for clients only.");
+      new Setting<>("tls.client-ca", file(), "", "More CA certificates, trusted for clients only.");
 
   static final Setting<Long> STORAGE_BLOCK_CACHE =
       new Setting<>(
@@ -285,7 +275,7 @@ public final class Settings {
           size(6 * MIB, 4 * GIB),
           STORAGE.writeBufferBytes(),
           "The maximum off-heap memory for unflushed data. When it is full, writes wait for"
- + " the disk.");
+              + " the disk.");
 
   static final Setting<Compression> STORAGE_COMPRESSION =
       new Setting<>(
@@ -307,7 +297,7 @@ public final class Settings {
           number(1, 10_000_000),
           STORAGE.flushCommands(),
           "Flush the store after this many changes. The three flush settings limit how much"
- + " log a node replays after a crash.");
+              + " log a node replays after a crash.");
 
   static final Setting<Long> STORAGE_FLUSH_BYTES =
       new Setting<>(
@@ -329,7 +319,7 @@ public final class Settings {
           duration(Duration.ZERO, ScrubSettings.INTERVAL_MAX),
           SCRUBS.interval(),
           "How often to reread the whole store to detect disk corruption. The first scrub"
- + " starts 5 minutes after startup. 0s: never.");
+              + " starts 5 minutes after startup. 0s: never.");
 
   static final Setting<Long> STORAGE_SCRUB_RATE =
       new Setting<>(
@@ -337,7 +327,7 @@ public final class Settings {
           size(64 * KIB, 16 * GIB),
           SCRUBS.bytesPerSecond(),
           "The average bytes per second that a scrub reads. A single file is read without"
- + " pausing.");
+              + " pausing.");
 
   static final Setting<Long> STORAGE_RESERVE =
       new Setting<>(
@@ -345,9 +335,9 @@ public final class Settings {
           size(0, 1024 * GIB),
           2 * GIB,
           "Below this much free disk space, the node raises DISK_LOW and new data is"
- + " rejected; reads, deletes and leases still work. It should exceed"
- + " raft.min-free-space, so that a low node can restart. 0B: the disk can fill up,"
- + " which stops the node.");
+              + " rejected; reads, deletes and leases still work. It should exceed"
+              + " raft.min-free-space, so that a low node can restart. 0B: the disk can fill up,"
+              + " which stops the node.");
 
   static final Setting<Duration> COMPACTION_KEEP_AGE =
       new Setting<>(
@@ -355,7 +345,7 @@ public final class Settings {
           duration(Duration.ZERO, CompactionPolicy.AGE_MAX),
           COMPACTION.keepAge(),
           "How long history is kept for reads and watches, counted from the node's start."
- + " 0s: no age limit.");
+              + " 0s: no age limit.");
 
   static final Setting<Integer> COMPACTION_KEEP_REVISIONS =
       new Setting<>(
@@ -379,7 +369,7 @@ public final class Settings {
           number(0, ReportSettings.THRESHOLD_MAX_PERCENT),
           REPORTS.thresholdPercent(),
           "A reported capacity is written only if it differs from the stored one by more"
- + " than this percentage. Changes of health and labels are always written.");
+              + " than this percentage. Changes of health and labels are always written.");
 
   static final Setting<Duration> MEMBERS_REPORT_INTERVAL =
       new Setting<>(
@@ -394,7 +384,7 @@ public final class Settings {
           number(1, Limits.BUDGET_MAX_WRITES),
           REPORTS.writesPerSecond(),
           "The rate limit and burst size for writing reports, across all members. A quarter"
- + " of the burst is reserved for health changes.");
+              + " of the burst is reserved for health changes.");
 
   static final Setting<Duration> AUTH_STALE_ACCESS =
       new Setting<>(
@@ -402,7 +392,7 @@ public final class Settings {
           duration(Duration.ofSeconds(1), Duration.ofDays(366)),
           Duration.ofMinutes(10),
           "How long a node without a leader trusts its last known permissions. After that,"
- + " it serves only callers that can change the cluster.");
+              + " it serves only callers that can change the cluster.");
 
   static final Setting<LogFormat> LOG_FORMAT =
       new Setting<>(
@@ -412,11 +402,7 @@ public final class Settings {
           "The log format: text with key=value fields, or JSON.");
 
   static final Setting<LogLevel> LOG_LEVEL =
-      new Setting<>(
-          "log.level",
-          choice(LogLevel.class),
-          LogLevel.INFO,
-          "The minimum log level.");
+      new Setting<>("log.level", choice(LogLevel.class), LogLevel.INFO, "The minimum log level.");
 
   /** What a section is about. */
   static final Map<String, String> SECTIONS =
@@ -426,16 +412,10 @@ public final class Settings {
           Map.entry("api", "The listener for client and peer RPCs."),
           Map.entry("raft", "Consensus between the nodes."),
           Map.entry("http", "The listener for metrics and health."),
-          Map.entry(
-              "tls",
-              "Encryption and certificates."),
+          Map.entry("tls", "Encryption and certificates."),
           Map.entry("storage", "The store on disk."),
-          Map.entry(
-              "compaction",
-              "History retention. The leader's settings apply."),
-          Map.entry(
-              "members",
-              "Rate limits for member reports. The leader's settings apply."),
+          Map.entry("compaction", "History retention. The leader's settings apply."),
+          Map.entry("members", "Rate limits for member reports. The leader's settings apply."),
           Map.entry("auth", "Authorization."),
           Map.entry("log", "Logging."));
 

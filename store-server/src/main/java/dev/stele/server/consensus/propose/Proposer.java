@@ -134,19 +134,19 @@ public final class Proposer implements CommandLog, AutoCloseable {
     this.sweeper = sweeper;
     this.faults = faults;
     Gauge.builder("stele.proposer.queue", queue, ProposalQueue::commands)
-        .description("commands that wait to be proposed")
+        .description("Writes queued for the Raft log")
         .register(meters);
     batchSizes =
         DistributionSummary.builder("stele.proposer.batch")
-            .description("commands of an entry")
+            .description("Commands per log entry")
             .register(meters);
     commits =
         Timer.builder("stele.commit")
-            .description("from handing an entry to the log until it is decided")
+            .description("Latency from proposing a log entry until it is applied")
             .register(meters);
     cancelled =
         Counter.builder("stele.rejected")
-            .description("what was refused or dropped")
+            .description("Requests that were rejected or dropped")
             .tag("reason", "CANCELLED")
             .register(meters);
     thread.setDaemon(true);

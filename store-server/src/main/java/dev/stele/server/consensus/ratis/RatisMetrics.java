@@ -40,7 +40,7 @@ public final class RatisMetrics extends MetricRegistries {
   /** Shows the syncs of {@code member}'s log in {@code meters} from now on. */
   static Timer bind(String member, MeterRegistry meters) {
     Timer timer =
-        Timer.builder("stele.fsync").description("forcing the log to the disk").register(meters);
+        Timer.builder("stele.fsync").description("Latency of Raft log fsyncs").register(meters);
     SYNCS.put(member, timer);
     return timer;
   }

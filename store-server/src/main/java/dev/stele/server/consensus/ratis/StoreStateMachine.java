@@ -98,9 +98,7 @@ final class StoreStateMachine extends BaseStateMachine {
     this.after = after;
     this.ticker = ticker;
     this.applyTimer =
-        Timer.builder("stele.apply")
-            .description("deciding an entry and writing what it changes")
-            .register(meters);
+        Timer.builder("stele.apply").description("Time to apply a log entry").register(meters);
     this.faults = faults;
     this.onLeadership = onLeadership;
     this.votes = votes;

@@ -162,7 +162,7 @@ public final class LeadershipConfirmer {
 
   private static Timer timer(MeterRegistry meters, String outcome) {
     return Timer.builder("stele.confirm.rounds")
-        .description("confirm rounds, from the first question until a majority answered")
+        .description("Latency of quorum checks (ReadIndex), each shared by all waiting reads")
         .tag("outcome", outcome)
         .register(meters);
   }

@@ -14,7 +14,7 @@ import java.util.TreeMap;
  * @param field the field of the request that is at fault, as a Protobuf path ({@code
  *     then[3].put.key}); may be empty
  * @param message for people. Sessions keep it, so it is replicated state: a new wording is a new
- *     rule and needs a new version of the command
+ *     rule and needs a new feature level
  * @param details for programs, for instance the present revision of a fact; unmodifiable
  */
 public record Refusal(

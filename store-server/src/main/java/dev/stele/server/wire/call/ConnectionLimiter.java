@@ -80,14 +80,14 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
     this.tls = new TlsAcceptor(tls, Math.max(1, maxConnections / 4), meters);
     refused =
         Counter.builder("stele.rejected")
-            .description("what was refused or dropped")
+            .description("Requests that were rejected or dropped")
             .tag("reason", "TOO_MANY_CONNECTIONS")
             .register(meters);
     Gauge.builder("stele.api.connections", open, AtomicInteger::get)
-        .description("open connections to the API listener")
+        .description("Open API connections")
         .register(meters);
     Gauge.builder("stele.api.plaintext.connections", plaintext, AtomicInteger::get)
-        .description("open connections to the API listener without TLS")
+        .description("Open API connections without TLS")
         .register(meters);
   }
 

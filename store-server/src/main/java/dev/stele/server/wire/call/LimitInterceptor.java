@@ -41,10 +41,10 @@ public final class LimitInterceptor implements ServerInterceptor {
     this.forwarded = new RequestQuota(limits.maxCalls(), limits.requestBytes(), false);
     this.ticker = ticker;
     Gauge.builder("stele.api.calls", this, LimitInterceptor::calls)
-        .description("calls under way, those passed on by other nodes too")
+        .description("Requests in flight, including forwarded ones")
         .register(meters);
     Gauge.builder("stele.api.request.bytes", this, LimitInterceptor::bytes)
-        .description("bytes of the requests of calls under way")
+        .description("Size of the requests in flight")
         .baseUnit("bytes")
         .register(meters);
   }

@@ -97,15 +97,23 @@ public final class MetricsInterceptor implements ServerInterceptor {
           .computeIfAbsent(
               new Series(method, outcome),
               series ->
-                  meters.timer(
-                      "stele.api.requests", "method", series.method(), "outcome", series.outcome()))
+                  Timer.builder("stele.api.requests")
+                      .description("Request latency, including any wait that the caller asked for")
+                      .tags("method", series.method(), "outcome", series.outcome())
+                      .register(meters))
           .record(nanos, TimeUnit.NANOSECONDS);
     }
 
     /** Counts a refusal. */
     public void refused(String reason) {
       rejected
-          .computeIfAbsent(reason, key -> meters.counter("stele.rejected", "reason", key))
+          .computeIfAbsent(
+              reason,
+              key ->
+                  Counter.builder("stele.rejected")
+                      .description("Requests that were rejected or dropped")
+                      .tag("reason", key)
+                      .register(meters))
           .increment();
     }
 

@@ -81,7 +81,7 @@ public final class TlsAcceptor implements AutoCloseable {
     threads.allowCoreThreadTimeOut(true);
     refused =
         Counter.builder("stele.rejected")
-            .description("what was refused or dropped")
+            .description("Requests that were rejected or dropped")
             .tag("reason", "TLS_HANDSHAKE")
             .register(meters);
   }

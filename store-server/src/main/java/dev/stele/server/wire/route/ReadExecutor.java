@@ -81,7 +81,11 @@ public final class ReadExecutor {
     this.pageReaders = pageReaders;
     this.longReaders = longReaders;
     this.replies = replies;
-    cancelled = context.meters().counter("stele.rejected", "reason", "CANCELLED");
+    cancelled =
+        Counter.builder("stele.rejected")
+            .description("Requests that were rejected or dropped")
+            .tag("reason", "CANCELLED")
+            .register(context.meters());
     rights = new CallRights(context.accesses());
   }
 

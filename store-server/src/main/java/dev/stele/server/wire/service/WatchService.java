@@ -462,12 +462,12 @@ public final class WatchService implements StreamMethod<WatchRequest> {
       this.maxBytes = maxBytes;
       this.ticker = ticker;
       Gauge.builder("stele.watch.backlog.bytes", this, SlowWatchLimiter::bytes)
-          .description("bytes that were sent to watchers which have not taken them")
+          .description("Bytes sent to watchers that they have not read yet")
           .baseUnit("bytes")
           .register(meters);
       cut =
           Counter.builder("stele.watch.cut")
-              .description("streams of watches that were ended because they took nothing")
+              .description("Watch streams closed because the client stopped reading")
               .register(meters);
     }
 

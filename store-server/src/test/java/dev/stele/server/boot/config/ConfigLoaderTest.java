@@ -8,7 +8,6 @@ import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import dev.stele.server.boot.config.ConfigFile.DefaultFile;
 import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
 import dev.stele.server.boot.config.ConfigLoader.LoadedConfig;
 import dev.stele.server.boot.config.ConfigLoader.SpellingHint;
@@ -142,13 +141,13 @@ final class ConfigLoaderTest {
             "raft.election-timeout-min: ("
                 + file
                 + " line 5) \"300\" is invalid; expected a duration from 50ms to 30s: an integer"
- + " with its unit, as in 500ms, 10s, 5m or 1h",
+                + " with its unit, as in 500ms, 10s, 5m or 1h",
             "storage.block-cache: (environment STELE_STORAGE_BLOCK_CACHE) \"a lot\" is"
- + " invalid; expected a size from 1MiB to 64GiB: an integer with its unit, as in"
- + " 512B, 64KiB, 32MiB or 4GiB",
+                + " invalid; expected a size from 1MiB to 64GiB: an integer with its unit, as in"
+                + " 512B, 64KiB, 32MiB or 4GiB",
             "http.listen: (--set) \"nowhere\" is invalid; expected host:port to listen on;"
- + " port 0 picks a free port: host:port, as in 127.0.0.1:7400 or [::1]:7400, port"
- + " at most 65535",
+                + " port 0 picks a free port: host:port, as in 127.0.0.1:7400 or [::1]:7400, port"
+                + " at most 65535",
             "api.listn: (--set) is an unknown key; did you mean api.listen?",
             "--set: \"bare\" is wrong; right is key=value");
   }

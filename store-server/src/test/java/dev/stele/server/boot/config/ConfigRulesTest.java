@@ -35,15 +35,16 @@ final class ConfigRulesTest {
         .containsExactly(
             "cluster.nodes: the id n0 is listed twice",
             "cluster.nodes: 127.0.0.1:7401 is listed twice; every listener needs its own"
- + " address");
+                + " address");
   }
 
   @Test
   void everyListenerHasItsOwnPort() {
     assertThat(problems("raft.listen", "127.0.0.1:7400", "http.listen", "127.0.0.1:7400"))
         .hasSize(3)
-        .contains("raft.listen: \"127.0.0.1:7400\" is also api.listen; each listener needs its own"
- + " port");
+        .contains(
+            "raft.listen: \"127.0.0.1:7400\" is also api.listen; each listener needs its own"
+                + " port");
     assertThat(problems("api.listen", "127.0.0.1:0", "http.listen", "127.0.0.1:0")).isEmpty();
   }
 

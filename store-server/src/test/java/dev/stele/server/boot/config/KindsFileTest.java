@@ -105,7 +105,7 @@ final class KindsFileTest {
         "kinds: {a: {type: json, writes-per-second: 0}}      | kind a: writes-per-second is 0",
         "kinds: {a: {type: json, write-burst: 1}}            | write-burst requires",
         "kinds: {a: {type: json, on-lease-loss: keep}}       | on-lease-loss is \"keep\";"
- + " expected",
+            + " expected",
         "kinds: {a: {type: json, on-lease-loss: idle}}       | kind a: on-lease-loss is IDLE",
         "kinds: {member: {on-lease-loss: retire}}            | kind member: on-lease-loss is RETIRE",
         "kinds: {claim: {on-lease-loss: mark-lost}}          | kind claim: on-lease-loss is MARK_LOST",
@@ -113,9 +113,9 @@ final class KindsFileTest {
         "kinds: {a: {type: json, schema: '{'}}               | kind a: schema is no JSON",
         "kinds: {a: {type: json, schema: '{\"type\":1}'}}    | kind a: schema is no JSON Schema",
         "kind: {a: {type: json}}                             | \"kind\" is unknown;"
- + " expected kinds",
+            + " expected kinds",
         "kinds: [a]                                          | expected a mapping for"
- + " each kind",
+            + " each kind",
         "kinds: {a: json}                                    | kind a has the fields",
         "a: [                                                | is not valid YAML"
       })
