@@ -35,9 +35,9 @@ import org.slf4j.LoggerFactory;
  * Removes files of the log once all of their entries are durable in the store and no node needs
  * them.
  *
- * <p>For a node that is behind, or of which nothing is known, only a limited number of bytes is
- * kept. If it needs more when it returns, it copies another node's state. While it does, the
- * entries that it will need afterwards are kept.
+ * <p>For a node that is behind, or of which nothing is known, only a limited number of bytes and
+ * entries is kept. If it needs more when it returns, it copies another node's state. While it does,
+ * the entries that it will need afterwards are kept.
  *
  * <p>Ratis could purge by itself. But in two cases it removes entries that a voter needs, which
  * then has to copy a state for nothing:
@@ -58,6 +58,7 @@ final class LogPurger {
 
   private final RaftServer.Division division;
   private final long laggardBytes;
+  private final long laggardEntries = LogMemory.ofThisProcess().laggardEntries();
   private final CopyHolds holds;
   private long considered = -1;
 
@@ -75,7 +76,8 @@ final class LogPurger {
     long needed = Math.min(durable.index(), slowestCommit());
     List<ClosedFile> files =
         needed < durable.index() || needed - 1 > considered ? files() : List.of();
-    long last = Math.min(durable.index() - 1, Math.max(needed - 1, lastBeyond(files)));
+    long beyond = lastBeyond(files, laggardBytes, laggardEntries);
+    long last = Math.min(durable.index() - 1, Math.max(needed - 1, beyond));
     last = Math.min(last, holds.first() - 1);
     if (last <= considered) {
       return;
@@ -95,14 +97,16 @@ final class LogPurger {
   }
 
   /**
-   * The last entry of the files that go beyond the limit, counted from the newest file; -1 if none
-   * does.
+   * The last entry of the files that go beyond either limit, counted from the newest file; -1 if
+   * none does.
    */
-  private long lastBeyond(List<ClosedFile> files) {
+  static long lastBeyond(List<ClosedFile> files, long mostBytes, long mostEntries) {
     long bytes = 0;
+    long entries = 0;
     for (int i = files.size() - 1; i >= 0; i--) {
       bytes += files.get(i).bytes();
-      if (bytes > laggardBytes) {
+      entries += files.get(i).last() - files.get(i).first() + 1;
+      if (bytes > mostBytes || entries > mostEntries) {
         return files.get(i).last();
       }
     }
@@ -125,7 +129,7 @@ final class LogPurger {
         .orElse(-1);
   }
 
-  private record ClosedFile(long last, long bytes) {}
+  record ClosedFile(long first, long last, long bytes) {}
 
   /** In order. */
   private List<ClosedFile> files() {
@@ -135,7 +139,9 @@ final class LogPurger {
       for (Path path : found.toList()) {
         Matcher closed = CLOSED_FILE.matcher(path.getFileName().toString());
         if (closed.matches()) {
-          files.add(new ClosedFile(Long.parseLong(closed.group(2)), bytes(path)));
+          files.add(
+              new ClosedFile(
+                  Long.parseLong(closed.group(1)), Long.parseLong(closed.group(2)), bytes(path)));
         }
       }
       files.sort(Comparator.comparingLong(ClosedFile::last));

@@ -11,6 +11,8 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.RaftServerConfigKeys.Log;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Every setting of Ratis that differs from its default, or that safety depends on, with its reason.
@@ -21,8 +23,7 @@ final class RatisProperties {
 
   private static final SizeInBytes PREALLOCATION = SizeInBytes.valueOf("4MB");
 
-  private static final long LARGEST_CACHE = 64L << 20;
-  private static final int CACHE_PART_OF_HEAP = 32;
+  private static final Logger LOG = LoggerFactory.getLogger(RatisProperties.class);
 
   private RatisProperties() {}
 
@@ -32,7 +33,8 @@ final class RatisProperties {
     transport(properties);
     elections(properties, settings);
     reads(properties);
-    durability(properties, settings);
+    durability(properties);
+    segments(properties, settings);
     flow(properties);
     snapshots(properties);
     return properties;
@@ -76,7 +78,7 @@ final class RatisProperties {
     RaftServerConfigKeys.Read.setLeaderLeaseEnabled(properties, false);
   }
 
-  private static void durability(RaftProperties properties, ConsensusSettings settings) {
+  private static void durability(RaftProperties properties) {
     // Both acknowledge entries that are not on the disk: async-flush even when the sync failed.
     Log.setAsyncFlushEnabled(properties, false);
     Log.setUnsafeFlushEnabled(properties, false);
@@ -88,13 +90,25 @@ final class RatisProperties {
     // heartbeat could then commit what is still there: entries of a deposed leader that no other
     // node has.
     Log.setAppendEntriesComposeEnabled(properties, false);
-    SizeInBytes segment = SizeInBytes.valueOf(settings.segmentBytes());
+  }
+
+  private static void segments(RaftProperties properties, ConsensusSettings settings) {
+    LogMemory memory = LogMemory.ofThisProcess();
+    SizeInBytes segment = SizeInBytes.valueOf(memory.segmentBytes(settings.segmentBytes()));
+    if (segment.getSize() < settings.segmentBytes()) {
+      LOG.warn(
+          "raft.segment-size is {} MiB, which is too large for a heap of {} MiB: using {} MiB."
+              + " Lower the setting or raise STELE_SERVER_HEAP",
+          settings.segmentBytes() >> 20,
+          memory.heapBytes() >> 20,
+          segment.getSize() >> 20);
+    }
     Log.setSegmentSizeMax(properties, segment);
     Log.setPreallocatedSize(
         properties, segment.getSize() < PREALLOCATION.getSize() ? segment : PREALLOCATION);
-    // For a small heap; what is older is read from the disk again.
-    long cache = Math.min(LARGEST_CACHE, Runtime.getRuntime().maxMemory() / CACHE_PART_OF_HEAP);
-    Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf(cache));
+    Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf(memory.cacheBytes()));
+    // At start Ratis loads this many segments, six by default, and ignores the size of the cache.
+    Log.setSegmentCacheNumMax(properties, 1);
   }
 
   private static void flow(RaftProperties properties) {
