@@ -81,6 +81,7 @@ final class RollingUpgradeIT {
       nodes.add(start(launcher, i, 1));
     }
     upgradeUnderLoad(List.of(launcher), launcher);
+    int level = operator("cluster", "level").json().get("featureLevel").asInt();
 
     nodes.get(2).process().destroy();
     nodes.get(2).await(PATIENCE);
@@ -88,7 +89,7 @@ final class RollingUpgradeIT {
     nodes.remove(2);
     assertThat(refused.exitCode()).isNotZero();
     assertThat(refused.output() + refused.errors())
-        .contains("the cluster runs by feature level 2, and this node knows levels up to 1");
+        .contains("feature level " + level + ",", "levels up to 1");
   }
 
   /** The names of the folders are those of the commits. */
@@ -269,6 +270,10 @@ final class RollingUpgradeIT {
       Finished raised = operator("cluster", "level", "--raise");
       assertThat(raised.exitCode()).as(raised.toString()).isZero();
     }
+    JsonNode levels = operator("cluster", "level").json();
+    assertThat(levels.get("nodes").findValues("maxFeatureLevel"))
+        .as("the cluster is at the newest level, however many levels it was behind")
+        .containsOnly(levels.get("featureLevel"));
     loads.forEach(load -> assertNothingLost(load.await(LOAD.plus(PATIENCE))));
     assertThat(operator("hash").json().get("equal").asBoolean()).isTrue();
   }
