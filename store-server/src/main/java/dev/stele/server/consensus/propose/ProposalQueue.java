@@ -479,12 +479,14 @@ final class ProposalQueue {
       earliestDeadlineNanos = next;
     }
 
-    /** Returns the commands that the entry deferred to {@code queue}. They are its last ones. */
-    void restoreDeferred(List<Result> results, ProposalQueue queue) {
+    /** Puts the deferred commands, which are the last ones, into {@code queue} and counts them. */
+    int restoreDeferred(List<Result> results, ProposalQueue queue) {
       int first = results.indexOf(new Deferred());
-      if (first > 0) {
-        queue.restore(commands.subList(first, commands.size()), commands.get(first - 1).origin());
+      if (first <= 0) {
+        return 0;
       }
+      queue.restore(commands.subList(first, commands.size()), commands.get(first - 1).origin());
+      return commands.size() - first;
     }
 
     /** Answers all commands of the entry that were not restored. */

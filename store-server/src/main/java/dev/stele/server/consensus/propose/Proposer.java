@@ -93,6 +93,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
   private final DistributionSummary batchSizes;
   private final Timer commits;
   private final Counter cancelled;
+  private final Counter deferred;
 
   private final ProposalQueue queue = new ProposalQueue();
   private final LongAdder served = new LongAdder();
@@ -148,6 +149,10 @@ public final class Proposer implements CommandLog, AutoCloseable {
         Counter.builder("stele.rejected")
             .description("Requests that were rejected or dropped")
             .tag("reason", "CANCELLED")
+            .register(meters);
+    deferred =
+        Counter.builder("stele.proposer.deferred")
+            .description("Writes moved to a later log entry because an entry used its work budget")
             .register(meters);
     thread.setDaemon(true);
     sweeper.add(this::sweep);
@@ -346,7 +351,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
   private void told(InFlight entry, ProposedEntry.Outcome outcome) {
     if (entry.mayDefer()) {
       if (outcome instanceof ProposedEntry.Decided decided) {
-        entry.restoreDeferred(decided.results(), queue);
+        deferred.increment(entry.restoreDeferred(decided.results(), queue));
         queued();
       }
       awaitsDeferrals = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.propose;
 
+import dev.stele.server.port.CommandLog.Origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -42,6 +43,9 @@ import org.junit.jupiter.api.Test;
 
 /** Runs the proposer with its thread, and callers on other threads. */
 final class ProposerPropertyTest {
+  /** A put of this kind may scan. */
+  private static final String HEAVY = "pool";
+
   private static final Standing LEADER =
       new Standing(Role.LEADER, 1, Optional.of("n0"), true, 0, 0);
   private static final FaultPolicy FAULTS =
@@ -89,10 +93,10 @@ final class ProposerPropertyTest {
     Set<String> distinct = new HashSet<>(decided);
     assertThat(distinct).hasSize(callers * each).hasSameSizeAs(decided);
     for (int caller = 0; caller < callers; caller++) {
-      String prefix = "desired/c" + caller + "-";
-      List<String> own = decided.stream().filter(key -> key.startsWith(prefix)).toList();
+      String name = "/c" + caller + "-";
+      List<String> own = decided.stream().filter(key -> key.contains(name)).toList();
       for (int i = 0; i < each; i++) {
-        assertThat(own.get(i)).isEqualTo(prefix + i);
+        assertThat(own.get(i)).endsWith(name + i);
       }
     }
   }
@@ -195,22 +199,33 @@ final class ProposerPropertyTest {
       Proposer proposer, int caller, int each) {
     Map<CompletableFuture<Proposal>, String> proposals = new HashMap<>();
     for (int i = 0; i < each; i++) {
-      String key = "desired/c" + caller + "-" + i;
-      proposals.put(propose(proposer, key), key);
+      String key = (i % 100 == 7 ? HEAVY : "desired") + "/c" + caller + "-" + i;
+      long deadline = Ticker.SYSTEM.nanos() + TimeUnit.MINUTES.toNanos(1);
+      proposals.put(proposer.propose(put(key), deadline, new Origin("c" + caller)), key);
     }
     return proposals;
   }
 
-  /** Decides in the order of the log; each result names the command's place in it. */
+  /**
+   * Decides in the order of the log; each result names the command's place in it. A heavy command
+   * uses up the budget of its entry.
+   */
   private static void decideAll(
       BlockingQueue<ProposedEntry> log, List<String> decided, int commands) {
     try {
       while (decided.size() < commands) {
         ProposedEntry batch = log.take();
         List<Result> results = new ArrayList<>();
+        boolean isExhausted = false;
         for (Command command : batch.commands()) {
+          if (isExhausted) {
+            results.add(new Command.Deferred());
+            continue;
+          }
+          Key key = ((Put) command).key();
           results.add(new Put.Written(decided.size(), 1, 1));
-          decided.add(((Put) command).key().toString());
+          decided.add(key.toString());
+          isExhausted = key.kind().equals(HEAVY);
         }
         batch.decided(results);
       }

@@ -236,6 +236,7 @@ final class ProposerTest {
     deferAllButTheFirst(submitted.get(0));
     assertThat(first).isCompleted();
     assertThat(deferred).isNotDone();
+    assertThat(meters.get("stele.proposer.deferred").counter().count()).isEqualTo(1);
     work();
     assertThat(submitted.get(1).commands()).containsExactly(put(1), put(2), put(3));
     decide(submitted.get(1));

@@ -70,9 +70,8 @@ final class WideDeletesIT {
       Replica replica = new Replica(store, directory, (what, cause) -> {});
       List<Command> deletes =
           IntStream.range(0, count).mapToObj(OversizedEntryTest::delete).toList();
-      // A metered entry decides one of them and defers the rest.
-      int entries = level < FeatureLevels.METERED_WORK ? 1 : count;
-      for (int i = 0; i < entries; i++) {
+      // Later entries decide the deletes that the first one deferred.
+      for (int i = 0; i < count; i++) {
         replica.apply(new LogPosition(1, store.applied().index() + 1), new Stamp(1, 0, 0), deletes);
       }
       assertThat(store.meta().usage().facts("blob")).isZero();
