@@ -64,8 +64,8 @@ public final class MeteredView implements View {
   }
 
   @Override
-  public Rights rights(Principal caller) {
-    return store.rights(caller);
+  public Rights granted(Principal caller) {
+    return store.granted(caller);
   }
 
   @Override
