@@ -5,8 +5,7 @@
   Projects import dev.stele:stele-bom. This one works as a bill of materials too, with the libraries that nodes were tested with.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
-         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd"
-         child.project.url.inherit.append.path="false">
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
 
   <groupId>dev.stele</groupId>
@@ -16,11 +15,9 @@
 
   <name>Stele</name>
   <description>A Raft-backed store for the few facts that a control plane must agree on.</description>
-  <url>https://stele.dev</url>
   <inceptionYear>2026</inceptionYear>
   <organization>
     <name>The Stele project</name>
-    <url>https://stele.dev</url>
   </organization>
   <licenses>
     <license>
@@ -32,13 +29,8 @@
   <developers>
     <developer>
       <organization>The Stele project</organization>
-      <organizationUrl>https://stele.dev</organizationUrl>
     </developer>
   </developers>
-  <scm child.scm.connection.inherit.append.path="false" child.scm.url.inherit.append.path="false">
-    <connection>scm:git:https://stele.dev/stele.git</connection>
-    <url>https://stele.dev/stele.git</url>
-  </scm>
 
   <modules>
     <module>proto</module>

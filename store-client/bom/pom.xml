@@ -15,11 +15,9 @@
 
   <name>Stele: bill of materials</name>
   <description>The versions of Stele's modules that belong together.</description>
-  <url>https://stele.dev</url>
   <inceptionYear>2026</inceptionYear>
   <organization>
     <name>The Stele project</name>
-    <url>https://stele.dev</url>
   </organization>
   <licenses>
     <license>
@@ -31,13 +29,8 @@
   <developers>
     <developer>
       <organization>The Stele project</organization>
-      <organizationUrl>https://stele.dev</organizationUrl>
     </developer>
   </developers>
-  <scm>
-    <connection>scm:git:https://stele.dev/stele.git</connection>
-    <url>https://stele.dev/stele.git</url>
-  </scm>
 
   <dependencyManagement>
     <dependencies>
