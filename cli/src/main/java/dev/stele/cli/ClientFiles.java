@@ -137,28 +137,29 @@ public record ClientFiles(
     @Option(
         names = "--ca",
         paramLabel = "FILE",
-        description =
-            "Use TLS, and believe nodes with certificates of these authorities (variable:"
-                + " STELE_CA).")
+        description = "Use TLS, and trust the CA certificates in this file (variable: STELE_CA).")
     private @Nullable String ca;
 
     @Option(
         names = "--cert",
         paramLabel = "FILE",
-        description = "Your own certificate (variable: STELE_CERT).")
+        description = "The client certificate (variable: STELE_CERT).")
     private @Nullable String cert;
 
     @Option(
         names = "--cert-key",
         paramLabel = "FILE",
-        description = "Its key (variable: STELE_KEY; default: the file NAME.key beside NAME.crt).")
+        description =
+            "The certificate's private key (variable: STELE_KEY; default: NAME.key next"
+                + " to NAME.crt).")
     private @Nullable String key;
 
     @Option(
         names = "--token-file",
         paramLabel = "FILE",
         description =
-            "Show the token or the JWT in this file, over TLS only (variable: STELE_TOKEN_FILE).")
+            "Authenticate with the access token or JWT in this file; requires TLS"
+                + " (variable: STELE_TOKEN_FILE).")
     private @Nullable String token;
 
     /** What they say. */

@@ -32,16 +32,16 @@ public final class CommandRunner {
   /** {@code stele}. */
   @Command(
       name = "stele",
-      header = "A Raft-backed store for the few facts that a control plane must agree on.",
+      header = "A Raft-backed metadata store for control planes.",
       synopsisSubcommandLabel = "COMMAND",
       mixinStandardHelpOptions = true,
       versionProvider = Version.class,
       footerHeading = "%nExit codes:%n",
       footer = {
-        "  0  done",
-        "  1  refused: a compare failed, fenced, not found, full; nothing happened",
-        "  2  wrong usage or input; nothing happened",
-        "  3  nobody could serve it in time; nothing happened",
+        "  0  success",
+        "  1  rejected (compare failed, fenced, not found, full); nothing changed",
+        "  2  invalid usage or input; nothing changed",
+        "  3  not served in time; nothing changed",
         "  4  it may have happened",
         "",
         "First steps:",

@@ -20,13 +20,14 @@ import picocli.CommandLine.Parameters;
 /** {@code stele auth mode}. */
 @Command(
     name = "mode",
-    header = "Tell or change what becomes of calls that no role allows.",
+    header = "Show or set the authorization mode.",
     description = {
-      "open: they are served. observe: they are served, counted and logged. enforce: they are"
-          + " refused.",
-      "While it observes, this tells how many calls each node has served that 'enforce' would"
-          + " refuse (the metric stele_auth_observed_total). The node's log says whose: 'mode"
-          + " enforce would refuse a call'. Enforce once the numbers rest."
+      "The mode applies to requests that no role allows. open: serve them. observe:"
+          + " serve, count and log them. enforce: reject them.",
+      "In mode observe, this shows how many requests each node has served that"
+          + " enforce would reject (the metric stele_auth_observed_total). The node logs"
+          + " each caller: 'mode enforce would refuse a call'. Switch to enforce once the"
+          + " counts stop growing."
     },
     footerHeading = "%nExamples:%n",
     footer = {"  stele auth mode", "  stele auth mode observe", "  stele auth mode enforce"})

@@ -28,13 +28,13 @@ import picocli.CommandLine.Option;
 /** {@code stele applied}. */
 @Command(
     name = "applied",
-    header = "Wait until watchers have applied a revision, or show which lag.",
+    header = "Wait until watchers have applied a revision, or show which ones lag.",
     description = {
-      "Asks all nodes for the named watchers that are connected to them. Returns as soon as"
-          + " enough of them have applied the revision, or as one that is needed has refused it;"
-          + " otherwise when --timeout is over. A disconnected watcher has applied nothing.",
-      "Ends with 0 when it is applied, with 1 when a watcher lags or has refused, and with 3 when"
-          + " a node did not answer, so that the result is unknown."
+      "Queries the named watchers on all nodes. Returns when enough of them have"
+          + " applied the revision, when a required one has refused it, or after"
+          + " --timeout. A disconnected watcher does not count as applied.",
+      "Exits with code 0 if the revision is applied, 1 if a watcher lags or has"
+          + " refused it, and 3 if a node did not respond."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -55,7 +55,8 @@ public final class AppliedCommand extends StoreCommand {
       names = "--expect",
       paramLabel = "NAME,…",
       split = ",",
-      description = "The watchers to wait for, known or not (default: all that are known).")
+      description =
+          "The watchers to wait for, even if not yet connected (default: all known" + " watchers).")
   private List<String> expected = List.of();
 
   @Option(
@@ -67,14 +68,14 @@ public final class AppliedCommand extends StoreCommand {
   @Option(
       names = "--key",
       paramLabel = "KEY",
-      description = "Only watchers that watch exactly this fact, as a ring of a rollout.")
+      description = "Only watchers that watch exactly this fact, such as a ring of a rollout.")
   private @Nullable String key;
 
   @Option(
       names = "--wait",
       paramLabel = "all|N|P%%",
       defaultValue = "all",
-      description = "How many of them are enough (default: all).")
+      description = "How many watchers must have applied it (default: all).")
   private String need = "all";
 
   private AppliedQuery query = AppliedQuery.of(1);

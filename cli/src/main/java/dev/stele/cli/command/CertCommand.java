@@ -29,10 +29,10 @@ import picocli.CommandLine.Parameters;
     name = "cert",
     header = "Issue and inspect the certificates of a cluster's nodes and clients.",
     description = {
-      "Each command writes NAME.crt and NAME.key into the folder. Any other authority does as well:"
-          + " a certificate needs exactly one URI, spiffe://CLUSTER/node/ID or"
+      "Each command writes NAME.crt and NAME.key. You can use any other CA instead:"
+          + " a certificate needs exactly one URI SAN, spiffe://CLUSTER/node/ID or"
           + " spiffe://CLUSTER/client/NAME.",
-      "Who has ca.key can pose as everybody. Keep it off the nodes."
+      "Anyone who has ca.key can impersonate any caller. Keep it off the nodes."
     },
     synopsisSubcommandLabel = "COMMAND")
 public final class CertCommand {
@@ -45,7 +45,9 @@ public final class CertCommand {
     @Option(
         names = "--dir",
         paramLabel = "DIR",
-        description = "The folder of the files, ca.crt and ca.key too (default: this one).")
+        description =
+            "The directory for the files, including ca.crt and ca.key (default: the"
+                + " current one).")
     private Path folder = Path.of("");
 
     Part(Terminal terminal) {
@@ -99,7 +101,7 @@ public final class CertCommand {
   /** {@code stele cert ca}. */
   @Command(
       name = AUTHORITY,
-      header = "Make the authority that all others are made with.",
+      header = "Create the CA that signs the other certificates.",
       footerHeading = "%nExamples:%n",
       footer = "  stele cert ca --cluster prod")
   public static final class CertAuthorityCommand extends Part {
@@ -107,10 +109,13 @@ public final class CertCommand {
         names = "--cluster",
         paramLabel = "NAME",
         required = true,
-        description = "The cluster's name: cluster.name of its nodes.")
+        description = "The cluster's name, as in cluster.name.")
     private String cluster = "";
 
-    @Option(names = "--days", paramLabel = "N", description = "How long it lasts (default: 3650).")
+    @Option(
+        names = "--days",
+        paramLabel = "N",
+        description = "Days until it expires (default: 3650).")
     private int days = 3650;
 
     /** For this terminal. */
@@ -127,12 +132,17 @@ public final class CertCommand {
 
   /** What nodes and clients have in common. */
   private abstract static class IssueCommand extends Part {
-    @Option(names = "--days", paramLabel = "N", description = "How long it lasts (default: 365).")
+    @Option(
+        names = "--days",
+        paramLabel = "N",
+        description = "Days until it expires (default: 365).")
     private int days = 365;
 
     @Option(
         names = "--replace",
-        description = "Renew it: replace the files. Who uses them reads them again by itself.")
+        description =
+            "Renew the certificate by replacing its files. Nodes and clients reload them"
+                + " automatically.")
     private boolean replace;
 
     IssueCommand(Terminal terminal) {
@@ -157,21 +167,21 @@ public final class CertCommand {
   /** {@code stele cert node}. */
   @Command(
       name = "node",
-      header = "Make a node's certificate.",
+      header = "Issue a node certificate.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele cert node n0 --host 10.0.0.1",
         "  stele cert node n0 --host n0.example.org --host 10.0.0.1 --replace"
       })
   public static final class CertNodeCommand extends IssueCommand {
-    @Parameters(paramLabel = "ID", description = "The node's id: its node.id.")
+    @Parameters(paramLabel = "ID", description = "The node's id, as in node.id.")
     private String id = "";
 
     @Option(
         names = "--host",
         paramLabel = "HOST",
         required = true,
-        description = "A name or an IP address at which clients reach the node. May be repeated.")
+        description = "A host name or IP address that clients use for the node. May be repeated.")
     private List<String> hosts = new ArrayList<>();
 
     /** For this terminal. */
@@ -191,11 +201,11 @@ public final class CertCommand {
   /** {@code stele cert client}. */
   @Command(
       name = "client",
-      header = "Make a client's certificate.",
+      header = "Issue a client certificate.",
       footerHeading = "%nExamples:%n",
       footer = "  stele cert client alice")
   public static final class CertClientCommand extends IssueCommand {
-    @Parameters(paramLabel = "NAME", description = "A person or a program.")
+    @Parameters(paramLabel = "NAME", description = "The name of a user or program.")
     private String name = "";
 
     /** For this terminal. */

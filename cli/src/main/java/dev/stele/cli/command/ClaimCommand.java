@@ -38,13 +38,13 @@ import picocli.CommandLine.Parameters;
 /** {@code stele claim}. */
 @Command(
     name = "claim",
-    header = "Which owner has which item of a pool.",
+    header = "Assign the items of a pool to owners.",
     description = {
-      "A claim is the fact claim/POOL/ITEM: one item of a pool, owned under a lease by its holder."
-          + " Each change of owner raises its epoch by one, and no two ever own it at one epoch. When"
-          + " the lease ends the claim becomes idle, or is retired, as the pool says.",
-      "A lease is named as NAME:TOKEN: of 'stele lease hold' and 'stele member register' it is"
-          + " $STELE_LEASE:$STELE_TOKEN."
+      "A claim is the fact claim/POOL/ITEM: one item of a pool, owned by the holder"
+          + " of a lease. Each change of owner increments its claim epoch. When the lease"
+          + " ends, the claim becomes idle or retired, as its pool specifies.",
+      "Give a lease as NAME:TOKEN. Under 'stele lease hold' and 'stele member"
+          + " register', that is $STELE_LEASE:$STELE_TOKEN."
     },
     synopsisSubcommandLabel = "COMMAND")
 public final class ClaimCommand {
@@ -54,10 +54,10 @@ public final class ClaimCommand {
       name = "next",
       header = "Take the first idle claim of a pool.",
       description = {
-        "Items are taken in their order; of a range, the lowest free one. Callers that do this at"
-            + " the same time get different claims.",
-        "Ends with 1 when no claim is idle, when the pool or the owner is at its limit, and when"
-            + " the owner is a member that is draining."
+        "Items are taken in key order, or the lowest free one of a range. Concurrent"
+            + " callers get different claims.",
+        "Exits with code 1 if no claim is idle, the pool or the owner is at its"
+            + " limit, or the owner is a draining member."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -65,7 +65,7 @@ public final class ClaimCommand {
         "  stele claim next ports/web --lease $STELE_LEASE:$STELE_TOKEN -o json"
       })
   public static final class ClaimNextCommand extends GrantingCommand {
-    @Parameters(paramLabel = "POOL", description = "The pool, without the kind.")
+    @Parameters(paramLabel = "POOL", description = "The pool's name, without pool/.")
     private String pool = "";
 
     /** For this terminal. */
@@ -82,17 +82,17 @@ public final class ClaimCommand {
   /** {@code stele claim takeover}. */
   @Command(
       name = "takeover",
-      header = "Take one claim whose owner is gone.",
+      header = "Take over a claim that has no live owner.",
       description =
-          "Ends with 1 while its owner's lease is held, when it stands at another epoch, and when it"
-              + " is retired: what was touched is never handed on.",
+          "Exits with code 1 if its owner's lease is still held, its epoch differs, or"
+              + " it is retired.",
       footerHeading = "%nExample:%n",
       footer = "  stele claim takeover shards/7 --epoch 3 --lease member/node8:52")
   public static final class ClaimTakeoverCommand extends GrantingCommand {
     @Parameters(
         paramLabel = "CLAIM",
         converter = ClaimArgument.class,
-        description = "POOL/ITEM, or the whole key.")
+        description = "POOL/ITEM, or the full key.")
     private FactKey<Claim> claim = Keys.claim("");
 
     @Option(
@@ -100,7 +100,7 @@ public final class ClaimCommand {
         paramLabel = "E",
         required = true,
         converter = UnsignedArgument.class,
-        description = "The epoch that it stands at; it becomes one more.")
+        description = "The current claim epoch. The takeover increments it.")
     private long epoch;
 
     /** For this terminal. */
@@ -117,11 +117,11 @@ public final class ClaimCommand {
   /** {@code stele claim drain}. */
   @Command(
       name = "drain",
-      header = "Ask the owner of a claim to give it back.",
+      header = "Ask the owner of a claim to release it.",
       description =
-          "The owner learns of it by its watch, and should begin nothing new. After the deadline"
-              + " the claim is taken away as if the owner were lost. A drain that is under way"
-              + " gets the new deadline.",
+          "The owner is notified through its watch, and should start no new work. After"
+              + " the deadline, the claim is taken away as if the owner were lost. Repeating"
+              + " the command sets a new deadline.",
       footerHeading = "%nExample:%n",
       footer = "  stele claim drain shards/7 --deadline 30s")
   public static final class ClaimDrainCommand extends ChangingCommand {
@@ -131,13 +131,13 @@ public final class ClaimCommand {
         names = "--deadline",
         paramLabel = "DURATION",
         required = true,
-        description = "How long the owner may take, 1ms to 24h, counted from now on.")
+        description = "How long the owner has from now, 1ms to 24h.")
     private Duration deadline = Duration.ZERO;
 
     @Option(
         names = "--epoch",
         paramLabel = "E",
-        description = "Only the owner at this epoch; whoever it is otherwise.")
+        description = "Drain only at this claim epoch (default: any).")
     private @Nullable Long epoch;
 
     /** For this terminal. */
@@ -164,7 +164,7 @@ public final class ClaimCommand {
   @Command(
       name = "release",
       header = "Release a claim.",
-      description = "It becomes idle, for the next one, or retired, for nobody.",
+      description = "The claim becomes idle, or retired with --retire.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele claim release shards/7 --epoch 4 --lease member/node7:41",
@@ -176,7 +176,7 @@ public final class ClaimCommand {
         paramLabel = "E",
         required = true,
         converter = UnsignedArgument.class,
-        description = "The epoch that it is owned at.")
+        description = "The current claim epoch.")
     private long epoch;
 
     @Option(
@@ -184,10 +184,10 @@ public final class ClaimCommand {
         paramLabel = "LEASE:TOKEN",
         required = true,
         converter = LeaseArgument.class,
-        description = "What it is owned under.")
+        description = "The lease that owns the claim.")
     private LeaseRef lease = new LeaseRef("", 1);
 
-    @Option(names = "--retire", description = "It is never to be used again.")
+    @Option(names = "--retire", description = "Never assign the claim again.")
     private boolean retire;
 
     /** For this terminal. */
@@ -206,11 +206,12 @@ public final class ClaimCommand {
       name = "add",
       header = "Add idle claims to a pool.",
       description =
-          "Those that are there already stay as they are. A pool with a range needs none of it.",
+          "Existing claims are left unchanged. A pool with a range does not need this"
+              + " command.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele claim add shards a b c", "  stele claim add shards $(seq -w 0 999)"})
   public static final class ClaimAddCommand extends StoreCommand {
-    @Parameters(index = "0", paramLabel = "POOL", description = "The pool, without the kind.")
+    @Parameters(index = "0", paramLabel = "POOL", description = "The pool's name, without pool/.")
     private String pool = "";
 
     @Parameters(
@@ -244,7 +245,8 @@ public final class ClaimCommand {
       name = "list",
       header = "List the claims of a pool.",
       description =
-          "In the order of their keys. Of a pool with a range, those that were owned at some time.",
+          "Lists in key order. For a pool with a range, lists only the items that have"
+              + " been owned.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele claim list shards",
@@ -270,17 +272,17 @@ public final class ClaimCommand {
       }
     }
 
-    @Parameters(paramLabel = "POOL", description = "The pool, without the kind.")
+    @Parameters(paramLabel = "POOL", description = "The pool's name, without pool/.")
     private String pool = "";
 
     @Option(
         names = "--state",
         paramLabel = "STATE",
         split = ",",
-        description = "One of idle, owned, draining, retired. Any of them.")
+        description = "Only claims in one of these states: idle, owned, draining, retired.")
     private List<State> states = new ArrayList<>();
 
-    @Option(names = "--owner", paramLabel = "NAME", description = "Only this owner's.")
+    @Option(names = "--owner", paramLabel = "NAME", description = "Only this owner's claims.")
     private @Nullable String owner;
 
     /** For this terminal. */
@@ -343,7 +345,7 @@ public final class ClaimCommand {
         paramLabel = "LEASE:TOKEN",
         required = true,
         converter = LeaseArgument.class,
-        description = "What it is owned under, by that lease's holder.")
+        description = "The lease whose holder becomes the owner.")
     private LeaseRef lease = new LeaseRef("", 1);
 
     GrantingCommand(Terminal terminal) {
@@ -372,7 +374,7 @@ public final class ClaimCommand {
     @Parameters(
         paramLabel = "CLAIM",
         converter = ClaimArgument.class,
-        description = "POOL/ITEM, or the whole key.")
+        description = "POOL/ITEM, or the full key.")
     private FactKey<Claim> claim = Keys.claim("");
 
     ChangingCommand(Terminal terminal) {

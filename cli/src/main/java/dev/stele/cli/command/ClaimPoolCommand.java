@@ -29,11 +29,12 @@ import picocli.CommandLine.Parameters;
 /** {@code stele claim pool}. */
 @Command(
     name = "pool",
-    header = "Define a pool of claims, change its rules, or show them.",
+    header = "Create, change or show a pool of claims.",
     description = {
-      "Without options the rules are shown. Rules that no option names stay as they are; in a new"
-          + " pool they have their defaults. Its range can be changed only while it has no claims.",
-      "'stele delete pool/NAME' deletes a pool that has no claims any more."
+      "Without options, shows the pool's rules. Omitted options keep their values,"
+          + " or get their defaults in a new pool. The range can change only while the"
+          + " pool has no claims.",
+      "'stele delete pool/NAME' deletes an empty pool."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -61,29 +62,29 @@ public final class ClaimPoolCommand extends StoreCommand {
     }
   }
 
-  @Parameters(paramLabel = "NAME", description = "The pool, without the kind.")
+  @Parameters(paramLabel = "NAME", description = "The pool's name, without pool/.")
   private String name = "";
 
   @Option(
       names = "--on-loss",
       paramLabel = "WHAT",
       description =
-          "What becomes of a claim whose owner is gone: idle, the next one may have it (default);"
-              + " retire, what was touched is never handed on.")
+          "What happens to a lost owner's claims: idle, they can be taken again"
+              + " (default); retire, they are never reassigned.")
   private @Nullable Loss onLoss;
 
   @Option(
       names = "--max-owned",
       paramLabel = "N",
       converter = UnsignedArgument.class,
-      description = "How many may be owned at a time; 0: all (default).")
+      description = "The maximum number of owned claims; 0 is unlimited (default).")
   private @Nullable Long maxOwned;
 
   @Option(
       names = "--max-owned-per-owner",
       paramLabel = "N",
       converter = UnsignedArgument.class,
-      description = "How many one owner may have; 0: all (default).")
+      description = "The maximum number of claims per owner; 0 is unlimited (default).")
   private @Nullable Long maxOwnedPerOwner;
 
   @ArgGroup private @Nullable RangeOptions range;
@@ -191,19 +192,19 @@ public final class ClaimPoolCommand extends StoreCommand {
     @Option(
         names = "--numbers",
         paramLabel = "FIRST-LAST",
-        description = "Numbers, both ends included: 8000-8999.")
+        description = "An inclusive range of numbers: 8000-8999.")
     private @Nullable String numbers;
 
     @Option(
         names = "--addresses",
         paramLabel = "FIRST-LAST",
-        description = "IPv4 addresses, both ends included: 10.0.0.10-10.0.0.99.")
+        description = "An inclusive range of IPv4 addresses: 10.0.0.10-10.0.0.99.")
     private @Nullable String addresses;
 
     @Option(
         names = "--subnets",
         paramLabel = "NETWORK/BITS",
-        description = "The networks of BITS in NETWORK: 10.0.0.0/16/24 for 256 of them.")
+        description = "The subnets of NETWORK with prefix length BITS: 10.0.0.0/16/24 gives 256.")
     private @Nullable String subnets;
 
     /** The range that was asked for. The store checks that it is one. */

@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
 /** {@code stele cluster}. */
 @Command(
     name = "cluster",
-    header = "The cluster and its nodes.",
+    header = "Show the cluster's status, and manage its nodes.",
     synopsisSubcommandLabel = "COMMAND")
 public final class ClusterCommand {
 
@@ -39,10 +39,10 @@ public final class ClusterCommand {
       name = "add",
       header = "Add a node to the running cluster.",
       description = {
-        "Start the node first, on an empty node.data-dir and with cluster.join: true: it waits to be"
-            + " added. It becomes a learner, fetches what there is, and votes once it has caught up.",
-        "ID is the node's node.id, and must be new: a node that has lost its data joins again"
-            + " under another id. Add one node at a time, and keep the number of voters odd."
+        "First start the node with an empty node.data-dir and cluster.join: true. It"
+            + " joins as a learner, and becomes a voter once it has caught up.",
+        "ID must never have been used: a node that has lost its data needs a new id."
+            + " Add one node at a time, and keep the number of voters odd."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -50,7 +50,7 @@ public final class ClusterCommand {
         "  stele cluster add far --api 10.9.0.1:7400 --raft 10.9.0.1:7401 --learner"
       })
   public static final class AddNodeCommand extends NodeChangeCommand {
-    @Parameters(paramLabel = "ID", description = "The node's node.id.")
+    @Parameters(paramLabel = "ID", description = "The new node's node.id.")
     private String id = "";
 
     @Mixin private AddressOptions addresses = new AddressOptions();
@@ -79,12 +79,12 @@ public final class ClusterCommand {
   /** {@code stele cluster promote}. */
   @Command(
       name = "promote",
-      header = "Make a learner a voter.",
+      header = "Promote a learner to a voter.",
       description = "Waits until the node has caught up.",
       footerHeading = "%nExample:%n",
       footer = "  stele cluster promote far")
   public static final class PromoteNodeCommand extends NodeChangeCommand {
-    @Parameters(paramLabel = "ID", description = "A learner.")
+    @Parameters(paramLabel = "ID", description = "The learner's id.")
     private String id = "";
 
     /** For this terminal. */
@@ -106,17 +106,17 @@ public final class ClusterCommand {
   /** {@code stele cluster remove}. */
   @Command(
       name = "remove",
-      header = "Remove a node from the cluster, whether it runs or not.",
+      header = "Remove a live or dead node from the cluster.",
       description = {
-        "A node that runs ends by itself, with exit code 0, and does not start on its data again. A"
-            + " leader hands leadership over first.",
-        "Refused when the voters that remain and answer would be no majority. A node that is lost is"
-            + " better replaced: 'stele cluster replace'."
+        "A running node exits with code 0, and refuses to start on its data again. A"
+            + " leader transfers leadership first.",
+        "Fails if the remaining reachable voters would not form a quorum. For a lost"
+            + " node, prefer 'stele cluster replace'."
       },
       footerHeading = "%nExample:%n",
       footer = "  stele cluster remove n3")
   public static final class RemoveNodeCommand extends NodeChangeCommand {
-    @Parameters(paramLabel = "ID", description = "The node that goes.")
+    @Parameters(paramLabel = "ID", description = "The id of the node to remove.")
     private String id = "";
 
     /** For this terminal. */
@@ -138,17 +138,17 @@ public final class ClusterCommand {
   /** {@code stele cluster replace}. */
   @Command(
       name = "replace",
-      header = "Replace a node with a new one, whether the old one runs or not.",
+      header = "Replace a live or dead node with a new one.",
       description = {
-        "Adds the new node, waits until it votes, and removes the old one: the way back for a node"
-            + " whose disk or data were lost.",
-        "Start the new node first, on an empty node.data-dir, with cluster.join: true and a node.id of"
-            + " its own."
+        "Adds the new node, waits until it votes, and removes the old one. Use it"
+            + " when a node's disk or data is lost.",
+        "First start the new node with an empty node.data-dir, cluster.join: true and"
+            + " a new node.id."
       },
       footerHeading = "%nExample:%n",
       footer = "  stele cluster replace n1 --with n3 --api 10.0.0.4:7400 --raft 10.0.0.4:7401")
   public static final class ReplaceNodeCommand extends NodeChangeCommand {
-    @Parameters(paramLabel = "OLD", description = "The node that goes.")
+    @Parameters(paramLabel = "OLD", description = "The id of the node to remove.")
     private String old = "";
 
     @Option(
@@ -193,14 +193,13 @@ public final class ClusterCommand {
   /** {@code stele cluster transfer}. */
   @Command(
       name = "transfer",
-      header = "Make a voter the leader.",
+      header = "Transfer leadership to a voter.",
       description =
-          "Nobody waits for an election timeout. It is no preference: the next election is open to"
-              + " all.",
+          "Takes effect without an election timeout, and does not affect later" + " elections.",
       footerHeading = "%nExample:%n",
       footer = "  stele cluster transfer n1")
   public static final class TransferCommand extends NodeChangeCommand {
-    @Parameters(paramLabel = "ID", description = "A voter.")
+    @Parameters(paramLabel = "ID", description = "The voter's id.")
     private String id = "";
 
     /** For this terminal. */
@@ -226,8 +225,8 @@ public final class ClusterCommand {
         paramLabel = "DURATION",
         defaultValue = "10m",
         description =
-            "How long to wait until it is done (default: 10m). The same command again goes on where it"
-                + " stands.")
+            "How long to wait for the change (default: 10m). Run the command again to"
+                + " resume it.")
     private Duration wait = Duration.ofMinutes(10);
 
     private @Nullable String shown;
@@ -319,14 +318,14 @@ public final class ClusterCommand {
         names = "--api",
         required = true,
         paramLabel = "HOST:PORT",
-        description = "Where clients and the other nodes reach its API.")
+        description = "The node's API address, for clients and peers.")
     private String api = "";
 
     @Option(
         names = "--raft",
         required = true,
         paramLabel = "HOST:PORT",
-        description = "Where the other nodes reach its Raft port.")
+        description = "The node's Raft address, for peers.")
     private String raft = "";
 
     ClusterNode node(String id, boolean learner) {

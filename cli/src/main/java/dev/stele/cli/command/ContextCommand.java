@@ -26,11 +26,11 @@ import picocli.CommandLine.Parameters;
 /** {@code stele context}. */
 @Command(
     name = "context",
-    header = "Names for clusters, and which of them commands talk to.",
+    header = "Manage contexts, which name the clusters that commands connect to.",
     description = {
-      "A context is a name for a cluster's endpoints. Flags win over variables (STELE_ENDPOINTS,"
-          + " STELE_CONTEXT), and those over the context in use.",
-      "Contexts are in ~/.config/stele/contexts, or below XDG_CONFIG_HOME."
+      "A context is a name for a cluster's endpoints. Flags override the variables"
+          + " STELE_ENDPOINTS and STELE_CONTEXT, which override the current context.",
+      "Contexts are stored in ~/.config/stele/contexts, or under XDG_CONFIG_HOME."
     },
     synopsisSubcommandLabel = "COMMAND")
 public final class ContextCommand {
@@ -66,8 +66,8 @@ public final class ContextCommand {
   /** {@code stele context add}. */
   @Command(
       name = "add",
-      header = "Name a cluster.",
-      description = "Commands talk to it after 'stele context use NAME', or with --context NAME.",
+      header = "Add a context.",
+      description = "Select it with 'stele context use NAME' or --context NAME.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele context add prod --endpoints 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400",
@@ -84,7 +84,7 @@ public final class ContextCommand {
         names = "--endpoints",
         paramLabel = "HOST:PORT,…",
         required = true,
-        description = "The cluster's nodes, or some of them.")
+        description = "Some or all of the cluster's nodes.")
     private String endpoints = "";
 
     @Mixin private TlsOptions tls = new TlsOptions();
@@ -92,7 +92,7 @@ public final class ContextCommand {
     @Option(names = "--key", paramLabel = "FILE", description = "The same as --cert-key.")
     private @Nullable String key;
 
-    @Option(names = "--replace", description = "Change the context if there is one of this name.")
+    @Option(names = "--replace", description = "Replace an existing context of this name.")
     private boolean replace;
 
     /** For this terminal. */
@@ -125,14 +125,16 @@ public final class ContextCommand {
   /** {@code stele context use}. */
   @Command(
       name = "use",
-      header = "Have commands talk to a cluster from now on.",
+      header = "Set the current context.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele context use prod", "  stele context use --none"})
   public static final class ContextUseCommand extends Part {
     @Parameters(paramLabel = "NAME", arity = "0..1", description = "The context.")
     private @Nullable String name;
 
-    @Option(names = "--none", description = "Use no context: the default endpoints again.")
+    @Option(
+        names = "--none",
+        description = "Clear the current context, and use the default endpoints.")
     private boolean none;
 
     /** For this terminal. */
@@ -160,7 +162,7 @@ public final class ContextCommand {
   /** {@code stele context list}. */
   @Command(
       name = "list",
-      header = "Show all contexts, and which cluster commands talk to.",
+      header = "List all contexts, and show the current one.",
       footerHeading = "%nExamples:%n",
       footer = "  stele context list")
   public static final class ContextListCommand extends Part {
@@ -204,11 +206,14 @@ public final class ContextCommand {
   /** {@code stele context show}. */
   @Command(
       name = "show",
-      header = "Show a context, or the cluster that commands talk to.",
+      header = "Show a context, or the cluster that commands connect to.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele context show", "  stele context show prod -o json"})
   public static final class ContextShowCommand extends Part {
-    @Parameters(paramLabel = "NAME", arity = "0..1", description = "Default: what is used now.")
+    @Parameters(
+        paramLabel = "NAME",
+        arity = "0..1",
+        description = "The context (default: the current one).")
     private @Nullable String name;
 
     @Mixin private OutputOption output = new OutputOption();
@@ -240,8 +245,8 @@ public final class ContextCommand {
   /** {@code stele context remove}. */
   @Command(
       name = "remove",
-      header = "Forget a context.",
-      description = "The cluster itself is not touched.",
+      header = "Remove a context.",
+      description = "The cluster is not affected.",
       footerHeading = "%nExamples:%n",
       footer = "  stele context remove staging")
   public static final class ContextRemoveCommand extends Part {

@@ -38,22 +38,22 @@ import picocli.CommandLine.Parameters;
 /** {@code stele kind}. */
 @Command(
     name = "kind",
-    header = "The kinds of facts and what they allow.",
+    header = "Manage kinds and their policies.",
     description =
-        "A kind's policy is a fact itself, kind/NAME: it can be read, compared and watched like any"
-            + " other. Setting one declares the kind.",
+        "A kind's policy is the fact kind/NAME, which you can read, compare and watch"
+            + " like any other. Setting a policy declares the kind.",
     synopsisSubcommandLabel = "COMMAND")
 public final class KindCommand {
 
   /** {@code stele kind set}. */
   @Command(
       name = "set",
-      header = "Declare a kind, or change what it allows.",
+      header = "Declare a kind, or change its policy.",
       description = {
-        "What no option names stays as it is; of a new kind it has its default. The store refuses a"
-            + " policy that contradicts itself, or that the facts of the kind don't fit: fewer facts"
-            + " than there are, or another type while there are any.",
-        "A schema and a smaller body hold for writes from then on; facts that stand are left alone."
+        "Omitted options keep their values, or get their defaults in a new kind. The"
+            + " store rejects a policy that is inconsistent, or that conflicts with the"
+            + " type or number of existing facts.",
+        "A new schema or a smaller body limit applies to later writes only."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -96,54 +96,57 @@ public final class KindCommand {
       }
     }
 
-    @Parameters(paramLabel = "NAME", description = "a-z, 0-9 and -, a letter first")
+    @Parameters(
+        paramLabel = "NAME",
+        description = "The kind's name: a-z, 0-9 and -, starting with a letter.")
     private String name = "";
 
     @Option(
         names = "--type",
         paramLabel = "TYPE",
-        description = "json: each body is one JSON value. bytes: anything. A new kind needs it.")
+        description =
+            "json: each body is one JSON value. bytes: anything. Required for a new kind.")
     private @Nullable Type type;
 
     @Option(
         names = "--max-body",
         paramLabel = "BYTES",
-        description = "The largest body, up to 262144 (default: 16384).")
+        description = "The maximum body size in bytes, up to 262144 (default: 16384).")
     private @Nullable Integer maxBody;
 
     @Option(
         names = "--max-facts",
         paramLabel = "N",
-        description = "How many facts there may be (default: 100000).")
+        description = "The maximum number of facts (default: 100000).")
     private @Nullable Long maxFacts;
 
     @ArgGroup(exclusive = false)
     private @Nullable Budget budget;
 
-    @Option(names = "--no-budget", description = "No write budget any more.")
+    @Option(names = "--no-budget", description = "Remove the rate limit.")
     private boolean noBudget;
 
     @Option(
         names = "--schema",
         paramLabel = "FILE",
-        description = "A JSON Schema that each body must fulfil when it is written.")
+        description = "A JSON Schema that each written body must satisfy.")
     private @Nullable String schemaFile;
 
-    @Option(names = "--no-schema", description = "No schema any more.")
+    @Option(names = "--no-schema", description = "Remove the schema.")
     private boolean noSchema;
 
     @Option(
         names = "--on-lease-loss",
         paramLabel = "WHAT",
         description =
-            "What becomes of a fact when the lease that it is bound to ends: delete; mark-lost, of a"
-                + " member (its default); retire or idle, of a claim (default: idle).")
+            "What happens to a fact when its lease ends: delete; mark-lost (members only,"
+                + " their default); retire or idle (claims only, default: idle).")
     private @Nullable Loss onLeaseLoss;
 
     @Option(
         names = "--if-revision",
         paramLabel = "R",
-        description = "Only if the policy stands at this mod revision.")
+        description = "Only if the policy has this mod revision.")
     private @Nullable Long revision;
 
     private Optional<String> schema = Optional.empty();
@@ -154,13 +157,13 @@ public final class KindCommand {
           names = "--writes-per-second",
           paramLabel = "N",
           required = true,
-          description = "Writes that the leader lets through, on average.")
+          description = "The rate limit for writes to this kind.")
       private int perSecond;
 
       @Option(
           names = "--burst",
           paramLabel = "N",
-          description = "Writes at once (default: as many as a second's).")
+          description = "The burst size of the rate limit (default: one second's writes).")
       private @Nullable Integer burst;
     }
 
@@ -251,8 +254,8 @@ public final class KindCommand {
       name = "list",
       header = "List all kinds with their policies.",
       description =
-          "SOURCE is 'standard' for a built-in kind that nobody set a policy for, and else the"
-              + " revision of the policy's fact.",
+          "SOURCE is the revision of the policy's fact, or 'standard' for a built-in"
+              + " kind with its defaults.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele kind list", "  stele kind list -o json"})
   public static final class KindListCommand extends StoreCommand {
@@ -371,18 +374,18 @@ public final class KindCommand {
       name = "delete",
       header = "Delete the policy of a kind.",
       description =
-          "A built-in kind has the standard limits again. Any other kind is gone, and must have no"
-              + " facts any more.",
+          "A built-in kind returns to its defaults. Any other kind is removed, and must"
+              + " have no facts.",
       footerHeading = "%nExample:%n",
       footer = "  stele kind delete deploys")
   public static final class KindDeleteCommand extends StoreCommand {
-    @Parameters(paramLabel = "NAME", description = "for instance deploys")
+    @Parameters(paramLabel = "NAME", description = "The kind's name, such as deploys.")
     private String name = "";
 
     @Option(
         names = "--if-revision",
         paramLabel = "R",
-        description = "Only if the policy stands at this mod revision.")
+        description = "Only if the policy has this mod revision.")
     private @Nullable Long revision;
 
     /** For this terminal. */

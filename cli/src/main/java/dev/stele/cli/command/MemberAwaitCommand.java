@@ -33,9 +33,9 @@ import picocli.CommandLine.Parameters;
     name = "await",
     header = "Wait until members are registered.",
     description = {
-      "Waits for the member NAME, or for --count members with all these labels, to have the"
-          + " health that --health names, and prints them. It uses a watch and does not poll.",
-      "Ends with 1 when they are not there in time, and with 3 when the store did not answer."
+      "Waits until the member NAME, or --count members with all the given labels,"
+          + " have the health given by --health, and prints them.",
+      "Exits with code 1 on timeout, and 3 if the store did not respond."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -47,7 +47,8 @@ public final class MemberAwaitCommand extends StoreCommand {
   @Parameters(
       paramLabel = "NAME",
       arity = "0..1",
-      description = "The member, without the kind. Not with --label and --count.")
+      description =
+          "The member's name, without member/. Cannot be combined with --label or" + " --count.")
   private @Nullable String name;
 
   @Mixin private MemberFilter filter = new MemberFilter();
@@ -55,13 +56,13 @@ public final class MemberAwaitCommand extends StoreCommand {
   @Option(
       names = "--count",
       paramLabel = "N",
-      description = "At least so many members (default: 1).")
+      description = "The minimum number of members (default: 1).")
   private @Nullable Integer count;
 
   @Option(
       names = "--wait",
       paramLabel = "DURATION",
-      description = "How long to wait in all (default: --timeout).")
+      description = "The total time to wait (default: --timeout).")
   private @Nullable Duration wait;
 
   private MemberQuery query = MemberQuery.all();

@@ -46,12 +46,12 @@ import picocli.CommandLine.UseDefaultConverter;
 /** {@code stele member}. */
 @Command(
     name = "member",
-    header = "Members: their health, capacity and addresses.",
+    header = "Register and discover members.",
     description = {
-      "A member is the fact member/NAME, bound to the lease member/NAME: whoever keeps that alive"
-          + " is the member. When it ends, the member is marked lost, its endpoints are gone, and"
-          + " its claims become idle or retired, as their pools say, all in one revision. When a"
-          + " member registers again, that replaces what it left before, in one revision as well."
+      "A member is the fact member/NAME, bound to the lease member/NAME. When the"
+          + " lease ends, the member is marked lost, its endpoints are deleted, and its"
+          + " claims become idle or retired, all in one revision. Registering again"
+          + " atomically replaces the previous incarnation."
     },
     synopsisSubcommandLabel = "COMMAND")
 public final class MemberCommand {
@@ -61,10 +61,10 @@ public final class MemberCommand {
       name = "report",
       header = "Report a member's health, capacity and labels.",
       description = {
-        "Only what matters is written: another health, other labels, or a capacity that is further"
-            + " from the written one than a threshold. What no option names stays as it is; of"
-            + " capacity and labels, all is said that there is.",
-        "Ends with 1 when this registration has ended, and when the write budget is used up."
+        "The report is written only if the health or labels changed, or a capacity"
+            + " changed by more than the threshold. Omitted options keep their values;"
+            + " --capacity and --label replace the whole set.",
+        "Exits with code 1 if this registration has ended or the report was rate" + " limited."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -93,10 +93,10 @@ public final class MemberCommand {
   /** {@code stele member drain}. */
   @Command(
       name = "drain",
-      header = "Drain a member: it gets no further claims.",
+      header = "Drain a member, so that it gets no new claims.",
       description =
-          "Its health becomes draining. It keeps the claims that it has. 'stele member report"
-              + " --health healthy' takes it back.",
+          "Its health becomes draining, and it keeps its claims. Undo this with 'stele"
+              + " member report --health healthy'.",
       footerHeading = "%nExample:%n",
       footer = "  stele member drain rack1/node7 --token 41")
   public static final class MemberDrainCommand extends ReportingCommand {
@@ -117,9 +117,8 @@ public final class MemberCommand {
       name = "deregister",
       header = "Deregister a member.",
       description =
-          "Deletes the member and its endpoints in one revision, and its claims become idle or"
-              + " retired, as their pools say. The program that kept it alive is told that its"
-              + " lease is lost.",
+          "Deletes the member and its endpoints in one revision. Its claims become idle"
+              + " or retired, as their pools specify, and its process loses the lease.",
       footerHeading = "%nExample:%n",
       footer = "  stele member deregister rack1/node7 --token 41")
   public static final class MemberDeregisterCommand extends StoreCommand {
@@ -156,11 +155,8 @@ public final class MemberCommand {
   /** {@code stele member list}. */
   @Command(
       name = "list",
-      header = "List members, also those that are lost.",
-      description = {
-        "In the order of their names. All pages are read unless --limit says otherwise. A member"
-            + " without a TOKEN has nobody who keeps it alive: it is lost."
-      },
+      header = "List members, including lost ones.",
+      description = {"Lists in name order, up to --limit. A member without a TOKEN is lost."},
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele member list",
@@ -174,7 +170,7 @@ public final class MemberCommand {
         paramLabel = "PREFIX",
         arity = "0..1",
         defaultValue = "",
-        description = "What their names begin with (default: all).")
+        description = "A prefix of the lease names (default: all).")
     private String prefix = "";
 
     @Mixin private MemberFilter filter = new MemberFilter();
@@ -183,7 +179,7 @@ public final class MemberCommand {
         names = "--limit",
         paramLabel = "N",
         defaultValue = "100000",
-        description = "At most so many (default: 100000).")
+        description = "The maximum number to list (default: 100000).")
     private int limit = 100_000;
 
     private MemberQuery query = MemberQuery.all();
@@ -235,11 +231,11 @@ public final class MemberCommand {
   @Command(
       name = "show",
       header = "Show a member.",
-      description = "Exit code 1 when there is none of this name; one that is lost is shown.",
+      description = "Exits with code 1 if the member does not exist. A lost member is shown.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele member show rack1/node7", "  stele member show rack1/node7 -o json"})
   public static final class MemberShowCommand extends StoreCommand {
-    @Parameters(paramLabel = "NAME", description = "The member, without the kind.")
+    @Parameters(paramLabel = "NAME", description = "The member's name, without member/.")
     private String name = "";
 
     /** For this terminal. */
@@ -409,14 +405,16 @@ public final class MemberCommand {
     @Option(
         names = "--label",
         paramLabel = "NAME[=VALUE]",
-        description = "With this label; without VALUE, whatever it is. All of them, up to 16.")
+        description =
+            "Only members with this label; without VALUE, any value matches. Up to 16,"
+                + " which must all match.")
     private List<String> labels = new ArrayList<>();
 
     @Option(
         names = "--health",
         paramLabel = "HEALTH",
         split = ",",
-        description = "One of unknown, healthy, degraded, draining, lost. Any of them.")
+        description = "Only members with one of these: unknown, healthy, degraded, draining, lost.")
     private List<HealthArgument> health = new ArrayList<>();
 
     boolean hasLabels() {
@@ -462,13 +460,13 @@ public final class MemberCommand {
         names = "--capacity",
         paramLabel = "NAME=N",
         converter = {UseDefaultConverter.class, UnsignedArgument.class},
-        description = "What it has to give, for instance slots=8; again for each.")
+        description = "An available capacity, such as slots=8. May be repeated.")
     private @Nullable Map<String, Long> capacity;
 
     @Option(
         names = "--label",
         paramLabel = "NAME=VALUE",
-        description = "For lookups, for instance zone=b; again for each.")
+        description = "A label for lookups, such as zone=b. May be repeated.")
     private @Nullable Map<String, String> labels;
 
     Optional<Health> health() {
@@ -526,14 +524,14 @@ public final class MemberCommand {
   static final class IncarnationOption {
     private static final String LEASES = "member/";
 
-    @Parameters(paramLabel = "NAME", description = "The member, without the kind.")
+    @Parameters(paramLabel = "NAME", description = "The member's name, without member/.")
     private String name = "";
 
     @Option(
         names = "--token",
         paramLabel = "T",
         required = true,
-        description = "Of its registration, which found it in STELE_TOKEN.")
+        description = "The registration's fencing token, from STELE_TOKEN.")
     private long token;
 
     String name() {

@@ -32,18 +32,19 @@ import picocli.CommandLine.Parameters;
 /** {@code stele member register}. */
 @Command(
     name = "register",
-    header = "Register a member for as long as this runs.",
+    header = "Register a member for as long as this command runs.",
     description = {
-      "Registers the member and keeps it alive: until Ctrl-C or SIGTERM, or until COMMAND has"
-          + " ended. Then it is deregistered. When this program is killed, the member is lost at"
-          + " the end of its TTL. What an earlier registration of the member left (endpoints,"
-          + " claims) ends in the same revision.",
+      "Keeps the member alive until Ctrl-C, SIGTERM or the exit of COMMAND, then"
+          + " deregisters it. If this program is killed, the member is lost when its TTL"
+          + " expires. The endpoints and claims of an earlier registration end in the"
+          + " same revision.",
       "",
-      "COMMAND finds the incarnation in STELE_INCARNATION, the lease's name in STELE_LEASE and its"
-          + " token in STELE_TOKEN, and is ended as by 'stele lease hold' when the lease is lost.",
+      "COMMAND gets the incarnation in STELE_INCARNATION, the lease's name in"
+          + " STELE_LEASE and its fencing token in STELE_TOKEN. If the lease is lost, it"
+          + " is stopped as by 'stele lease hold'.",
       "",
-      "Exit code: COMMAND's (128 and the signal that ended it); 1 when the incarnation goes back,"
-          + " or when the lease was lost, whatever COMMAND said then."
+      "Exits with COMMAND's code (128 plus the signal number if it was killed), or"
+          + " with 1 if the incarnation is too low or the lease was lost."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -54,21 +55,21 @@ import picocli.CommandLine.Parameters;
           + " next shards --lease $STELE_LEASE:$STELE_TOKEN; exec ./worker'"
     })
 public final class MemberRegisterCommand extends HoldingCommand {
-  @Parameters(index = "0", paramLabel = "NAME", description = "The member, without the kind.")
+  @Parameters(index = "0", paramLabel = "NAME", description = "The member's name, without member/.")
   private String name = "";
 
   @Parameters(
       index = "1..*",
       arity = "0..*",
       paramLabel = "COMMAND",
-      description = "What to run, behind --.")
+      description = "The command to run, after --.")
   private List<String> command = new ArrayList<>();
 
   @Option(
       names = "--address",
       paramLabel = "HOST:PORT",
       required = true,
-      description = "Where it is reached.")
+      description = "The member's address.")
   private String address = "";
 
   @Option(
@@ -77,15 +78,15 @@ public final class MemberRegisterCommand extends HoldingCommand {
       defaultValue = "0",
       converter = UnsignedArgument.class,
       description =
-          "Grows with each registration: a lower one is refused, and so is the same one while it"
-              + " is alive (default: the store's choice).")
+          "Must increase with each registration. A lower one is rejected, and so is the"
+              + " same one while it is alive (default: assigned by the store).")
   private long incarnation;
 
   @Option(
       names = "--ttl",
       paramLabel = "DURATION",
       defaultValue = "10s",
-      description = "How long it lives without a renewal, 500ms to 24h (default: 10s).")
+      description = "How long the member lasts without a renewal, 500ms to 24h (default: 10s).")
   private Duration ttl = Registration.DEFAULT_TTL;
 
   @Option(
@@ -93,13 +94,14 @@ public final class MemberRegisterCommand extends HoldingCommand {
       paramLabel = "DURATION",
       defaultValue = "0s",
       description =
-          "How long to wait for the end of a life of the same --incarnation (default: not at all).")
+          "How long to wait for a live member with the same --incarnation to end"
+              + " (default: do not wait).")
   private Duration wait = Duration.ZERO;
 
   @Option(
       names = "--endpoint",
       paramLabel = "SERVICE=HOST:PORT",
-      description = "A service that is reached here, until this ends; again for each.")
+      description = "A service endpoint to register with the member. May be repeated.")
   private Map<String, String> endpoints = Map.of();
 
   @Mixin private MemberOptions said = new MemberOptions();

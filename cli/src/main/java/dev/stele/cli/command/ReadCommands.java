@@ -47,9 +47,10 @@ public final class ReadCommands {
       name = "get",
       header = "Read a fact.",
       description = {
-        "Reads a fact, linearizably unless an option says otherwise: the answer is not older than"
-            + " any write that was acknowledged before the call.",
-        "Exit code 1 when there is no such fact, 3 when no majority confirms the read in time."
+        "The read is linearizable by default: it reflects every write that was"
+            + " acknowledged before it.",
+        "Exits with code 1 if the fact does not exist, and 3 if no quorum confirms"
+            + " the read in time."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -153,10 +154,10 @@ public final class ReadCommands {
   /** {@code stele list}. Holds a page at a time, however many facts there are. */
   @Command(
       name = "list",
-      header = "Read the facts whose keys begin with a prefix.",
+      header = "List the facts with a key prefix.",
       description = {
-        "Lists facts in key order, all of them at one revision, linearizably unless an option says"
-            + " otherwise. No PREFIX lists everything."
+        "Lists facts in key order, at one revision. The read is linearizable by"
+            + " default. Without PREFIX, lists everything."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -168,15 +169,18 @@ public final class ReadCommands {
     /** What the server puts on a page at most. */
     private static final int PAGE_MAX_FACTS = 1_000;
 
-    @Parameters(paramLabel = "PREFIX", arity = "0..1", description = "for instance desired/prod/")
+    @Parameters(
+        paramLabel = "PREFIX",
+        arity = "0..1",
+        description = "A key prefix, such as desired/prod/.")
     private String prefix = "";
 
     @Mixin private ReadOptions read = new ReadOptions();
 
-    @Option(names = "--limit", paramLabel = "N", description = "Stop after so many facts.")
+    @Option(names = "--limit", paramLabel = "N", description = "The maximum number of facts.")
     private @Nullable Long limit;
 
-    @Option(names = "--keys-only", description = "Leave the bodies out.")
+    @Option(names = "--keys-only", description = "Omit the bodies.")
     private boolean keysOnly;
 
     private long shown;
@@ -283,10 +287,10 @@ public final class ReadCommands {
   /** {@code stele history}. */
   @Command(
       name = "history",
-      header = "Read the changes of a fact.",
+      header = "Show the history of a fact.",
       description =
-          "Shows what became of one key and who did it, newest first, as far back as nothing is"
-              + " compacted.",
+          "Lists the changes of one key and their authors, newest first, back to the"
+              + " compaction revision.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele history desired/prod/web",
@@ -305,7 +309,7 @@ public final class ReadCommands {
         names = "--limit",
         paramLabel = "N",
         defaultValue = "100",
-        description = "Stop after so many changes, up to 10000 (default: 100).")
+        description = "The maximum number of changes, up to 10000 (default: 100).")
     private int limit = 100;
 
     /** For this terminal. */
@@ -381,19 +385,20 @@ public final class ReadCommands {
       @Option(
           names = "--at",
           paramLabel = "REVISION",
-          description = "As it stood at this revision, until that is compacted.")
+          description = "Read at this past revision, unless it is compacted.")
       private @Nullable Long at;
 
       @Option(
           names = "--at-least",
           paramLabel = "REVISION",
-          description = "From any node, once it has applied this revision.")
+          description = "Read from any node, once it has applied this revision.")
       private @Nullable Long atLeast;
 
       @Option(
           names = "--local",
           description =
-              "From any node, at once, also without a majority. Says how old the answer may be.")
+              "Read from any node without a quorum check, and report how stale the result"
+                  + " may be.")
       private boolean local;
     }
 

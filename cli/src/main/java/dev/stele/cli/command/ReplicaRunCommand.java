@@ -48,14 +48,14 @@ import picocli.CommandLine.Option;
 /** {@code stele replica run}. */
 @Command(
     name = "run",
-    header = "Keep a folder or a file of JSON up to date, for programs of any language.",
+    header = "Mirror facts to JSON files, for programs in any language.",
     description = {
-      "Runs until it is stopped. The files stay readable while the store is away; status.json in"
-          + " the folder, or FILE.status, says every few seconds how old they are. Files that are"
-          + " deleted or edited are restored.",
-      "With --to-dir each fact has a file, desired/prod/web.json, which is replaced when the fact"
-          + " changes and deleted with it. With --to-file all facts are in one file, which is"
-          + " replaced as a whole, so that it always shows one revision."
+      "Runs until stopped. The files stay readable while the store is down, and"
+          + " status.json in the directory, or FILE.status, reports their age every few"
+          + " seconds. Files that are deleted or edited are restored.",
+      "With --to-dir, each fact has its own file, such as desired/prod/web.json."
+          + " With --to-file, all facts are in one file, which is replaced atomically and"
+          + " always shows one revision."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -78,14 +78,14 @@ public final class ReplicaRunCommand extends StoreCommand {
     @Option(
         names = "--selector",
         paramLabel = "PREFIX",
-        description = "Which keys, for instance desired/prod/; '' for all.")
+        description = "A key prefix, such as desired/prod/; '' for all.")
     private @Nullable String prefix;
 
     @Option(
         names = "--key",
         paramLabel = "KEY",
         description =
-            "Only this fact, for instance config/app/canary: as a watcher of a ring of a rollout.")
+            "Only this fact, such as config/app/canary, to take part in a rollout's ring.")
     private @Nullable String key;
 
     Selector selector() {
@@ -105,7 +105,7 @@ public final class ReplicaRunCommand extends StoreCommand {
         names = "--to-dir",
         paramLabel = "DIR",
         description =
-            "A folder with a file for each fact: an empty one, or that of an earlier run.")
+            "A directory with one file per fact. It must be empty, or from an earlier" + " run.")
     private @Nullable Path directory;
 
     @Option(
@@ -120,36 +120,36 @@ public final class ReplicaRunCommand extends StoreCommand {
       names = "--from",
       paramLabel = "PLACE",
       description =
-          "Begin with the newest snapshot that was published there, a folder or s3://bucket/prefix,"
-              + " rather than ask the store for all facts.")
+          "Start from the newest snapshot published in this directory or"
+              + " s3://bucket/prefix, instead of loading all facts from the store.")
   private @Nullable String from;
 
   @Option(
       names = "--cache",
       paramLabel = "DIR",
-      description = "Keep a copy there and begin with it next time, also without the store.")
+      description = "Keep a cache here, so that the next run can start without the store.")
   private @Nullable Path cache;
 
   @Option(
       names = "--name",
       paramLabel = "NAME",
-      description = "Report as this watcher which revisions were taken, and which refused.")
+      description = "Report applied and refused revisions under this watcher name.")
   private @Nullable String name;
 
   @Option(
       names = "--check",
       paramLabel = "COMMAND",
       description =
-          "Run it with the shell before anything new is taken. It finds the facts in the file"
-              + " $STELE_CANDIDATE. When it ends with anything but 0, the files stay as they are,"
-              + " and its last line is the reason.")
+          "A shell command that validates each new state, in the file $STELE_CANDIDATE."
+              + " On a nonzero exit code the files stay unchanged, and its last line of"
+              + " output is the reason.")
   private @Nullable String check;
 
   @Option(
       names = "--once",
       description =
-          "Write the files once, and end: with what the store has now or, when it does not answer"
-              + " within --timeout, with what --cache and --from have; with 3 when that is"
+          "Write the files once and exit. If the store does not respond within"
+              + " --timeout, uses --cache or --from, and exits with code 3 if they have"
               + " nothing.")
   private boolean once;
 
@@ -393,7 +393,7 @@ public final class ReplicaRunCommand extends StoreCommand {
   /** {@code stele replica}. */
   @Command(
       name = "replica",
-      header = "Facts in files that are kept up to date, also while the store is away.",
+      header = "Mirror facts to files that stay readable while the store is down.",
       synopsisSubcommandLabel = "COMMAND")
   public static final class ReplicaCommand {}
 

@@ -38,10 +38,10 @@ public final class StatusCommands {
       name = "status",
       header = "Show the leader and the state of each node.",
       description = {
-        "Answered by the first node that can be reached, with or without a majority. A node that"
-            + " does not answer is shown as not healthy, with the reason.",
-        "The hash is that of a node's state where it stands now; nodes that stand at different"
-            + " indexes have different ones. 'stele hash' compares them at one index.",
+        "The first reachable node responds, even without a quorum. An unreachable"
+            + " node is shown as unhealthy, with the cause.",
+        "Each hash is of that node's current state, so nodes at different log indexes"
+            + " differ. 'stele hash' compares them at one index.",
         "Alarms are listed below the table; docs/operations/monitor.md explains each."
       },
       footerHeading = "%nExamples:%n",
@@ -197,17 +197,17 @@ public final class StatusCommands {
       name = "level",
       header = "Show the feature level, or raise it.",
       description = {
-        "After an upgrade the store still runs by the rules of the release before, so that every node"
-            + " can go back to it. Once all nodes run the new one, and you want to keep it, --raise"
-            + " switches its rules on, one level at a time.",
-        "There is no way back: from then on a node of the release before refuses to start.",
-        "With --raise it ends with 0 when the level was raised, and with 1 when there is nothing to"
-            + " raise or a node holds it back."
+        "After an upgrade, the cluster keeps the previous release's rules, so that"
+            + " you can still roll back. Once all nodes run the new release, --raise"
+            + " enables its rules, one level at a time.",
+        "This cannot be undone: nodes of the previous release then refuse to start.",
+        "With --raise, exits with code 0 if the level was raised, and 1 if it is"
+            + " already the highest or a node blocks it."
       },
       footerHeading = "%nExamples:%n",
       footer = {"  stele cluster level", "  stele cluster level --raise"})
   public static final class LevelCommand extends StoreCommand {
-    @Option(names = "--raise", description = "Switch the rules of the next level on, for good.")
+    @Option(names = "--raise", description = "Permanently enable the next level.")
     private boolean raise;
 
     /** For this terminal. */
@@ -314,12 +314,12 @@ public final class StatusCommands {
   /** {@code stele hash}. */
   @Command(
       name = "hash",
-      header = "Compare the states of all nodes.",
+      header = "Compare the state hashes of all nodes.",
       description = {
-        "Asks every node for the hash of its whole replicated state at one index of the log. Nodes"
-            + " that are a little behind are waited for.",
-        "Ends with 0 when all are equal, with 1 when any two differ, and with 3 when a node did not"
-            + " answer and the others are equal."
+        "Gets every node's hash of the replicated state at one log index, and waits"
+            + " for nodes that are slightly behind.",
+        "Exits with code 0 if all are equal, 1 if any two differ, and 3 if a node did"
+            + " not respond and the others are equal."
       },
       footerHeading = "%nExamples:%n",
       footer = {"  stele hash", "  stele hash -o json | jq .equal"})
@@ -399,13 +399,12 @@ public final class StatusCommands {
   /** {@code stele compact}. */
   @Command(
       name = "compact",
-      header = "Delete the history before a revision.",
+      header = "Compact the history before a revision.",
       description = {
-        "R becomes the oldest revision that can be read. Current facts stay. Nodes free the disk"
-            + " space in the background, while writes go on.",
-        "Nodes do this by themselves for history beyond compaction.keep-age and"
-            + " compaction.keep-revisions of their configuration. Prints where the floor stands then:"
-            + " it never goes back."
+        "R becomes the oldest readable revision. Current facts stay, and nodes free"
+            + " the disk space in the background.",
+        "Nodes also compact automatically, by their compaction.* settings. Prints the"
+            + " compaction revision (floor), which never decreases."
       },
       footerHeading = "%nExamples:%n",
       footer = {"  stele compact 120000", "  stele compact 120000 -o json | jq .floor"})

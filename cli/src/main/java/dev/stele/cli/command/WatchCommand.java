@@ -23,15 +23,15 @@ import picocli.CommandLine.Parameters;
 /** {@code stele watch}. */
 @Command(
     name = "watch",
-    header = "Follow the changes of the facts whose keys begin with a prefix.",
+    header = "Stream the changes of the facts with a key prefix.",
     description = {
-      "Prints each change once, in order, a line each, and resumes by itself when a node fails."
-          + " No PREFIX watches everything. It begins now, unless --from or --initial says"
-          + " otherwise. If no node begins it within --timeout it ends with 3; from then on it"
-          + " runs until it is stopped. It ends with 1 when what comes next is compacted.",
-      "With -o json, PROGRESS lines say that everything through their revision was printed, and"
-          + " facts of --initial are PUT lines of the revision that changed them last, marked as"
-          + " initial and followed by a PROGRESS line."
+      "Prints each change once, in order, and resumes automatically when a node"
+          + " fails. Without PREFIX, watches everything. Starts now, unless you pass"
+          + " --from or --initial, and runs until stopped. Exits with code 3 if the watch"
+          + " does not start within --timeout, and 1 if the next revision is compacted.",
+      "With -o json, a PROGRESS line says that everything through its revision was"
+          + " printed. The facts of --initial are PUT lines with their mod revision,"
+          + " marked as initial and followed by a PROGRESS line."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -40,7 +40,10 @@ import picocli.CommandLine.Parameters;
       "  stele watch --from 120 --count 10 --node 127.0.0.1:7410"
     })
 public final class WatchCommand extends StoreCommand {
-  @Parameters(paramLabel = "PREFIX", arity = "0..1", description = "for instance desired/prod/")
+  @Parameters(
+      paramLabel = "PREFIX",
+      arity = "0..1",
+      description = "A key prefix, such as desired/prod/.")
   private String prefix = "";
 
   @ArgGroup private @Nullable Start start;
@@ -50,23 +53,23 @@ public final class WatchCommand extends StoreCommand {
     @Option(
         names = "--from",
         paramLabel = "REVISION",
-        description = "Begin with the changes of this revision, until that is compacted.")
+        description = "Start at this revision, unless it is compacted.")
     private @Nullable Long from;
 
-    @Option(names = "--initial", description = "Begin with all facts, at one revision.")
+    @Option(names = "--initial", description = "Start with all current facts, at one revision.")
     private boolean initial;
   }
 
-  @Option(names = "--prev", description = "Show the body as it was before, too.")
+  @Option(names = "--prev", description = "Also show the previous body.")
   private boolean previous;
 
-  @Option(names = "--count", paramLabel = "N", description = "End after so many events.")
+  @Option(names = "--count", paramLabel = "N", description = "Exit after this many events.")
   private @Nullable Long count;
 
   @Option(
       names = "--node",
       paramLabel = "HOST:PORT",
-      description = "Ask this node only (default: whichever answers, another when that is lost).")
+      description = "Use only this node (default: any, with failover).")
   private @Nullable String node;
 
   @Option(
@@ -74,20 +77,20 @@ public final class WatchCommand extends StoreCommand {
       paramLabel = "DURATION",
       defaultValue = "10s",
       description =
-          "How often a mark comes when nothing else does, 100ms to 1h (default: 10s). A node that is"
-              + " silent for three times as long is left for another.")
+          "The interval of progress notifications while idle, 100ms to 1h (default:"
+              + " 10s). After three missed intervals, the watch moves to another node.")
   private Duration progress = Duration.ofSeconds(10);
 
   @Option(
       names = "--latest-only",
-      description = "While behind, leave out what a later change of the same key has replaced.")
+      description =
+          "While catching up, skip changes that a later change of the same key has" + " replaced.")
   private boolean latestOnly;
 
   @Option(
       names = "--name",
       paramLabel = "NAME",
-      description =
-          "Be the watcher of this name, and report each revision as applied once printed.")
+      description = "Watch under this name, and report each printed revision as applied.")
   private @Nullable String name;
 
   /** For this terminal. */

@@ -12,14 +12,14 @@ import picocli.CommandLine.Option;
 /** {@code stele demo}. */
 @Command(
     name = "demo",
-    header = "Watch a cluster and two controllers, while things go wrong.",
+    header = "Run a demo of a cluster and two controllers under failures.",
     description = {
-      "Starts three nodes and two controllers on this machine, rolls out a version, kills the"
-          + " store's leader, pauses the active controller and wakes it up again, and tells what"
-          + " happens. It takes about half a minute, two at most.",
+      "Starts three nodes and two controllers on this machine, rolls out a version,"
+          + " kills the store's leader, pauses and resumes the active controller, and"
+          + " narrates each step. It takes about half a minute, two at most.",
       "",
-      "The exit code is 1 if a promise was broken. All processes and files are gone at the end,"
-          + " also after Ctrl-C."
+      "Exits with code 1 if a guarantee was violated. It removes all its processes"
+          + " and files, even after Ctrl-C."
     },
     footerHeading = "%nExample:%n",
     footer = "  stele demo")
@@ -30,7 +30,7 @@ public final class DemoCommand implements Callable<Integer> {
       names = "--controller-of",
       paramLabel = "HOST:PORT,…",
       hidden = true,
-      description = "Be one of the two controllers.")
+      description = "Run as one of the two controllers.")
   private @Nullable String endpoints;
 
   /** For this terminal. */

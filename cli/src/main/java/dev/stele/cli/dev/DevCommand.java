@@ -44,12 +44,11 @@ import picocli.CommandLine.Option;
     name = "dev",
     header = "Run a local cluster.",
     description = {
-      "Starts a cluster of real server processes on this machine and runs until Ctrl-C, or"
-          + " returns as soon as it serves (--detach). Its data stay: the next start finds them"
-          + " again. A node that has died is started again by calling 'stele dev --detach' once"
-          + " more.",
+      "Starts real server processes on this machine, and runs until Ctrl-C or, with"
+          + " --detach, until the cluster is ready. Data persists across restarts. Run"
+          + " 'stele dev --detach' again to restart dead nodes.",
       "",
-      "Node i listens at port + 10·i (clients), + 1 (Raft) and + 2 (metrics and health)."
+      "Node i listens on port + 10·i (clients), + 1 (Raft) and + 2 (metrics and" + " health)."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -69,14 +68,17 @@ public final class DevCommand implements Callable<Integer> {
 
   @Mixin private OutputOption output = new OutputOption();
 
-  @Option(names = "--nodes", paramLabel = "N", description = "How many, 1 to 9 (default: 3).")
+  @Option(
+      names = "--nodes",
+      paramLabel = "N",
+      description = "The number of nodes, 1 to 9 (default: 3).")
   private @Nullable Integer nodes;
 
   @Option(
       names = "--data",
       paramLabel = "DIR",
       defaultValue = ".stele/dev",
-      description = "Where everything is kept (default: .stele/dev).")
+      description = "The directory for data, configuration and logs (default: .stele/dev).")
   private Path data = Path.of(".stele", "dev");
 
   @Option(names = "--port", paramLabel = "PORT", description = "The first port (default: 7400).")
@@ -85,27 +87,29 @@ public final class DevCommand implements Callable<Integer> {
   @Option(
       names = "--secure",
       description =
-          "Encrypt everything, with certificates that are made in DIR/tls, and enforce permissions:"
-              + " see 'stele auth'. It says which variables clients need.")
+          "Enable TLS, with certificates created in DIR/tls, and enforce authorization"
+              + " (see 'stele auth'). Prints the variables that clients need.")
   private boolean secure;
 
   @Option(
       names = "--set",
       paramLabel = "KEY=VALUE",
       description =
-          "A setting of the nodes that this call starts, as in config/server.yaml. May be"
-              + " repeated; not remembered.")
+          "A configuration key for the nodes that this call starts. May be repeated;"
+              + " not persisted.")
   private List<String> settings = new ArrayList<>();
 
-  @Option(names = "--detach", description = "Return when the cluster serves, and leave it running.")
+  @Option(
+      names = "--detach",
+      description = "Return once the cluster is ready, and leave it running.")
   private boolean detach;
 
   @Option(
       names = "--restore",
       paramLabel = "FILE",
       description =
-          "Begin with what a snapshot holds: a new cluster, or --fresh. 'stele snapshot restore"
-              + " --help' tells what becomes of it.")
+          "Start from a snapshot; requires a new cluster or --fresh. See 'stele"
+              + " snapshot restore --help'.")
   private @Nullable Path restore;
 
   @Option(names = "--stop", description = "Stop the cluster's processes.")

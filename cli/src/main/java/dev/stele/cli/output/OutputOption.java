@@ -12,7 +12,7 @@ public final class OutputOption {
       names = {"-o", "--output"},
       paramLabel = "FORMAT",
       defaultValue = "table",
-      description = "For people or for programs: ${COMPLETION-CANDIDATES} (default: table).")
+      description = "The output format: ${COMPLETION-CANDIDATES} (default: table).")
   private OutputFormat format = OutputFormat.TABLE;
 
   /** Takes the option where picocli does not. */
