@@ -151,7 +151,6 @@ final class NodeStarter {
     opened.first(http::close);
     IntegrityMonitor integrity = integrity(storage, consensus, api.stateHashes());
     opened.first(integrity::close);
-    CredentialRefresh.measure(tls, metrics.registry());
     CredentialRefresh certificates =
         CredentialRefresh.start(
             config, identity, tls, consensus.membership().roster(), storage.alarms(), faults);
@@ -170,6 +169,7 @@ final class NodeStarter {
 
   private HttpListener http(ServerContext context, ApiServer api, NodeMetrics metrics)
       throws IOException {
+    CredentialRefresh.measure(context.tls(), metrics.registry());
     return listening(
         "http.listen",
         config.http().listen(),
