@@ -178,6 +178,16 @@ groups:
           description: It has less room than storage.reserve. New data are refused when it leads, or when no majority has room.
           runbook: docs/operations/troubleshoot.md#low-disk-space
 
+      - alert: SteleBackupOld
+        expr: time() - max(max_over_time(stele_backup_last_success_timestamp_seconds[1d])) > 26 * 3600
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: No full backup has succeeded for 26 hours
+          description: No node knows of a recent backup by 'stele snapshot save' or 'stele snapshot publish'.
+          runbook: docs/operations/backup.md#monitor-backups
+
       - alert: SteleLeasesExpire
         expr: sum(rate(stele_leases_lost_total{reason="EXPIRED"}[5m])) > 1
         for: 5m

@@ -18,6 +18,7 @@ import dev.stele.cli.auth.TokenCommands;
 import dev.stele.cli.auth.TokenCommands.TokenCreateCommand;
 import dev.stele.cli.auth.TokenCommands.TokenDeleteCommand;
 import dev.stele.cli.auth.TokenCommands.TokenRotateCommand;
+import dev.stele.cli.auth.TokenListCommand;
 import dev.stele.cli.command.AppliedCommand;
 import dev.stele.cli.command.CertCommand;
 import dev.stele.cli.command.CertCommand.CertAuthorityCommand;
@@ -266,6 +267,7 @@ public final class Cli {
         .addSubcommand(
             new CommandLine(new TokenCommands())
                 .addSubcommand(new TokenCreateCommand(terminal))
+                .addSubcommand(new TokenListCommand(terminal))
                 .addSubcommand(new TokenRotateCommand(terminal))
                 .addSubcommand(new TokenDeleteCommand(terminal)))
         .addSubcommand(new DenyCommand(terminal))

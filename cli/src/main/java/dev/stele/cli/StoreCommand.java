@@ -152,13 +152,15 @@ public abstract class StoreCommand implements Callable<Integer> {
     }
 
     /**
-     * Opens a client of the cluster that {@code option} chooses. No other option may choose one.
+     * Opens a client of the cluster that {@code option} chooses. Only {@code --endpoints} may be
+     * given beside it.
      */
     public StoreClient openInstead(Terminal terminal, String option, Target target) {
-      if (endpoints != null || context != null || tls.files(terminal).isPresent()) {
-        throw CliException.badInput(option, "goes without --endpoints, --context and --cert");
+      if (context != null || tls.files(terminal).isPresent()) {
+        throw CliException.badInput(option, "cannot be combined with --context, --ca or --cert");
       }
-      return open(terminal, target);
+      return open(
+          terminal, endpoints == null ? target : new Target(endpoints, null, option, target.tls()));
     }
 
     private StoreClient open(Terminal terminal, Target target) {

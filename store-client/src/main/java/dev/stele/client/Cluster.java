@@ -13,6 +13,16 @@ public interface Cluster {
   /** Asks who this client is to the cluster: the name that roles are granted to. */
   CompletableFuture<CallerName> whoAmI();
 
+  /**
+   * Tells the nodes that a full backup has just been stored, which resets the metric {@code
+   * stele_backup_age_seconds}. {@code stele snapshot save} and {@code publish} do this themselves.
+   * Needs the role {@code backup} or {@code admin}. Nodes of earlier releases refuse it with {@link
+   * dev.stele.client.error.InvalidRequestException}.
+   */
+  default CompletableFuture<Void> reportBackup() {
+    return CompletableFuture.failedFuture(new UnsupportedOperationException("reportBackup"));
+  }
+
   /** Compares the states of all nodes at one index of the Raft log. They must be equal. */
   CompletableFuture<StateComparison> compareStates();
 

@@ -2,12 +2,12 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.ClientFiles;
-import dev.stele.cli.Contexts.Target;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Table.Printable;
 import dev.stele.client.CallerName;
 import dev.stele.client.Fact;
 import dev.stele.client.ListOptions;
@@ -19,14 +19,11 @@ import dev.stele.client.error.RefusedException;
 import dev.stele.server.boot.config.ConfigLoader;
 import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
 import dev.stele.server.boot.config.StoreConfig;
-import dev.stele.server.boot.config.StoreConfig.Tls;
-import java.nio.file.Files;
+import dev.stele.server.core.model.Limits.FeatureLevels;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -38,7 +35,7 @@ import picocli.CommandLine.Option;
     description = {
       "A role has rules: 'read desired/' or 'write desired/prod/'. A grant gives roles to callers,"
           + " by the names in their certificates or tokens. The role admin may do everything, and"
-          + " only it sees and changes permissions.",
+          + " only it changes permissions. The role backup may take full backups.",
       "NAME is a whole name, as spiffe://prod/client/alice or token:ci, or the alice of 'stele cert"
           + " client alice'. A last * stands for any end, and 'anonymous' for callers without a"
           + " name."
@@ -47,17 +44,15 @@ import picocli.CommandLine.Option;
 public final class AuthCommand {
   /** What the commands have in common. */
   abstract static class Part extends StoreCommand {
-    private static final String AS_NODE = "--as-node";
-
     /** How often a change is tried while others change the same facts. */
     private static final int TRIES = 10;
 
     @Option(
-        names = AS_NODE,
+        names = NodeTarget.OPTION,
         paramLabel = "FILE",
         description =
             "Act as the node with this server.yaml, with its certificate and key: for the first"
-                + " grant, and when no admin is left.")
+                + " grant, and when no admin is left. --endpoints replaces the addresses in it.")
     private @Nullable Path node;
 
     Part(Terminal terminal) {
@@ -68,29 +63,20 @@ public final class AuthCommand {
     protected final StoreClient open(StoreOptions options) {
       return node == null
           ? super.open(options)
-          : options.openInstead(terminal(), AS_NODE, asNode(terminal().resolve(node)));
+          : options.openInstead(terminal(), NodeTarget.OPTION, NodeTarget.of(config(node)));
     }
 
-    private Target asNode(Path file) {
-      if (!Files.isReadable(file)) {
-        throw CliException.badInput(AS_NODE, "can't read " + file);
-      }
-      StoreConfig config =
-          ConfigLoader.load(
-                  ConfigSources.none().withFile(file).withEnvironment(terminal().environment()))
-              .config();
-      Tls tls = config.tls();
-      if (tls.cert().isEmpty()) {
-        throw CliException.badInput(
-            AS_NODE, file + " has no tls.cert, and callers are known by certificates");
-      }
-      String endpoints =
-          config.cluster().nodes().stream()
-              .map(each -> each.api().toString())
-              .collect(Collectors.joining(","));
-      ClientFiles files =
-          new ClientFiles(Path.of(tls.ca()), Path.of(tls.cert()), Path.of(tls.key()), null);
-      return new Target(endpoints, null, AS_NODE, Optional.of(files));
+    private StoreConfig config(Path file) {
+      Path readable =
+          FileArguments.readable(terminal(), NodeTarget.OPTION, file, FileArguments.SMALL_BYTES);
+      // The secret is not needed here, and is often known to the node's process only.
+      return ConfigLoader.load(
+              ConfigSources.none()
+                  .withFile(readable)
+                  .withEnvironment(terminal().environment())
+                  .withOverrides(
+                      List.of("cluster.secret-file=", "cluster.secret=unused-by-this-command")))
+          .config();
     }
 
     @Override
@@ -107,10 +93,39 @@ public final class AuthCommand {
 
     abstract int work(StoreClient client) throws Exception;
 
+    final void warn(String text) {
+      terminal().err().println("stele: " + Printable.of(text));
+    }
+
     static AuthFacts read(StoreClient client) throws Exception {
+      int level = featureLevel(client);
+      if (level < FeatureLevels.PERMISSIONS) {
+        throw levelTooLow("permissions need", FeatureLevels.PERMISSIONS, level);
+      }
       List<Fact<List<String>>> facts = new ArrayList<>();
       await(client.facts().forEach(AuthFacts.KIND, "", ListOptions.defaults(), facts::add));
-      return new AuthFacts(facts);
+      return new AuthFacts(facts, level);
+    }
+
+    private static int featureLevel(StoreClient client) throws Exception {
+      try {
+        return await(client.cluster().status()).featureLevel();
+      } catch (ForbiddenException refused) {
+        // Reading the permissions is refused next, with the more relevant message.
+        return FeatureLevels.PERMISSIONS;
+      }
+    }
+
+    static CliException levelTooLow(String what, int needed, int level) {
+      return new CliException(
+          Reason.UNSAFE_CHANGE,
+          what
+              + " feature level "
+              + needed
+              + ", but the cluster is at level "
+              + level
+              + ": upgrade all nodes, then run 'stele cluster level --raise'",
+          null);
     }
 
     /**
@@ -137,12 +152,6 @@ public final class AuthCommand {
         if (refused instanceof ForbiddenException
             && String.valueOf(refused.getMessage()).contains(" may not ")) {
           throw refused;
-        }
-        if (refused.reason() == Reason.UNKNOWN_KIND) {
-          throw new CliException(
-              Reason.UNSAFE_CHANGE,
-              "permissions begin with feature level 3: see 'stele cluster level'",
-              null);
         }
         throw new CliException(
             refused.reason(), facts.named(String.valueOf(refused.getMessage())), null);

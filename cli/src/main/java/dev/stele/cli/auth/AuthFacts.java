@@ -9,6 +9,8 @@ import dev.stele.client.FactKey;
 import dev.stele.client.Operation;
 import dev.stele.client.kind.BodyCodec;
 import dev.stele.client.kind.FactKind;
+import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.model.Limits.FeatureLevels;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.List;
@@ -32,6 +34,9 @@ final class AuthFacts {
   /** The role that may do everything, and that nobody defines. */
   static final String ADMIN = "admin";
 
+  /** The built-in role for full backups, unless a fact defines a role of this name. */
+  static final String BACKUP = Permissions.BACKUP;
+
   static final FactKind<List<String>> KIND = new FactKind<>("stele-auth", new Lines());
 
   /** How the store names a fact of a transaction. */
@@ -40,12 +45,30 @@ final class AuthFacts {
   private final SortedMap<String, List<String>> lines = new TreeMap<>();
   private final Map<String, Long> revisions = new TreeMap<>();
   private final Map<String, List<String>> changed = new TreeMap<>();
+  private final Map<String, String> authors = new TreeMap<>();
+  private final int featureLevel;
 
-  AuthFacts(Collection<Fact<List<String>>> facts) {
+  AuthFacts(Collection<Fact<List<String>>> facts, int featureLevel) {
+    this.featureLevel = featureLevel;
     for (Fact<List<String>> fact : facts) {
       lines.put(fact.key().name(), fact.body());
       revisions.put(fact.key().name(), fact.modRevision());
+      authors.put(fact.key().name(), fact.by());
     }
+  }
+
+  int featureLevel() {
+    return featureLevel;
+  }
+
+  /** Whether the role {@link #BACKUP} is the built-in one. */
+  boolean hasBuiltInBackup() {
+    return featureLevel >= FeatureLevels.BACKUP_ROLE && !has(ROLE + BACKUP);
+  }
+
+  /** Who wrote the fact {@code name}; empty if that is not known. */
+  String author(String name) {
+    return authors.getOrDefault(name, "");
   }
 
   /** The lines of the fact {@code name}; none if there is no such fact. */

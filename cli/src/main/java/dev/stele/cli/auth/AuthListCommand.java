@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Terminal;
+import dev.stele.cli.auth.Denials.Denial;
 import dev.stele.cli.auth.Token.Stored;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
@@ -39,11 +40,7 @@ public final class AuthListCommand extends AuthCommand.Part {
         .keySet()
         .forEach(
             name -> callers.computeIfAbsent(CallerNames.TOKEN + name, none -> new TreeSet<>()));
-    List<String> denied =
-        facts.below(AuthFacts.DENIAL).values().stream()
-            .map(lines -> lines.get(0))
-            .sorted()
-            .toList();
+    List<Denial> denied = new Denials(facts).all();
     SortedMap<String, SortedMap<String, Integer>> limits = new Grants(facts).limits();
     if (isJson()) {
       ObjectNode document = json(facts, callers, denied);
@@ -71,11 +68,16 @@ public final class AuthListCommand extends AuthCommand.Part {
       terminal().out().print("\n" + limited.text());
     }
     if (!denied.isEmpty()) {
-      Table shut = new Table("DENIED");
-      denied.forEach(shut::row);
+      Table shut = new Table("DENIED", "OF", "BY");
+      denied.forEach(
+          denial -> shut.row(denial.subject(), orDash(denial.owner()), orDash(denial.author())));
       terminal().out().print("\n" + shut.text());
     }
     return ExitCode.OK;
+  }
+
+  private static String orDash(String text) {
+    return text.isEmpty() ? "-" : text;
   }
 
   private static String text(SortedMap<String, Integer> most) {
@@ -96,7 +98,7 @@ public final class AuthListCommand extends AuthCommand.Part {
   }
 
   private static ObjectNode json(
-      AuthFacts facts, SortedMap<String, SortedSet<String>> callers, List<String> denied) {
+      AuthFacts facts, SortedMap<String, SortedSet<String>> callers, List<Denial> denied) {
     ObjectNode document = Json.object().put("mode", ModeCommand.Mode.of(facts).toString());
     ArrayNode list = document.putArray("callers");
     callers.forEach(
@@ -108,7 +110,15 @@ public final class AuthListCommand extends AuthCommand.Part {
         });
     document.set("roles", RoleCommands.json(facts));
     ArrayNode out = document.putArray("denied");
-    denied.forEach(out::add);
+    denied.forEach(denial -> out.add(denial.subject()));
+    ArrayNode details = document.putArray("denials");
+    denied.forEach(
+        denial ->
+            details
+                .addObject()
+                .put("subject", denial.subject())
+                .put("of", denial.owner())
+                .put("by", denial.author()));
     return document;
   }
 }

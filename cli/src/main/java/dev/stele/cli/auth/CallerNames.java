@@ -2,6 +2,7 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
+import dev.stele.server.core.auth.Typos;
 import dev.stele.tls.CertificateName;
 
 /**
@@ -29,6 +30,10 @@ final class CallerNames {
 
   /** The whole name. What could be two callers is refused. */
   String whole(String name) {
+    if (Typos.hasToken(name)) {
+      throw CliException.badInput(
+          "NAME", "is an access token: write the name of its caller, token:NAME");
+    }
     if (name.contains(":") || name.equals(ANONYMOUS) || name.equals(EVERYBODY)) {
       return name;
     }

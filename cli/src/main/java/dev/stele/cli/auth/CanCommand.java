@@ -13,17 +13,20 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.auth.Rights.Verdict;
+import dev.stele.server.core.auth.Typos;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;
 import dev.stele.tls.CertificateName;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code stele auth can}. It asks the code with which the store decides. */
@@ -34,12 +37,16 @@ import picocli.CommandLine.Parameters;
     footerHeading = "%nExamples:%n",
     footer = {
       "  stele auth can alice 'write desired/prod/web'",
-      "  stele auth can token:ci 'read desired/'"
+      "  stele auth can token:ci 'read desired/'",
+      "  stele auth can jwt:k8s/bob --group ops 'write desired/'"
     })
 public final class CanCommand extends AuthCommand.Part {
   private static final String WATCHER = "watcher:";
 
-  @Parameters(index = "0", paramLabel = "NAME", description = "Such as alice or token:ci.")
+  @Parameters(
+      index = "0",
+      paramLabel = Subject.LABEL,
+      description = "Such as alice, token:ci, jwt:k8s/bob or bob.crt.")
   private String name = "";
 
   @Parameters(
@@ -48,6 +55,12 @@ public final class CanCommand extends AuthCommand.Part {
       description = "'read TARGET' or 'write TARGET', as in 'stele auth role set'.")
   private String rule = "";
 
+  @Option(
+      names = "--group",
+      paramLabel = "GROUP",
+      description = "A group that the caller's JWT names. May be repeated.")
+  private List<String> groups = List.of();
+
   /** For this terminal. */
   public CanCommand(Terminal terminal) {
     super(terminal);
@@ -55,41 +68,93 @@ public final class CanCommand extends AuthCommand.Part {
 
   @Override
   int work(StoreClient client) throws Exception {
+    Optional<Subject> certificate = Subject.ofFile(terminal(), name);
     AuthFacts facts = read(client);
-    String caller = new CallerNames(facts, await(client.cluster().whoAmI()).cluster()).whole(name);
-    Optional<String> reason = reason(facts, caller);
-    if (isJson()) {
-      print(Json.object().put("name", caller).put("allowed", reason.isPresent()));
-    } else {
-      print(
-          Printable.of(
-              reason.map(why -> "yes, " + why).orElse("no, " + caller + " may not " + rule)));
+    CallerNames names = new CallerNames(facts, await(client.cluster().whoAmI()).cluster());
+    Subject subject = certificate.orElseGet(() -> Subject.named(names.whole(name)));
+    Answer answer = answer(facts, principal(facts, subject));
+    if (answer.allowed() && !subject.isCertificate()) {
+      new Denials(facts)
+          .all().stream()
+              .filter(denial -> denial.owner().equals(subject.name()))
+              .findFirst()
+              .ifPresent(
+                  denial ->
+                      warn("this does not hold for " + denial.subject() + ", which is denied"));
     }
-    return reason.isPresent() ? ExitCode.OK : ExitCode.REFUSED;
+    if (isJson()) {
+      print(
+          Json.object()
+              .put("name", subject.name())
+              .put("allowed", answer.allowed())
+              .put("reason", answer.why()));
+    } else {
+      print(Printable.of((answer.allowed() ? "yes, " : "no, ") + answer.why()));
+    }
+    return answer.allowed() ? ExitCode.OK : ExitCode.REFUSED;
   }
 
-  /** Why the caller may do it; empty if it may not. */
-  private Optional<String> reason(AuthFacts facts, String caller) {
+  private record Answer(boolean allowed, String why) {}
+
+  private Answer answer(AuthFacts facts, Principal caller) {
     Permissions none = Permissions.NONE.after(fact(AuthFacts.MODE, List.of("enforce")));
-    for (String path : List.of(AuthFacts.ROLE, AuthFacts.TOKEN, AuthFacts.DENIAL)) {
+    for (String path :
+        List.of(AuthFacts.ROLE, AuthFacts.TOKEN, Permissions.ISSUER, AuthFacts.DENIAL)) {
       for (Map.Entry<String, List<String>> fact : facts.below(path).entrySet()) {
         none = none.after(fact(path + fact.getKey(), fact.getValue()));
       }
     }
-    Principal principal = principal(facts, caller);
-    if (verdict(none.of(principal)) == Verdict.ALLOWED) {
-      return Optional.of("as a node");
+    if (verdict(none.of(caller)) == Verdict.ALLOWED) {
+      return new Answer(true, "as a node");
+    }
+    Optional<String> unknown = unknown(facts, caller.name());
+    if (unknown.isPresent()) {
+      return new Answer(false, unknown.get());
     }
     for (Map.Entry<String, SortedSet<String>> granted : new Grants(facts).byName().entrySet()) {
       for (String role : granted.getValue()) {
         List<String> grant = List.of("name " + granted.getKey(), "role " + role);
-        Permissions one = none.after(fact(AuthFacts.GRANT + role, grant));
-        if (verdict(one.of(principal)) == Verdict.ALLOWED) {
-          return Optional.of("by the role " + role + " of " + granted.getKey());
+        Permissions one = none.after(fact(AuthFacts.GRANT + "one", grant));
+        if (verdict(one.of(caller).at(facts.featureLevel())) == Verdict.ALLOWED) {
+          return new Answer(true, "by the role " + role + " of " + granted.getKey());
         }
       }
     }
-    return Optional.empty();
+    boolean mayHaveGroups =
+        caller.name().startsWith(Principal.JWT)
+            && groups.isEmpty()
+            && new Grants(facts)
+                .byName().keySet().stream()
+                    .anyMatch(to -> to.startsWith(issuerPrefix(caller.name()) + "@"));
+    String hint = mayHaveGroups ? ", unless one of its groups may: name them with --group" : "";
+    return new Answer(false, none.of(caller).explain(caller.name() + " may not " + rule + hint));
+  }
+
+  /** Why no caller can prove to have this name. */
+  private static Optional<String> unknown(AuthFacts facts, String caller) {
+    if (caller.startsWith(Principal.JWT)) {
+      String issuer = caller.substring(Principal.JWT.length()).split("/", -1)[0];
+      return facts.has(Permissions.ISSUER + issuer) && caller.contains("/")
+          ? Optional.empty()
+          : Optional.of(caller + " is not jwt:ISSUER/SUBJECT with an issuer that exists");
+    }
+    return caller.startsWith(CallerNames.TOKEN) && validHash(facts, caller).isEmpty()
+        ? Optional.of(caller + " does not exist or has expired")
+        : Optional.empty();
+  }
+
+  /** {@code jwt:ISSUER/}. */
+  private static String issuerPrefix(String caller) {
+    return caller.substring(0, caller.indexOf('/') + 1);
+  }
+
+  private static Optional<String> validHash(AuthFacts facts, String caller) {
+    long now = Instant.now().toEpochMilli();
+    return facts.lines(AuthFacts.TOKEN + caller.substring(CallerNames.TOKEN.length())).stream()
+        .map(Stored::read)
+        .filter(hash -> hash.isValidAt(now))
+        .map(Stored::sha256)
+        .reduce((older, newer) -> newer);
   }
 
   private static Fact fact(String name, List<String> lines) {
@@ -102,17 +167,32 @@ public final class CanCommand extends AuthCommand.Part {
         Optional.empty());
   }
 
-  private static Principal principal(AuthFacts facts, String caller) {
+  /** The caller with a credential that is valid now. */
+  private Principal principal(AuthFacts facts, Subject subject) {
+    String caller = subject.name();
+    if (caller.startsWith(Principal.JWT)) {
+      List<String> names =
+          groups.stream()
+              .map(
+                  group ->
+                      group.startsWith(Principal.JWT) ? group : issuerPrefix(caller) + "@" + group)
+              .toList();
+      return new Principal(caller, Principal.Kind.CLIENT, "", names, Instant.now().toEpochMilli());
+    }
+    if (!groups.isEmpty()) {
+      throw CliException.badInput(
+          "--group", "is for callers with a JWT, and " + caller + " has none");
+    }
     if (caller.equals(CallerNames.ANONYMOUS)) {
       return Principal.ANONYMOUS;
     }
-    List<String> hashes =
-        caller.startsWith(CallerNames.TOKEN)
-            ? facts.lines(AuthFacts.TOKEN + caller.substring(CallerNames.TOKEN.length()))
-            : List.of();
-    String credential = hashes.isEmpty() ? "" : Stored.read(hashes.get(0)).sha256();
+    if (caller.startsWith(CallerNames.TOKEN)) {
+      return new Principal(caller, Principal.Kind.CLIENT, validHash(facts, caller).orElse(""));
+    }
     boolean isNode = new CertificateName(caller).isNode();
-    return new Principal(caller, isNode ? Principal.Kind.NODE : Principal.Kind.CLIENT, credential);
+    return new Principal(
+            caller, isNode ? Principal.Kind.NODE : Principal.Kind.CLIENT, subject.certificate())
+        .withPublicKey(subject.publicKey());
   }
 
   private Verdict verdict(Rights rights) {
@@ -126,6 +206,10 @@ public final class CanCommand extends AuthCommand.Part {
   }
 
   private static Verdict verdict(Rights rights, Access access, String target) {
+    Optional<String> typo = Typos.inTarget(target);
+    if (typo.isPresent()) {
+      throw CliException.badInput("RULE", typo.get());
+    }
     if (target.equals("cluster")) {
       return rights.cluster(access);
     }

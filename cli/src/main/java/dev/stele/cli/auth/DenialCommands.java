@@ -4,17 +4,14 @@ package dev.stele.cli.auth;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Terminal;
+import dev.stele.cli.auth.Denials.Denial;
 import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Table.Printable;
 import dev.stele.client.CallerName;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
-import dev.stele.tls.CertificateName;
-import dev.stele.tls.CertificateProblem;
-import dev.stele.tls.PemFiles;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.List;
-import java.util.UUID;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -24,11 +21,9 @@ public final class DenialCommands {
 
   /** What the two have in common. */
   private abstract static class Part extends AuthCommand.Part {
-    private static final String CERTIFICATE = "sha256:";
-
     @Parameters(
-        paramLabel = "NAME|FILE.crt",
-        description = "A caller, or one certificate: whoever has its key.")
+        paramLabel = Subject.LABEL,
+        description = "A caller, or a certificate: that means every certificate for its key.")
     private String who = "";
 
     Part(Terminal terminal) {
@@ -37,54 +32,46 @@ public final class DenialCommands {
 
     @Override
     final int work(StoreClient client) throws Exception {
+      Optional<Subject> certificate = Subject.ofFile(terminal(), who);
       CallerName caller = await(client.cluster().whoAmI());
-      String certificate =
-          who.endsWith(".crt") || who.endsWith(".pem") ? CERTIFICATE + fingerprint() : "";
-      String subject =
+      Subject subject =
           change(
               client,
               facts -> {
-                String found =
-                    certificate.isEmpty()
-                        ? new CallerNames(facts, caller.cluster()).whole(who)
-                        : certificate;
-                if (denies() && found.equals(caller.name())) {
-                  throw CliException.badInput("NAME", found + " is you");
+                Subject found =
+                    certificate.orElseGet(
+                        () -> Subject.named(new CallerNames(facts, caller.cluster()).whole(who)));
+                if (denies() && found.equals(Subject.named(caller.name()))) {
+                  throw CliException.badInput("NAME", found.name() + " is you");
                 }
                 change(facts, found);
                 return found;
               });
+      String line = subject.lines().get(0);
       if (isJson()) {
-        print(Json.object().put("subject", subject).put("denied", denies()));
+        print(
+            Json.object().put("subject", line).put("denied", denies()).put("name", subject.name()));
       } else {
-        print(subject + (denies() ? " is denied" : " is not denied any more"));
+        String whose =
+            subject.isCertificate()
+                ? ": the certificate of " + subject.name() + ", and every other one for its key"
+                : "";
+        print(Printable.of(line + (denies() ? " is denied" : " is not denied any more") + whose));
       }
       return ExitCode.OK;
     }
 
-    private String fingerprint() throws CertificateProblem {
-      Path file = terminal().resolve(Path.of(who));
-      return CertificateName.fingerprint(PemFiles.certificates(file).get(0));
-    }
-
     abstract boolean denies();
 
-    abstract void change(AuthFacts facts, String subject);
-
-    /** The names of the facts that deny {@code subject}. */
-    static List<String> denials(AuthFacts facts, String subject) {
-      return facts.below(AuthFacts.DENIAL).entrySet().stream()
-          .filter(denial -> denial.getValue().contains(subject))
-          .map(denial -> AuthFacts.DENIAL + denial.getKey())
-          .toList();
-    }
+    abstract void change(AuthFacts facts, Subject subject);
   }
 
   /** {@code stele auth deny}. */
   @Command(
       name = "deny",
-      header = "Shut a caller out, whatever roles it has.",
-      description = "For a key that others may have, or somebody who must stop now.",
+      header = "Shut a caller out, in every mode and whatever roles it has.",
+      description =
+          "Its streams end and its connections are closed. For a stolen key, install a new certificate first, then deny the old one: its owner reconnects.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele auth deny alice", "  stele auth deny stolen.crt"})
   public static final class DenyCommand extends Part {
@@ -99,11 +86,12 @@ public final class DenialCommands {
     }
 
     @Override
-    void change(AuthFacts facts, String subject) {
-      if (denials(facts, subject).isEmpty()) {
-        // A caller's name may hold what a key can't.
-        UUID key = UUID.nameUUIDFromBytes(subject.getBytes(StandardCharsets.UTF_8));
-        facts.put(AuthFacts.DENIAL + key, List.of(subject));
+    void change(AuthFacts facts, Subject subject) {
+      new Denials(facts).add(subject);
+      String name = subject.name();
+      if (name.startsWith(CallerNames.TOKEN)
+          && !facts.has(AuthFacts.TOKEN + name.substring(CallerNames.TOKEN.length()))) {
+        warn("there is no " + name + "; 'stele auth token list' shows the tokens");
       }
     }
   }
@@ -116,9 +104,6 @@ public final class DenialCommands {
       footerHeading = "%nExamples:%n",
       footer = {"  stele auth allow alice", "  stele auth allow found.crt"})
   public static final class AllowCommand extends Part {
-    /** The store denies a node's name when it removes the node. */
-    private static final String REMOVED_NODE = AuthFacts.DENIAL + "node-";
-
     /** For this terminal. */
     public AllowCommand(Terminal terminal) {
       super(terminal);
@@ -130,16 +115,30 @@ public final class DenialCommands {
     }
 
     @Override
-    void change(AuthFacts facts, String subject) {
-      List<String> denials = denials(facts, subject);
-      if (denials.isEmpty()) {
-        throw new CliException(Reason.NOT_FOUND, subject + " is not denied", "NAME");
-      }
-      if (denials.stream().anyMatch(denial -> denial.startsWith(REMOVED_NODE))) {
+    void change(AuthFacts facts, Subject subject) {
+      Denials denials = new Denials(facts);
+      List<Denial> lifted = denials.of(subject);
+      if (lifted.stream().anyMatch(Denial::isOfRemovedNode)) {
         throw CliException.badInput(
-            "NAME", subject + " was removed from the cluster, and stays denied for good");
+            "NAME", subject.name() + " was removed from the cluster, and stays denied permanently");
       }
-      denials.forEach(denial -> facts.put(denial, List.of()));
+      lifted.forEach(denial -> facts.put(denial.fact(), List.of()));
+      Optional<String> other =
+          denials.all().stream()
+              .filter(denial -> denial.owner().equals(subject.name()))
+              .findFirst()
+              .map(
+                  denial ->
+                      "another denial of it is lifted by: stele auth allow '"
+                          + denial.subject()
+                          + "'");
+      if (lifted.isEmpty()) {
+        throw new CliException(
+            Reason.NOT_FOUND,
+            subject.lines().get(0) + " is not denied" + other.map(text -> "; " + text).orElse(""),
+            "NAME");
+      }
+      other.ifPresent(this::warn);
     }
   }
 }

@@ -9,9 +9,11 @@ import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table.Printable;
 import dev.stele.client.StoreClient;
+import dev.stele.server.core.model.Limits.FeatureLevels;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import picocli.CommandLine.Command;
@@ -49,6 +51,7 @@ public final class GrantCommands {
               client,
               facts -> {
                 check(facts, roles);
+                warning(facts, roles).ifPresent(this::warn);
                 CallerNames callers = new CallerNames(facts, cluster);
                 List<Outcome> all = new ArrayList<>();
                 for (String name : names.stream().map(callers::whole).distinct().toList()) {
@@ -75,6 +78,10 @@ public final class GrantCommands {
     }
 
     void check(AuthFacts facts, Set<String> wanted) {}
+
+    Optional<String> warning(AuthFacts facts, Set<String> roles) {
+      return Optional.empty();
+    }
 
     abstract Outcome change(Grants grants, String role, String name);
   }
@@ -106,7 +113,14 @@ public final class GrantCommands {
     void check(AuthFacts facts, Set<String> wanted) {
       Set<String> known = new TreeSet<>(facts.below(AuthFacts.ROLE).keySet());
       known.add(AuthFacts.ADMIN);
+      if (facts.hasBuiltInBackup()) {
+        known.add(AuthFacts.BACKUP);
+      }
       for (String role : wanted) {
+        if (role.equals(AuthFacts.BACKUP) && !known.contains(role)) {
+          throw levelTooLow(
+              "the built-in role backup needs", FeatureLevels.BACKUP_ROLE, facts.featureLevel());
+        }
         if (!known.contains(role)) {
           throw CliException.badInput(
               "ROLE",
@@ -117,6 +131,13 @@ public final class GrantCommands {
                   + "); 'stele auth role set' makes one");
         }
       }
+    }
+
+    @Override
+    Optional<String> warning(AuthFacts facts, Set<String> roles) {
+      return roles.contains(AuthFacts.BACKUP) && !facts.hasBuiltInBackup()
+          ? Optional.of(RoleCommands.OWN_BACKUP)
+          : Optional.empty();
     }
 
     @Override

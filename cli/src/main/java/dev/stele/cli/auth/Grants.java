@@ -56,23 +56,69 @@ final class Grants {
     return line.startsWith(NAME) || line.startsWith(ROLE);
   }
 
-  /** Takes the role from {@code name}. Returns whether it had it under just this name. */
+  /**
+   * Takes the role from {@code name}, and leaves its other roles and its limits as they are.
+   * Returns whether it had the role under just this name.
+   */
   boolean take(String role, String name) {
     List<String> places = places(role, name);
     for (String place : places) {
-      List<String> lines = new ArrayList<>(facts.lines(place));
-      List<String> others = new ArrayList<>(values(ROLE, lines));
-      others.removeIf(other -> other.equals(role));
-      if (!others.isEmpty() && values(NAME, lines).size() == 1) {
-        lines.removeIf(line -> line.equals(ROLE + role));
-        facts.put(place, lines);
-        continue;
+      List<String> lines = facts.lines(place);
+      List<String> rest =
+          lines.stream()
+              .filter(line -> !line.startsWith(NAME) && !line.equals(ROLE + role))
+              .toList();
+      if (values(NAME, lines).stream().allMatch(name::equals)) {
+        remove(place, ROLE + role);
+      } else {
+        remove(place, NAME + name);
+        if (!rest.isEmpty()) {
+          addBeside(place, rest, name);
+        }
       }
-      lines.removeIf(line -> line.equals(NAME + name));
-      facts.put(place, values(NAME, lines).isEmpty() ? List.of() : lines);
-      others.forEach(other -> give(other, name));
     }
     return !places.isEmpty();
+  }
+
+  /**
+   * Adds {@code name} to a grant with exactly these roles and limits, named after {@code place}.
+   */
+  private void addBeside(String place, List<String> rest, String name) {
+    for (int next = 2; ; next++) {
+      String other = place + "." + next;
+      List<String> lines = new ArrayList<>(facts.has(other) ? facts.lines(other) : rest);
+      boolean same = lines.stream().filter(line -> !line.startsWith(NAME)).toList().equals(rest);
+      if (same && lines.size() < Limits.GRANT_MAX_LINES) {
+        lines.add(NAME + name);
+        facts.put(other, lines);
+        return;
+      }
+    }
+  }
+
+  /** Takes the role from all names. They keep their limits. */
+  void dropRole(String role) {
+    facts
+        .below(AuthFacts.GRANT)
+        .keySet()
+        .forEach(own -> remove(AuthFacts.GRANT + own, ROLE + role));
+  }
+
+  /** Takes all roles and limits from {@code name}. */
+  void dropName(String name) {
+    facts
+        .below(AuthFacts.GRANT)
+        .keySet()
+        .forEach(own -> remove(AuthFacts.GRANT + own, NAME + name));
+  }
+
+  /** Removes a line, and the whole grant if it then names nobody or gives nothing. */
+  private void remove(String place, String line) {
+    List<String> lines = new ArrayList<>(facts.lines(place));
+    if (lines.removeIf(line::equals)) {
+      int names = values(NAME, lines).size();
+      facts.put(place, names == 0 || names == lines.size() ? List.of() : lines);
+    }
   }
 
   /** The facts that give {@code name} the role under just this name. */

@@ -8,10 +8,15 @@ import dev.stele.cli.ExitCode;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
+import dev.stele.client.ListOptions;
+import dev.stele.client.Page;
+import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
+import dev.stele.client.error.SteleException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -21,7 +26,13 @@ import picocli.CommandLine.Parameters;
     header = "The roles, and what each allows.",
     synopsisSubcommandLabel = "COMMAND")
 public final class RoleCommands {
+  /** For a cluster that defines a role with the name of the built-in one. */
+  static final String OWN_BACKUP =
+      "this cluster's own role backup replaces the built-in one, and cannot take a full backup in"
+          + " mode enforce; 'stele auth role delete backup' deletes it with its grants";
+
   private static final String EVERYTHING = "everything";
+  private static final String FULL_BACKUPS = "full backups";
 
   /** {@code stele auth role set}. */
   @Command(
@@ -63,12 +74,41 @@ public final class RoleCommands {
                 facts.put(AuthFacts.ROLE + role, rules);
                 return absent;
               });
+      if (role.equals(AuthFacts.BACKUP)) {
+        warn(OWN_BACKUP);
+      }
+      for (String rule : rules) {
+        doubt(client, rule).ifPresent(this::warn);
+      }
       if (isJson()) {
         print(json(role, rules));
       } else {
         print("role " + role + (isNew ? " made" : " changed"));
       }
       return ExitCode.OK;
+    }
+
+    /** Why the valid {@code rule} probably covers less than its author thinks. */
+    private static Optional<String> doubt(StoreClient client, String rule) throws Exception {
+      String target = rule.substring(rule.indexOf(' ') + 1);
+      if (target.indexOf('/') < 1 || target.startsWith("watcher:")) {
+        return Optional.empty();
+      }
+      boolean isPrefix = target.endsWith("/");
+      Selector below = Selector.prefix(isPrefix ? target : target + "/");
+      try {
+        Page<byte[]> page =
+            await(client.facts().raw().list(below, ListOptions.defaults().limit(1)));
+        return isPrefix || page.facts().isEmpty()
+            ? Optional.empty()
+            : Optional.of(
+                "'" + rule + "' covers this one key; '" + rule + "/' covers the keys below it");
+      } catch (SteleException failed) {
+        // The role is set, whatever becomes of this hint.
+        return failed.reason() == Reason.UNKNOWN_KIND
+            ? Optional.of("'" + rule + "' names a kind that does not exist; see 'stele kind list'")
+            : Optional.empty();
+      }
     }
   }
 
@@ -94,6 +134,9 @@ public final class RoleCommands {
           change(
               client,
               facts -> {
+                if (role.equals(AuthFacts.BACKUP) && facts.hasBuiltInBackup()) {
+                  throw CliException.badInput("ROLE", "the role backup is built in");
+                }
                 if (!facts.has(AuthFacts.ROLE + role)) {
                   throw new CliException(Reason.NOT_FOUND, "there is no role " + role, "ROLE");
                 }
@@ -105,7 +148,7 @@ public final class RoleCommands {
                         .filter(granted -> granted.getValue().contains(role))
                         .map(Map.Entry::getKey)
                         .toList();
-                names.forEach(name -> grants.take(role, name));
+                grants.dropRole(role);
                 return names.size();
               });
       if (isJson()) {
@@ -145,6 +188,9 @@ public final class RoleCommands {
 
   static Table table(AuthFacts facts) {
     Table table = new Table("ROLE", "ALLOWS").row(AuthFacts.ADMIN, EVERYTHING);
+    if (facts.hasBuiltInBackup()) {
+      table.row(AuthFacts.BACKUP, FULL_BACKUPS);
+    }
     facts.below(AuthFacts.ROLE).forEach((role, rules) -> table.row(role, String.join(", ", rules)));
     return table;
   }
@@ -152,6 +198,9 @@ public final class RoleCommands {
   static ArrayNode json(AuthFacts facts) {
     ArrayNode roles = Json.object().putArray("roles");
     roles.add(json(AuthFacts.ADMIN, List.of(EVERYTHING)));
+    if (facts.hasBuiltInBackup()) {
+      roles.add(json(AuthFacts.BACKUP, List.of(FULL_BACKUPS)));
+    }
     facts.below(AuthFacts.ROLE).forEach((role, rules) -> roles.add(json(role, rules)));
     return roles;
   }

@@ -50,7 +50,9 @@ record Token(String text) {
     static Stored read(String line) {
       String[] parts = line.substring(SHA256.length()).split(UNTIL, 2);
       return new Stored(
-          parts[0], parts.length == 1 ? Optional.empty() : Optional.of(Long.parseLong(parts[1])));
+          parts[0],
+          // The store reads 0 as never.
+          Optional.of(parts.length == 1 ? 0 : Long.parseLong(parts[1])).filter(until -> until > 0));
     }
 
     String line() {

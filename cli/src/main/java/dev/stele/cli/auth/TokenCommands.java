@@ -259,7 +259,7 @@ public final class TokenCommands {
                 // Else the next token of this name would have them.
                 Grants grants = new Grants(facts);
                 SortedSet<String> had = grants.byName().getOrDefault(caller(), new TreeSet<>());
-                had.forEach(role -> grants.take(role, caller()));
+                grants.dropName(caller());
                 return had;
               });
       if (isJson()) {

@@ -14,6 +14,7 @@ import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Table;
 import dev.stele.cli.output.Table.ProgressLine;
 import dev.stele.client.StoreClient;
+import dev.stele.client.error.InvalidRequestException;
 import dev.stele.client.snapshot.Saved;
 import dev.stele.client.snapshot.SnapshotSaver;
 import dev.stele.snapshot.SnapshotHeader;
@@ -30,8 +31,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -43,6 +46,22 @@ import picocli.CommandLine.Parameters;
     header = "Back up the store, restore it, publish what it holds.",
     synopsisSubcommandLabel = "COMMAND")
 public final class SnapshotCommand {
+  /** Resets the age of the last backup at the nodes. The backup is good even if this fails. */
+  static void reportBackup(StoreClient client, Terminal terminal) {
+    try {
+      client.cluster().reportBackup().join();
+    } catch (CompletionException failed) {
+      Throwable why = Objects.requireNonNullElse(failed.getCause(), failed);
+      // A node of an earlier release has no such metric.
+      if (!(why instanceof InvalidRequestException)) {
+        terminal
+            .err()
+            .println(
+                "stele: the backup is complete, but stele_backup_age_seconds was not reset: "
+                    + why.getMessage());
+      }
+    }
+  }
 
   /** {@code stele snapshot save}. */
   @Command(
@@ -88,6 +107,9 @@ public final class SnapshotCommand {
     @Override
     protected int run(StoreClient client) {
       Saved saved = save(client, terminal().resolve(file));
+      if (kinds.isEmpty() && !local) {
+        reportBackup(client, terminal());
+      }
       PrintStream report = FileArguments.reports(terminal(), file);
       if (isJson()) {
         Path written = FileArguments.isStandardOutput(file) ? file : terminal().resolve(file);

@@ -183,9 +183,16 @@ public final class SnapshotPublishCommand extends StoreCommand {
                 lock,
                 Objects.requireNonNull(plan),
                 file.path(),
-                new PublisherEvents(terminal(), isJson(), name));
+                new PublisherEvents(terminal(), isJson(), name)
+                    .andThen(event -> report(client, event)));
         return once ? publishOnce(publisher, name) : publishOn(publisher);
       }
+    }
+  }
+
+  private void report(StoreClient client, PublisherEvent event) {
+    if (event instanceof Published && kinds.isEmpty()) {
+      SnapshotCommand.reportBackup(client, terminal());
     }
   }
 

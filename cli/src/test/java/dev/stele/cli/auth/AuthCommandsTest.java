@@ -2,11 +2,17 @@
 package dev.stele.cli.auth;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import com.nimbusds.jose.jwk.Curve;
+import com.nimbusds.jose.jwk.gen.ECKeyGenerator;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseOptions;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
+import dev.stele.client.Watch;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.ConfigLoader;
 import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
@@ -20,6 +26,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -137,7 +145,7 @@ final class AuthCommandsTest {
     assertThat(did("alice", "auth mode")).isEqualTo("open\n");
     assertThat(run("alice", "auth mode enforce").err()).contains("nothing was observed before");
     refused("bob", "put desired/prod/web --replicas 2", BOB + " has no role");
-    refused("bob", "auth whoami", BOB + " has no role", "stele auth grant");
+    assertThat(did("bob", "auth whoami")).isEqualTo(BOB + "\n");
     String[] nobody = {"get", "a/b", "--endpoints=" + node.apiAddress(), "--ca=ca.crt"};
     assertThat(cli.run(nobody).err()).contains("anonymous", "--cert or --token-file");
 
@@ -162,6 +170,7 @@ final class AuthCommandsTest {
 
             ROLE    ALLOWS
             admin   everything
+            backup  full backups
             deploy  read desired/, write desired/prod/
             """);
 
@@ -176,13 +185,22 @@ final class AuthCommandsTest {
     did(NODE, "auth grant admin alice bob");
     assertThat(did("alice", "auth deny bob")).isEqualTo(BOB + " is denied\n");
     refused("bob", "put desired/a --replicas 1", BOB + " is denied", "stele auth allow");
-    assertThat(did("alice", "auth list")).contains("\nDENIED\n" + BOB + "\n");
+    assertThat(did("alice", "auth list"))
+        .containsPattern("\nDENIED +OF +BY\n" + BOB + " +" + BOB + " +" + ALICE + "\n");
     refused("alice", "auth deny alice", ALICE + " is you");
     did("alice", "auth allow bob");
     assertThat(did("bob", "auth list")).doesNotContain("DENIED");
 
     assertThat(did("alice", "auth deny bob.crt")).startsWith("sha256:");
     refused("bob", "auth list", "the certificate of " + BOB + " is denied");
+    assertThat(did("alice", "auth list"))
+        .containsPattern("\nkey-sha256:\\p{XDigit}{64} +" + BOB + " +" + ALICE)
+        .containsPattern("\nsha256:\\p{XDigit}{64} +" + BOB + " +" + ALICE);
+    assertThat(run("alice", "auth can bob.crt 'read /'").out()).startsWith("no, the certificate");
+    refused("alice", "auth allow bob", "stele auth allow 'key-sha256:");
+    refused("alice", "auth deny alice.crt", "would deny " + ALICE);
+    refused("alice", "auth deny bob.key", "bob.key");
+    refused("alice", "auth deny ca.crt", "remove it from tls.ca");
     did("alice", "auth allow bob.crt");
     refused("alice", "auth allow bob", BOB + " is not denied");
   }
@@ -206,6 +224,12 @@ final class AuthCommandsTest {
     assertThat(did("alice", "get stele-auth/token/ci --raw").lines())
         .hasSize(2)
         .allMatch(line -> line.matches("sha256 [0-9a-f]{64} until \\d+"));
+
+    assertThat(did("alice", "auth token list"))
+        .containsPattern("\ntoken:ci +valid +admin +20\\S+ +20\\S+\n");
+    assertThat(did("alice", "auth token list -o json"))
+        .startsWith(
+            "{\"tokens\":[{\"name\":\"token:ci\",\"state\":\"valid\",\"roles\":[\"admin\"]");
 
     assertThat(did("alice", "auth token delete ci"))
         .isEqualTo("token:ci is deleted, with its roles: admin\n");
@@ -232,8 +256,8 @@ final class AuthCommandsTest {
         .isEqualTo(
             "{\"mode\":\"open\",\"callers\":[{\"name\":\""
                 + ALICE
-                + "\",\"roles\":[\"admin\"]}],\"roles\":[{\"role\":\"admin\",\"rules\":[\"everything\"]},{\"role\":\"deploy\",\"rules\":[\"read"
-                + " /\"]}],\"denied\":[],\"limits\":[]}\n");
+                + "\",\"roles\":[\"admin\"]}],\"roles\":[{\"role\":\"admin\",\"rules\":[\"everything\"]},{\"role\":\"backup\",\"rules\":[\"full backups\"]},{\"role\":\"deploy\",\"rules\":[\"read"
+                + " /\"]}],\"denied\":[],\"denials\":[],\"limits\":[]}\n");
   }
 
   @Test
@@ -245,7 +269,7 @@ final class AuthCommandsTest {
     refused("alice", "auth list", "may not");
     did(NODE, "auth grant admin bob");
     assertThat(did("bob", "auth list")).startsWith("mode enforce");
-    refused(NODE, "auth list --context x", "goes without --endpoints");
+    refused(NODE, "auth list --context x", "cannot be combined with --context");
   }
 
   @Test
@@ -261,6 +285,130 @@ final class AuthCommandsTest {
       String others = "spiffe://other/client/";
       FirstGrants.make(client, others + "alice", others + "bob", true);
       assertThat(did("alice", "auth list")).contains(ALICE, others + "alice", others + "bob");
+    }
+  }
+
+  @Test
+  void aNodeMakesTheFirstAdminWithoutTheSecretAndAtTheHostOfItsCertificate() throws IOException {
+    Files.writeString(
+        folder.resolve("other.yaml"),
+        Files.readString(folder.resolve("server.yaml"))
+            .replace("secret: \"0123456789abcdef\"", "join: true")
+            .replace("api: \"127.0.0.1", "api: \"localhost"));
+    Result made =
+        cli.run("auth", "grant", "admin", "alice", "--as-node=other.yaml", "--timeout=60s");
+    assertThat(made).isEqualTo(new Result(0, ALICE + " now has the role admin\n", ""));
+    did(NODE, "auth list --endpoints " + node.apiAddress());
+  }
+
+  @Test
+  void backupsGoOnUntilRulesAreEnforcedAndThenTakeTheRoleBackup() throws IOException {
+    did(NODE, "auth grant admin alice");
+    Path last = folder.resolve("data").resolve("last-backup");
+    Files.deleteIfExists(last);
+    did("bob", "snapshot save some.snapshot --kind desired");
+    assertThat(last).doesNotExist();
+    did("bob", "snapshot save open.snapshot");
+    assertThat(last).exists();
+
+    did("alice", "auth mode enforce");
+    did("alice", "auth role set reader 'read /' 'read cluster'");
+    did("alice", "auth grant reader bob");
+    refused("bob", "snapshot save refused.snapshot", "'stele auth grant backup NAME'");
+    did("alice", "auth revoke reader bob");
+    did("alice", "auth grant backup bob");
+    Files.delete(last);
+    assertThat(run("bob", "snapshot publish backups --once").err()).isEmpty();
+    assertThat(last).exists();
+    refused("bob", "put desired/a --replicas 1", "may not write");
+    refused("bob", "auth grant admin bob", "takes the role admin");
+  }
+
+  @Test
+  void aRestoreRefusesNodesThatTheSnapshotDenies() throws IOException {
+    did(NODE, "auth grant admin alice");
+    did("alice", "auth deny spiffe://prod/node/n7");
+    did("alice", "snapshot save denied.snapshot");
+    refused("alice", "cluster add n7 --api 127.0.0.1:1 --raft 127.0.0.1:2", "n7 is denied");
+    Files.writeString(
+        folder.resolve("n7.yaml"),
+        Files.readString(folder.resolve("server.yaml")).replace("id: n0", "id: n7"));
+    Result result =
+        cli.run("snapshot", "restore", "denied.snapshot", "--config=n7.yaml", "--data=n7");
+    assertThat(result.code()).isEqualTo(2);
+    assertThat(result.err()).contains("denies the node ids n7", "new ids");
+    assertThat(folder.resolve("n7")).doesNotExist();
+  }
+
+  @Test
+  void whatCannotMeanWhatItSaysIsRefusedOrQuestioned() throws IOException {
+    did(NODE, "auth grant admin alice");
+    refused("alice", "auth role set r 'read desired/prod/*'", "write 'desired/prod/'");
+    refused("alice", "auth role set a,b 'read /'", "comma");
+    refused("alice", "auth can bob 'read desired/*'", "write 'desired/'");
+    refused("alice", "auth deny stele_" + "x".repeat(43), "is an access token");
+    Files.writeString(folder.resolve("bare"), "name bob\nrole admin");
+    refused("alice", "put stele-auth/grant/g --file bare", "line 1 names no caller");
+    did("alice", "put desired/stage/web --replicas 1");
+    assertThat(run("alice", "auth role set r 'read desired/stage' 'read desird/'").err())
+        .contains("'read desired/stage/' covers the keys below", "'read desird/' names a kind");
+  }
+
+  @Test
+  void canKnowsCallersWithJwtsAndTheirGroups() throws Exception {
+    did(NODE, "auth grant admin alice jwt:k8s/x jwt:k8s/@ops");
+    assertThat(run("alice", "auth can jwt:k8s/x 'read /'").out()).contains("issuer that exists");
+    String key = new ECKeyGenerator(Curve.P_256).generate().toPublicJWK().toJSONString();
+    String issuer = "iss https://id.example\naud stele\nkey ";
+    Files.writeString(folder.resolve("issuer"), issuer + "{\"use\":\"enc\"," + key.substring(1));
+    refused("alice", "put stele-auth/issuer/k8s --file issuer", "no key that may verify a JWT");
+    Files.writeString(folder.resolve("issuer"), issuer + key);
+    did("alice", "put stele-auth/issuer/k8s --file issuer");
+    did("alice", "auth can jwt:k8s/x 'read /'");
+    assertThat(run("alice", "auth can jwt:k8s/y 'read /'").out())
+        .startsWith("no")
+        .contains("--group");
+    assertThat(did("alice", "auth can jwt:k8s/y --group ops 'read /'")).contains("jwt:k8s/@ops");
+  }
+
+  @Test
+  void aClientKeepsItsLeaseAndWatchWhenItsOldCertificateIsDeniedAtOnce() throws Exception {
+    did(NODE, "auth grant admin alice carol");
+    did("alice", "auth mode enforce");
+    cli.run("cert", "client", "carol", "--dir", folder.toString());
+    Files.copy(folder.resolve("carol.crt"), folder.resolve("stolen.crt"));
+    Queue<String> seen = new ConcurrentLinkedQueue<>();
+    try (StoreClient carol =
+        StoreClient.builder()
+            .endpoints(node.apiAddress().toString())
+            .requestTimeout(Duration.ofSeconds(60))
+            .tls(folder.resolve("ca.crt"), folder.resolve("carol.crt"), folder.resolve("carol.key"))
+            .build()) {
+      LeaseHandle lease =
+          carol.leases().acquire("job", LeaseOptions.ttl(Duration.ofSeconds(9))).join();
+      Watch watch =
+          carol
+              .watch(Selector.prefix("desired/carol/"))
+              .fromInitialState()
+              .start(batch -> batch.events().forEach(event -> seen.add(event.key().toString())));
+      did("alice", "put desired/carol/before --replicas 1");
+      await().atMost(Duration.ofSeconds(30)).until(() -> seen.contains("desired/carol/before"));
+      cli.run("cert", "client", "carol", "--replace", "--dir", folder.toString());
+      did("alice", "auth deny stolen.crt");
+
+      assertThat(carol.facts().deleteAll(Selector.prefix("config/none/")).join()).isNotNull();
+      did("alice", "put desired/carol/after --replicas 1");
+      await().atMost(Duration.ofSeconds(30)).until(() -> seen.contains("desired/carol/after"));
+      watch.close();
+      Duration[] left = {lease.remaining()};
+      await("a renewal")
+          .atMost(Duration.ofSeconds(30))
+          .until(
+              () -> {
+                Duration before = left[0];
+                left[0] = lease.remaining();
+                return left[0].compareTo(before) > 0;
+              });
     }
   }
 

@@ -24,7 +24,8 @@ final class CallerNamesTest {
                   1,
                   1,
                   1,
-                  Optional.empty())));
+                  Optional.empty())),
+          4);
 
   private final CallerNames names = new CallerNames(FACTS, "prod");
 

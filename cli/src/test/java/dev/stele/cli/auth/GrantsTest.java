@@ -22,7 +22,7 @@ final class GrantsTest {
     lines.forEach(
         (name, body) ->
             all.add(new Fact<>(FactKey.of(AuthFacts.KIND, name), body, 1, 7, 1, Optional.empty())));
-    return new AuthFacts(all);
+    return new AuthFacts(all, 4);
   }
 
   @Test
@@ -69,6 +69,34 @@ final class GrantsTest {
             Map.of(
                 ALICE, new TreeSet<>(List.of("admin", "read")),
                 BOB, new TreeSet<>(List.of("deploy", "read"))));
+  }
+
+  @Test
+  void takingARoleNeverChangesALimit() {
+    Map<String, List<String>> stored =
+        Map.of(
+            "grant/robots",
+            List.of("name " + ALICE, "name " + BOB, "role read", "role deploy", "limit writes 100"),
+            "grant/read",
+            List.of("role read", "name token:big", "limit writes 9000"),
+            "grant/solo",
+            List.of("role deploy", "name token:solo", "limit watches 3"));
+    for (List<String> roles : List.of(List.of("read", "deploy"), List.of("deploy", "read"))) {
+      Grants grants = new Grants(facts(stored));
+      var limits = grants.limits();
+      for (String role : roles) {
+        for (String name : List.of(ALICE, "token:solo", BOB)) {
+          grants.take(role, name);
+          assertThat(grants.byName().get(name)).doesNotContain(role);
+          assertThat(grants.limits()).isEqualTo(limits);
+        }
+      }
+      grants.dropRole("read");
+      assertThat(grants.isGiven("read")).isFalse();
+      assertThat(grants.limits()).isEqualTo(limits);
+      grants.dropName("token:solo");
+      assertThat(grants.byName()).doesNotContainKey("token:solo");
+    }
   }
 
   @Test

@@ -24,6 +24,7 @@ import dev.stele.client.controller.ControllerBuilder;
 import dev.stele.client.controller.ElectorBuilder;
 import dev.stele.client.controller.Outbox;
 import dev.stele.client.controller.WorkersBuilder;
+import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.informer.InformerBuilder;
 import dev.stele.client.internal.call.ConnectionCheck;
 import dev.stele.client.internal.call.RpcClient;
@@ -66,9 +67,12 @@ import dev.stele.proto.v1.ChangeResponse;
 import dev.stele.proto.v1.CompactRequest;
 import dev.stele.proto.v1.HashRequest;
 import dev.stele.proto.v1.HelloRequest;
+import dev.stele.proto.v1.HelloResponse;
 import dev.stele.proto.v1.PromoteNodeRequest;
 import dev.stele.proto.v1.RaiseLevelRequest;
 import dev.stele.proto.v1.RemoveNodeRequest;
+import dev.stele.proto.v1.ReportBackupRequest;
+import dev.stele.proto.v1.ReportBackupResponse;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.TransferLeadershipRequest;
@@ -248,9 +252,32 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
 
   @Override
   public CompletableFuture<CallerName> whoAmI() {
+    CompletableFuture<CallerName> hello = name(ClusterMethods.HELLO);
+    // Hello needs a role. Nodes of earlier releases lack the other method, so its refusal stays.
+    return hello.exceptionallyCompose(
+        refused ->
+            refused instanceof ForbiddenException
+                ? name(ClusterMethods.WHO_AM_I).exceptionallyCompose(again -> hello)
+                : hello);
+  }
+
+  @Override
+  public CompletableFuture<Void> reportBackup() {
+    CompletableFuture<ReportBackupResponse> reported =
+        rpcClient.call(
+            new RpcCall<>(
+                ClusterMethods.REPORT_BACKUP,
+                Route.ANY,
+                false,
+                header -> ReportBackupRequest.newBuilder().setHeader(header).build(),
+                (header, answer) -> answer));
+    return reported.thenAccept(answer -> {});
+  }
+
+  private CompletableFuture<CallerName> name(RpcMethod<HelloRequest, HelloResponse> method) {
     return rpcClient.call(
         new RpcCall<>(
-            ClusterMethods.HELLO,
+            method,
             Route.ANY,
             false,
             header -> HelloRequest.newBuilder().setHeader(header).build(),

@@ -10,6 +10,7 @@ import dev.stele.client.ResponseInfo;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.CompactedException;
+import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.SteleException;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
@@ -42,7 +43,7 @@ public final class SnapshotSaver {
 
   private static final String PRODUCER = "stele";
 
-  /** Only administrators read these, and lists of everything leave them out. */
+  /** Lists of everything leave them out. */
   private static final Selector PERMISSIONS = Selector.prefix("stele-auth/");
 
   private static final byte[] PERMISSIONS_END = "stele-auth0".getBytes(StandardCharsets.UTF_8);
@@ -71,7 +72,7 @@ public final class SnapshotSaver {
 
   /**
    * Saves all kinds. Only such a snapshot can be restored. Where there are permissions, they are in
-   * it, and the caller needs the role {@code admin}.
+   * it, and the caller needs the role {@code backup} or {@code admin} in mode {@code enforce}.
    */
   public static SnapshotSaver of(StoreClient store) {
     return new SnapshotSaver(store, ReadMode.linearizable(), List.of(), facts -> {}, Instant::now);
@@ -130,6 +131,24 @@ public final class SnapshotSaver {
    * @throws SteleException if the store cannot be read, or compacted its history meanwhile
    */
   public Saved save(OutputStream out) throws IOException {
+    try {
+      return copy(out);
+    } catch (ForbiddenException refused) {
+      String message = String.valueOf(refused.getMessage());
+      if (!kinds.isEmpty() || !message.contains(" may not ")) {
+        throw refused;
+      }
+      throw new ForbiddenException(
+          refused.reason(),
+          message
+              + ": a full backup needs the built-in role backup ('stele auth grant backup NAME') or"
+              + " admin",
+          null,
+          refused);
+    }
+  }
+
+  private Saved copy(OutputStream out) throws IOException {
     List<Selector> parts = parts();
     Page<byte[]> first = await(page(parts.get(0), ListOptions.defaults().mode(mode)));
     // Asked after the first page: there can be no permission at its revision that this misses.

@@ -204,6 +204,11 @@ public final class WriteAdmission {
 
   /** The error message for an unknown kind. */
   public static String unknownKind(String kind, String field) {
+    if (kind.equals(KindNames.AUTH)) {
+      // Declaring this kind would block the level that it needs.
+      return "%s is of kind %s, and permissions need feature level 3; `stele cluster level --raise` raises the level"
+          .formatted(field, kind);
+    }
     return "%s is of kind %s, which is not known; `stele kind set %s --type json` declares it"
         .formatted(field, kind, kind);
   }

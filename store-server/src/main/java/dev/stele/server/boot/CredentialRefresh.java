@@ -6,12 +6,14 @@ import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.common.WorkerThread;
+import dev.stele.server.core.auth.Principal;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Alarms.Alarm;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Membership.Nodes;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.port.StateStore;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.TlsContext;
 import io.micrometer.core.instrument.Gauge;
@@ -35,6 +37,9 @@ import org.slf4j.LoggerFactory;
  */
 final class CredentialRefresh implements AutoCloseable {
 
+  /** How often the permissions are compared, which may deny the node's certificate. */
+  private static final Duration TICK = Duration.ofSeconds(1);
+
   private static final Duration TRY_TIMEOUT = Duration.ofSeconds(1);
   private static final Logger log = LoggerFactory.getLogger(CredentialRefresh.class);
 
@@ -44,7 +49,10 @@ final class CredentialRefresh implements AutoCloseable {
   private final NodeTls tls;
   private final Nodes cluster;
   private final Alarms alarms;
+  private final StateStore store;
   private final Optional<WorkerThread> thread;
+  private long ticks;
+  private long authRevision;
 
   private CredentialRefresh(
       StoreConfig config,
@@ -52,7 +60,9 @@ final class CredentialRefresh implements AutoCloseable {
       NodeTls tls,
       Nodes cluster,
       Alarms alarms,
+      StateStore store,
       FaultPolicy faults) {
+    this.store = store;
     this.selfId = config.node().id();
     this.identity = identity;
     this.secretFile = secretFile(config);
@@ -125,9 +135,10 @@ final class CredentialRefresh implements AutoCloseable {
       NodeTls tls,
       Nodes cluster,
       Alarms alarms,
+      StateStore store,
       FaultPolicy faults) {
     CredentialRefresh refresh =
-        new CredentialRefresh(config, identity, tls, cluster, alarms, faults);
+        new CredentialRefresh(config, identity, tls, cluster, alarms, store, faults);
     refresh.thread.ifPresent(WorkerThread::start);
     return refresh;
   }
@@ -154,9 +165,36 @@ final class CredentialRefresh implements AutoCloseable {
   }
 
   private long refresh() {
-    secretFile.ifPresent(this::refreshSecrets);
-    tls.context().ifPresent(this::refreshCertificates);
-    return TlsContext.REFRESH_EVERY.toNanos();
+    boolean isDue = ticks++ % TlsContext.REFRESH_EVERY.dividedBy(TICK) == 0;
+    if (isDue) {
+      secretFile.ifPresent(this::refreshSecrets);
+    }
+    // Operators deny the old certificate right after they have installed the new one.
+    long revision = store.meta().authRevision();
+    if (isDue || revision != authRevision) {
+      authRevision = revision;
+      tls.context().ifPresent(this::refreshCertificates);
+    }
+    if (isDue && tls.mode() == Mode.ALLOW) {
+      tls.context().ifPresent(this::probe);
+    }
+    return TICK.toNanos();
+  }
+
+  /** Why the other nodes refuse this one. */
+  private Optional<String> denial(TlsContext own) {
+    if (authRevision == 0) {
+      return Optional.empty();
+    }
+    try (StateStore.Snapshot snapshot = store.snapshot()) {
+      return own.own()
+          .map(
+              self ->
+                  new Principal(self.name().uri(), Principal.Kind.NODE, self.fingerprint())
+                      .withPublicKey(self.keyFingerprint()))
+          .flatMap(snapshot.permissions()::denial)
+          .map(why -> "the other nodes refuse this one, because " + why);
+    }
   }
 
   private void refreshSecrets(SecretFile file) {
@@ -174,14 +212,16 @@ final class CredentialRefresh implements AutoCloseable {
     if (own.refresh()) {
       log.atInfo().addKeyValue("node", selfId).log("new certificates are in use");
     }
-    own.alarm()
+    denial(own)
+        .or(own::alarm)
         .ifPresentOrElse(
             why -> alarms.raise(Alarm.CERTIFICATE, why), () -> alarms.clear(Alarm.CERTIFICATE));
-    if (tls.mode() == Mode.ALLOW) {
-      cluster.nodes().stream()
-          .filter(node -> !node.id().equals(selfId))
-          .forEach(node -> tryTls(own, node));
-    }
+  }
+
+  private void probe(TlsContext own) {
+    cluster.nodes().stream()
+        .filter(node -> !node.id().equals(selfId))
+        .forEach(node -> tryTls(own, node));
   }
 
   private void tryTls(TlsContext own, NodeAddress node) {

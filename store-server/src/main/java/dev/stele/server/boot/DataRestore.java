@@ -189,6 +189,7 @@ public final class DataRestore {
     }
     Restored restored =
         backup.restore(DataParts.STORE.in(root), PartSettings.storage(config.storage()), progress);
+    RestoredDenials.requireNone(restored.permissions(), config);
     steps.accept(Step.STORE);
     String cluster = config.cluster().name();
     String group = RaftDirectory.restored(cluster, backup.identity(), restored.summary().sha256());

@@ -11,6 +11,7 @@ import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.common.ChangeQueue;
+import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.CheckpointDownloader.CopyTarget;
 import dev.stele.server.consensus.ConsensusNode;
@@ -53,6 +54,7 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -153,7 +155,13 @@ final class NodeStarter {
     opened.first(integrity::close);
     CredentialRefresh certificates =
         CredentialRefresh.start(
-            config, identity, tls, consensus.membership().roster(), storage.alarms(), faults);
+            config,
+            identity,
+            tls,
+            consensus.membership().roster(),
+            storage.alarms(),
+            store,
+            faults);
     return new NodeComponents(
         storage,
         consensus,
@@ -324,6 +332,10 @@ final class NodeStarter {
         identity,
         tls,
         accesses,
+        new LastBackup(
+            Optional.of(config.node().dataDir().resolve(LastBackup.FILE)),
+            Clock.systemUTC(),
+            storage.metrics().registry()),
         options.ticker(),
         storage.metrics().registry(),
         BuildVersion.text(),

@@ -74,8 +74,9 @@ final class ClusterBootstrap {
       return;
     }
     ClusterIdentity identity = new ClusterIdentity(UUID.randomUUID().toString(), 0);
-    FormCluster form =
-        new FormCluster(identity, settings.maxFeatureLevel(), kinds(), settings.authMode());
+    // A store without the fact is open, and has no permissions for backups to carry.
+    String mode = settings.authMode().equals("open") ? "" : settings.authMode();
+    FormCluster form = new FormCluster(identity, settings.maxFeatureLevel(), kinds(), mode);
     CompletableFuture<Proposal> unused =
         log.propose(form, ticker.nanos() + ATTEMPT.toNanos())
             .whenComplete(

@@ -150,7 +150,12 @@ public final class SnapshotRestore implements AutoCloseable {
       long leases = LeaseEnds.endAll(store);
       LogPosition applied = store.flush();
       return new Restored(
-          reader.summary().orElseThrow(), leases, applied, store.meta(), authMode(store.latest()));
+          reader.summary().orElseThrow(),
+          leases,
+          applied,
+          store.meta(),
+          authMode(store.latest()),
+          store.latest().permissions());
     }
   }
 
@@ -204,7 +209,8 @@ public final class SnapshotRestore implements AutoCloseable {
       long leases,
       LogPosition applied,
       StoreMeta meta,
-      Optional<String> authMode) {}
+      Optional<String> authMode,
+      Permissions permissions) {}
 
   /**
    * A snapshot is undamaged but can't be restored. It contains only some kinds, needs rules that

@@ -32,6 +32,7 @@ import dev.stele.server.wire.route.ResponseMessages.ResponseHeaders;
 import dev.stele.server.wire.route.ServerContext;
 import dev.stele.server.wire.route.WriteRouter;
 import dev.stele.server.wire.service.AwaitApplied;
+import dev.stele.server.wire.service.BackupReports;
 import dev.stele.server.wire.service.CheckpointSender;
 import dev.stele.server.wire.service.ClaimsService;
 import dev.stele.server.wire.service.ClusterService;
@@ -128,7 +129,7 @@ final class GrpcServices implements AutoCloseable {
     return List.of(
         facts(runtime, facts),
         pipeline(runtime, new PipelineService(facts, runtime, times, pipelines)),
-        maintenance(runtime, facts),
+        maintenance(runtime, facts, new BackupReports(leader, reads.rights(), readers)),
         cluster(runtime, new ClusterService(leader, writes, statuses)),
         peer(runtime, new PeerService(context, statuses, watchers)),
         watch(runtime, new WatchService(context, headers, watchLimiter), applied),
@@ -163,9 +164,11 @@ final class GrpcServices implements AutoCloseable {
         .build();
   }
 
-  private static ServerServiceDefinition maintenance(CallRuntime runtime, FactsService facts) {
+  private static ServerServiceDefinition maintenance(
+      CallRuntime runtime, FactsService facts, BackupReports backups) {
     return new ServiceBuilder(MaintenanceGrpc.getServiceDescriptor(), runtime)
         .add(MaintenanceGrpc.getCompactMethod(), Access.WRITE, facts::compact)
+        .add(MaintenanceGrpc.getReportBackupMethod(), Access.READ, backups::report)
         .build();
   }
 
@@ -173,6 +176,7 @@ final class GrpcServices implements AutoCloseable {
     return new ServiceBuilder(ClusterGrpc.getServiceDescriptor(), runtime)
         .add(ClusterGrpc.getStatusMethod(), Access.READ, cluster::status)
         .add(ClusterGrpc.getHelloMethod(), Access.READ, cluster::hello)
+        .add(ClusterGrpc.getWhoAmIMethod(), Access.READ, cluster::whoAmI)
         .add(ClusterGrpc.getHashMethod(), Access.READ, cluster::hash)
         .add(ClusterGrpc.getAddNodeMethod(), Access.WRITE, cluster::addNode)
         .add(ClusterGrpc.getPromoteNodeMethod(), Access.WRITE, cluster::promoteNode)

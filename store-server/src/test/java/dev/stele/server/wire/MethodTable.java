@@ -49,6 +49,7 @@ import dev.stele.proto.v1.ReleaseClaimRequest;
 import dev.stele.proto.v1.ReleaseLeaseRequest;
 import dev.stele.proto.v1.RemoveNodeRequest;
 import dev.stele.proto.v1.RenewLeaseRequest;
+import dev.stele.proto.v1.ReportBackupRequest;
 import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.TakeoverClaimRequest;
 import dev.stele.proto.v1.TransferLeadershipRequest;
@@ -94,6 +95,17 @@ final class MethodTable {
         Identity.DENIED,
         Identity.NODE,
         Identity.EXACT),
+    NOT_TO_BE_SHUT_OUT(
+        Identity.STRANGER,
+        Identity.WITHOUT_GRANT,
+        Identity.READER,
+        Identity.WRITER_ELSEWHERE,
+        Identity.OPERATOR,
+        Identity.ADMIN,
+        Identity.REVOKED,
+        Identity.NODE,
+        Identity.EXACT),
+    TO_BACK_UP(Identity.ADMIN, Identity.NODE),
     ANY_ROLE(
         Identity.READER,
         Identity.WRITER_ELSEWHERE,
@@ -363,13 +375,23 @@ final class MethodTable {
         Needs.ANY_ROLE,
         List.of("read desired/unrelated"),
         HelloRequest::newBuilder);
+    row(
+        ClusterGrpc.getWhoAmIMethod(),
+        Needs.NOT_TO_BE_SHUT_OUT,
+        List.of(),
+        HelloRequest::newBuilder);
+    row(
+        MaintenanceGrpc.getReportBackupMethod(),
+        Needs.TO_BACK_UP,
+        List.of(),
+        ReportBackupRequest::newBuilder);
     row(ClusterGrpc.getStatusMethod(), Needs.TO_OPERATE, read, StatusRequest::newBuilder);
     row(ClusterGrpc.getHashMethod(), Needs.TO_OPERATE, read, HashRequest::newBuilder);
     row(
         ClusterGrpc.getAddNodeMethod(),
         Needs.TO_OPERATE,
         write,
-        () -> AddNodeRequest.newBuilder().setId("n7").setApi("h:7430").setRaft("h:7431"));
+        () -> AddNodeRequest.newBuilder().setId("n8").setApi("h:7430").setRaft("h:7431"));
     row(
         ClusterGrpc.getPromoteNodeMethod(),
         Needs.TO_OPERATE,

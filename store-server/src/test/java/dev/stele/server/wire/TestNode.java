@@ -4,6 +4,7 @@ package dev.stele.server.wire;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.admission.MemberReports.ReportSettings;
 import dev.stele.server.common.AccessGuard;
+import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
@@ -38,6 +39,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -143,6 +145,7 @@ final class TestNode implements AutoCloseable {
             new PeerIdentity(id, SECRET),
             tls,
             accesses,
+            new LastBackup(Optional.empty(), Clock.systemUTC(), new SimpleMeterRegistry()),
             nanos::get,
             meters,
             "1.2.3",

@@ -60,6 +60,8 @@ import dev.stele.proto.v1.ReleaseLeaseResponse;
 import dev.stele.proto.v1.RemoveNodeRequest;
 import dev.stele.proto.v1.RenewLeaseRequest;
 import dev.stele.proto.v1.RenewLeaseResponse;
+import dev.stele.proto.v1.ReportBackupRequest;
+import dev.stele.proto.v1.ReportBackupResponse;
 import dev.stele.proto.v1.ReportMembersRequest;
 import dev.stele.proto.v1.ReportMembersResponse;
 import dev.stele.proto.v1.RequestHeader;
@@ -252,6 +254,11 @@ public record RpcMethod<Q, A>(
   public static final class ClusterMethods {
     public static final RpcMethod<HelloRequest, HelloResponse> HELLO =
         new RpcMethod<>(ClusterGrpc.getHelloMethod(), HelloResponse::getHeader, false);
+    public static final RpcMethod<HelloRequest, HelloResponse> WHO_AM_I =
+        new RpcMethod<>(ClusterGrpc.getWhoAmIMethod(), HelloResponse::getHeader, false);
+    public static final RpcMethod<ReportBackupRequest, ReportBackupResponse> REPORT_BACKUP =
+        new RpcMethod<>(
+            MaintenanceGrpc.getReportBackupMethod(), ReportBackupResponse::getHeader, false);
     public static final RpcMethod<StatusRequest, StatusResponse> STATUS =
         new RpcMethod<>(ClusterGrpc.getStatusMethod(), StatusResponse::getHeader, false);
     public static final RpcMethod<HashRequest, HashResponse> HASH =

@@ -411,6 +411,8 @@ public final class AuthInterceptor implements ServerInterceptor {
 
     private static final List<MethodDescriptor<?, ?>> BY_REQUEST =
         List.of(
+            ClusterGrpc.getWhoAmIMethod(),
+            MaintenanceGrpc.getReportBackupMethod(),
             FactsGrpc.getPutMethod(),
             FactsGrpc.getDeleteMethod(),
             FactsGrpc.getTxnMethod(),

@@ -201,6 +201,13 @@ public final class PeerClient implements AutoCloseable {
     return forwarded.outcome;
   }
 
+  /** Makes a client's call at {@code node} too. The future completes however that ends. */
+  public <R extends Message> CompletableFuture<Void> repeat(
+      Call call, MethodDescriptor<?, R> method, NodeAddress node) {
+    reconnect(node);
+    return forward(call, method, node).thenAccept(outcome -> {});
+  }
+
   /** Starts a stream of lease renewals to {@code leader}, under this node's identity. */
   public ClientCall<KeepAliveRequest, KeepAliveResponse> keepAlive(
       NodeAddress leader, ClientCall.Listener<KeepAliveResponse> listener) {

@@ -3,6 +3,7 @@ package dev.stele.server.wire.route;
 
 import dev.stele.server.admission.MemberReports.ReportSettings;
 import dev.stele.server.common.AccessGuard;
+import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.lease.LeaseRequests;
@@ -65,6 +66,7 @@ public record ServerContext(
     PeerIdentity identity,
     NodeTls tls,
     AccessGuard accesses,
+    LastBackup lastBackup,
     Ticker ticker,
     MeterRegistry meters,
     String version,

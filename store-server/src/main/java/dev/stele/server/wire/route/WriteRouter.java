@@ -198,11 +198,12 @@ public final class WriteRouter {
 
     /** Why the caller may not do this. The log has the last word; this keeps refusals out of it. */
     private Optional<Verdict> refusedToCaller() {
-      if (context.store().meta().authRevision() == 0) {
-        return Optional.empty();
+      Principal caller = call.caller().principal();
+      Optional<Refusal> mistyped = new PermissionWrites(context.store(), caller).refusal(command);
+      if (mistyped.isPresent() || context.store().meta().authRevision() == 0) {
+        return mistyped.map(Verdict.Refused::new);
       }
       try (StateStore.Snapshot snapshot = context.store().snapshot()) {
-        Principal caller = call.caller().principal();
         Optional<Refusal> forbidden = rights.refusal(snapshot, caller, command);
         if (forbidden.isPresent() || charged) {
           return forbidden.map(Verdict.Refused::new);

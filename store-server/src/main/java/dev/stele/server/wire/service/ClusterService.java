@@ -37,6 +37,7 @@ import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerQueries.PeerStateHashes.NodeStateHash;
+import dev.stele.server.port.StateStore;
 import dev.stele.server.wire.call.Call;
 import dev.stele.server.wire.call.CallResult;
 import dev.stele.server.wire.call.Failure;
@@ -99,6 +100,17 @@ public final class ClusterService {
     context.nodes().forEach(node -> hello.addEndpoints(node.api()));
     context.tls().context().flatMap(TlsContext::cluster).ifPresent(hello::setClusterName);
     return CallResult.now(hello.build());
+  }
+
+  /** The name of the caller, who may have no role: it learns nothing of the store. */
+  public CompletableFuture<CallResult<HelloResponse>> whoAmI(Call call, HelloRequest request) {
+    HelloResponse.Builder answer = HelloResponse.newBuilder().setCaller(call.caller().name());
+    answer
+        .getHeaderBuilder()
+        .setClusterId(request.getHeader().getClusterId())
+        .setEpoch(request.getHeader().getEpoch());
+    context.tls().context().flatMap(TlsContext::cluster).ifPresent(answer::setClusterName);
+    return CallResult.now(answer.build());
   }
 
   public CompletableFuture<CallResult<StatusResponse>> status(Call call, StatusRequest request) {
@@ -290,8 +302,25 @@ public final class ClusterService {
   }
 
   public CompletableFuture<CallResult<ChangeResponse>> addNode(Call call, AddNodeRequest request) {
-    return change(
-        call, request.getHeader(), ClusterGrpc.getAddNodeMethod(), NodeParser.add(request));
+    Membership.Change add = NodeParser.add(request);
+    Optional<String> denial = denial(add.id());
+    if (denial.isPresent()) {
+      return CallResult.now(
+          Failure.of(
+              Reason.UNSAFE_CHANGE,
+              "id",
+              denial.get() + ", so the other nodes would refuse it: give the new node another id"));
+    }
+    return change(call, request.getHeader(), ClusterGrpc.getAddNodeMethod(), add);
+  }
+
+  /** A restored cluster has forgotten which nodes were removed, but still denies their names. */
+  private Optional<String> denial(String id) {
+    Optional<CertificateName> name = context.tls().context().flatMap(tls -> tls.nameOfNode(id));
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      return name.flatMap(
+          own -> snapshot.permissions().denial(new Principal(own.uri(), Principal.Kind.NODE, "")));
+    }
   }
 
   public CompletableFuture<CallResult<ChangeResponse>> promoteNode(

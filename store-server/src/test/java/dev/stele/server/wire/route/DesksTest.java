@@ -10,6 +10,7 @@ import dev.stele.server.admission.DiskSpaceGuard;
 import dev.stele.server.admission.MemberReports.ReportSettings;
 import dev.stele.server.admission.WriteAdmission;
 import dev.stele.server.common.AccessGuard;
+import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.command.FactCommands.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
@@ -38,6 +39,7 @@ import dev.stele.server.wire.route.ResponseMessages.ResponseHeaders;
 import dev.stele.server.wire.route.ServerContext.CheckpointSetup;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -357,6 +359,7 @@ final class DesksTest {
         NodeTls.OFF,
         new AccessGuard(
             new SimpleMeterRegistry(), nanos::get, () -> standing, Duration.ofMinutes(10)),
+        new LastBackup(Optional.empty(), Clock.systemUTC(), new SimpleMeterRegistry()),
         nanos::get,
         new SimpleMeterRegistry(),
         "1",
