@@ -9,6 +9,7 @@ import org.slf4j.Marker;
 import org.slf4j.helpers.BasicMarkerFactory;
 import org.slf4j.helpers.LegacyAbstractLogger;
 import org.slf4j.helpers.MessageFormatter;
+import org.slf4j.helpers.NOPLogger;
 import org.slf4j.helpers.NOPMDCAdapter;
 import org.slf4j.spi.MDCAdapter;
 import org.slf4j.spi.SLF4JServiceProvider;
@@ -20,7 +21,11 @@ public final class NodeLogging implements SLF4JServiceProvider {
 
   @Override
   public ILoggerFactory getLoggerFactory() {
-    return name -> new ForwardingLogger(name.replace(RELOCATED, ""));
+    // Two clusters in one JVM have the same JMX names, which Ratis logs as an error. Nothing uses them.
+    return name ->
+        name.endsWith(".JmxRegister")
+            ? NOPLogger.NOP_LOGGER
+            : new ForwardingLogger(name.replace(RELOCATED, ""));
   }
 
   @Override
