@@ -30,7 +30,13 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 
 /** An application with a controller and an elector, on the packaged client and test cluster. */
-@SpringBootTest(classes = ApplicationIT.Application.class, properties = {"stele.startup-timeout=60s", "stele.request-timeout=30s", "stele.health-timeout=2s"})
+@SpringBootTest(
+    classes = ApplicationIT.Application.class,
+    properties = {
+      "stele.startup-timeout=60s",
+      "stele.request-timeout=30s",
+      "stele.health-timeout=2s"
+    })
 @AutoConfigureStele
 @ExtendWith(OutputCaptureExtension.class)
 final class ApplicationIT {

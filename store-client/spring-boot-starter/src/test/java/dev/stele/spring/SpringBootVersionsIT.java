@@ -87,7 +87,8 @@ final class SpringBootVersionsIT {
             VERSION));
     assertThat(build())
         .contains("Tests run: 2, Failures: 0, Errors: 0, Skipped: 0")
-        .doesNotContainPattern("(DEBUG|INFO|WARN|ERROR) .*(ratis|\\.server\\.(boot|consensus|wire))");
+        .doesNotContainPattern(
+            "(DEBUG|INFO|WARN|ERROR) .*(ratis|\\.server\\.(boot|consensus|wire))");
 
     int port = FreePorts.find();
     Process application =
@@ -147,7 +148,9 @@ final class SpringBootVersionsIT {
 
   private String build() throws IOException, InterruptedException {
     String own =
-        "<id>own</id><releases><checksumPolicy>ignore</checksumPolicy></releases><url>" + Path.of(System.getProperty("local.repository")).toUri() + "</url>";
+        "<id>own</id><releases><checksumPolicy>ignore</checksumPolicy></releases><url>"
+            + Path.of(System.getProperty("local.repository")).toUri()
+            + "</url>";
     // As global settings, so that the user's mirrors and proxies still apply.
     Files.writeString(
         project.resolve("settings.xml"),

@@ -21,7 +21,8 @@ public final class NodeLogging implements SLF4JServiceProvider {
 
   @Override
   public ILoggerFactory getLoggerFactory() {
-    // Two clusters in one JVM have the same JMX names, which Ratis logs as an error. Nothing uses them.
+    // Two clusters in one JVM have the same JMX names, which Ratis logs as an error. Nothing uses
+    // them.
     return name ->
         name.endsWith(".JmxRegister")
             ? NOPLogger.NOP_LOGGER
