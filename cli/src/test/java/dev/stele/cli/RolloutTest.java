@@ -17,18 +17,23 @@ import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.kind.Rollout;
 import dev.stele.client.kind.Rollout.Phase;
 import dev.stele.client.replica.Verdict;
+import dev.stele.client.rollout.HealthCheck;
 import dev.stele.client.rollout.LiveConfig;
 import dev.stele.client.rollout.Plan;
 import dev.stele.client.rollout.Plan.Late;
 import dev.stele.server.testing.LocalCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -37,6 +42,7 @@ import org.junit.jupiter.api.Test;
 /** Rollouts on a real store, with programs that take up their settings, or don't. */
 @Tag("long")
 final class RolloutTest {
+  private static final AtomicInteger THROWN = new AtomicInteger();
   private static LocalCluster cluster;
   private static StoreClient store;
   private static Controller controller;
@@ -49,14 +55,20 @@ final class RolloutTest {
   }
 
   private static Controller begin() {
-    return store
-        .rollouts()
-        .start(
-            "",
-            step ->
-                step.rollout().equals("sick") && step.ring().name().endsWith("all")
-                    ? Verdict.refuse("too many errors")
-                    : Verdict.accept());
+    return store.rollouts().start("", RolloutTest::check);
+  }
+
+  private static Verdict check(HealthCheck.Step step) throws Exception {
+    if (step.rollout().equals("hangs")) {
+      new CountDownLatch(1).await();
+    }
+    if (step.rollout().equals("throws")) {
+      THROWN.incrementAndGet();
+      throw new IOException("monitoring is down");
+    }
+    return step.rollout().equals("sick") && step.ring().name().endsWith("all")
+        ? Verdict.refuse("too many errors")
+        : Verdict.accept();
   }
 
   @AfterAll
@@ -170,6 +182,36 @@ final class RolloutTest {
       assertThat(two.get()).isEqualTo(80);
       assertThat(one.get()).isEqualTo(81);
     }
+  }
+
+  @Test
+  void aRefusalIsHeardAfterAnEarlierOne() throws Exception {
+    FactKey<ConfigDocument> ring = Keys.config("f/new");
+    try (LiveConfig<String> lax = store.config(ring, ConfigDocument::text).named("f-1").start();
+        LiveConfig<Integer> strict = program("f-2", ring)) {
+      await().until(() -> lax.refusal().isPresent() && strict.refusal().isPresent());
+      Calls.await(
+          store
+              .rollouts()
+              .begin("f", port(99_999), Plan.first(ring, 1).bake(Duration.ofSeconds(5))));
+      assertThat(awaitEnd("f", Phase.ROLLED_BACK).reason()).contains("f-2 refuses", "port 99999");
+    }
+  }
+
+  @Test
+  void aCheckThatHangsOrThrowsEndsAtTheDeadline() throws Exception {
+    for (String name : List.of("hangs", "throws")) {
+      FactKey<ConfigDocument> ring = Keys.config("g/" + name);
+      Calls.await(store.facts().put(ring, port(80)));
+      try (LiveConfig<Integer> program = program("g-" + name, ring)) {
+        program.awaitReady(Duration.ofSeconds(30));
+        Plan<ConfigDocument> plan =
+            Plan.first(ring, 1).deadline(Duration.ofSeconds(4), Plan.Late.GO_BACK);
+        Calls.await(store.rollouts().begin(name, port(81), plan));
+        assertThat(awaitEnd(name, Phase.ROLLED_BACK).reason()).contains("the health check of");
+      }
+    }
+    assertThat(THROWN.get()).as("about one call a second").isBetween(1, 10);
   }
 
   @Test

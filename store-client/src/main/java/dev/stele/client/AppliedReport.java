@@ -58,6 +58,9 @@ public record AppliedReport(
    *     none
    * @param refusal why it refused that revision
    * @param connected whether it is connected now
+   * @param lastRefused the latest revision that it refused and has not applied since; 0 if there is
+   *     none. Nodes of earlier releases report only {@code refused}
+   * @param lastRefusal why it refused that revision
    */
   public record Watcher(
       String name,
@@ -67,5 +70,20 @@ public record AppliedReport(
       long applied,
       long refused,
       String refusal,
-      boolean connected) {}
+      boolean connected,
+      long lastRefused,
+      String lastRefusal) {
+    /** A watcher with at most one refusal. */
+    public Watcher(
+        String name,
+        State state,
+        String node,
+        long incarnation,
+        long applied,
+        long refused,
+        String refusal,
+        boolean connected) {
+      this(name, state, node, incarnation, applied, refused, refusal, connected, refused, refusal);
+    }
+  }
 }

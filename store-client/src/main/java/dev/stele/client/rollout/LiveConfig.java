@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.rollout;
 
+import dev.stele.client.replica.ReplicaStatus;
 import java.time.Duration;
 import java.util.Optional;
 
@@ -48,6 +49,11 @@ public interface LiveConfig<T> extends AutoCloseable {
 
   /** Why the newest version was not taken; empty when it was, or when there is none. */
   Optional<String> refusal();
+
+  /** The age, the refusal, and why nothing new arrives if that is so. */
+  default ReplicaStatus status() {
+    throw new UnsupportedOperationException("this configuration has no status");
+  }
 
   /** Follows the document no more. The settings stay. */
   @Override

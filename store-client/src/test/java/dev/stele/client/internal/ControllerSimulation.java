@@ -3,49 +3,46 @@ package dev.stele.client.internal;
 
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
-import dev.stele.client.RetryBudget;
 import dev.stele.client.StoreClient;
 import dev.stele.client.controller.Controller;
+import dev.stele.client.controller.Controller.ControllerStatus;
 import dev.stele.client.controller.Effect;
 import dev.stele.client.controller.Elector.ElectorState;
 import dev.stele.client.controller.Next;
 import dev.stele.client.controller.Pass;
+import dev.stele.client.controller.Workers;
 import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerView;
-import dev.stele.client.internal.DefaultStoreClient.ClientSettings;
+import dev.stele.client.internal.SimulatedFaults.Right;
 import dev.stele.client.internal.controller.PlantedBug;
 import dev.stele.client.internal.controller.SimulatedParts;
-import dev.stele.client.internal.transport.EndpointConnection.BoundChannel;
 import dev.stele.client.kind.BodyCodec;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
-import io.grpc.Server;
-import io.grpc.inprocess.InProcessChannelBuilder;
-import io.grpc.inprocess.InProcessServerBuilder;
-import io.micrometer.observation.ObservationRegistry;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One schedule, all of it from a seed. Processes run the same controller, which keeps a fact {@code
  * have/x} like {@code want/x} and tells a system outside. An operator changes what is wanted, nodes
  * lag and are cut off, history is compacted, the store is restored, answers are lost, processes
- * stand still, crash and are closed. The promises of the kit are checked at each step.
+ * stand still, crash and are closed. Rights are revoked, kinds are missing, the store limits rates
+ * and is away, and callbacks throw, hang and return extreme values. Workers and rollouts run beside
+ * the controller. The promises of the kit are checked at each step, and once the faults stop, all
+ * work must get done.
  */
 final class ControllerSimulation implements AutoCloseable {
   private static final int ROUNDS = 40;
@@ -58,25 +55,28 @@ final class ControllerSimulation implements AutoCloseable {
   /** Names before this one rent a machine for each revision. */
   private static final String RENTS = "c";
 
-  private static final List<String> NODES = List.of("a:1", "b:1", "c:1");
-  private static final AtomicLong NEXT = new AtomicLong();
-
   private static final FactKind<String> WANT = new FactKind<>("want", new Careful());
   private static final FactKind<String> HAVE = Kinds.json("have");
+  private static final FactKind<String> LINK = Kinds.json("link");
+
+  /** The key whose passes never succeed. */
+  private static final String HOPELESS = "z";
 
   private final Random random;
   private final PlantedBug bug;
-  private final String prefix = "controllers-" + NEXT.incrementAndGet() + "-";
-  private final FakeScheduler time = new FakeScheduler();
   private final List<String> violations = new ArrayList<>();
+  private final SimulatedCluster cluster;
+  private final FakeScheduler time;
   private final SimulatedStore store;
-  private final List<SimulatedWatches> nodes = new ArrayList<>();
-  private final List<Server> servers = new ArrayList<>();
+  private final List<SimulatedWatches> nodes;
   private final List<Instance> processes = new ArrayList<>();
   private final Map<String, Told> outside = new HashMap<>();
   private final Set<String> rented = new HashSet<>();
+  private final Map<String, String> linked = new HashMap<>();
   private long newestTenant;
+  private int started;
   private boolean calm;
+  private boolean hopeless;
   int passes;
   int terms;
 
@@ -103,32 +103,16 @@ final class ControllerSimulation implements AutoCloseable {
   ControllerSimulation(long seed, PlantedBug bug) {
     this.random = new Random(seed);
     this.bug = bug;
-    this.store = new SimulatedStore(random, time, violations);
-    for (String name : NODES) {
-      SimulatedWatches watches = new SimulatedWatches(name, store);
-      nodes.add(watches);
-      servers.add(serve(prefix + name, watches));
-    }
+    this.cluster = new SimulatedCluster(random, violations);
+    this.time = cluster.time;
+    this.store = cluster.store;
+    this.nodes = cluster.nodes;
     store.leases.onRelease = this::checkRelease;
+    if (random.nextInt(6) == 0) {
+      store.faults.outage();
+    }
     for (int i = 0; i < PROCESSES; i++) {
       processes.add(new Instance());
-    }
-  }
-
-  private Server serve(String name, SimulatedWatches watches) {
-    SimulatedStore.Service facts = store.new Service();
-    try {
-      return InProcessServerBuilder.forName(name)
-          .directExecutor()
-          .addService(facts)
-          .addService(new FakePipeline(facts))
-          .addService(store.leases)
-          .addService(store.new Hello())
-          .addService(watches)
-          .build()
-          .start();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
     }
   }
 
@@ -142,7 +126,8 @@ final class ControllerSimulation implements AutoCloseable {
   private final class Instance {
     private final SimulatedProcess life =
         new SimulatedProcess(time, random, ControllerSimulation.this::pass);
-    private final StoreClient client = client(life);
+    private final String id = "p" + ++started;
+    private final StoreClient client = cluster.client(life, id);
     private final SimulatedParts parts = new SimulatedParts(client, life, life, life::leases, bug);
     private final Map<String, Long> mirror = new TreeMap<>();
     private final Set<String> busy = new HashSet<>();
@@ -150,11 +135,13 @@ final class ControllerSimulation implements AutoCloseable {
     private final Informer informer =
         parts.informer(client.informer().select(WANT, "").select(HAVE, ""));
     private Controller controller = begin();
+    private Workers workers = store.pool.start(life, parts);
     private long token;
     private long epoch;
     private boolean stopping;
 
     Instance() {
+      life.mayHang = () -> !calm;
       informer.listen(this::told);
       store.rollouts.start(life, client, parts, bug);
     }
@@ -164,6 +151,9 @@ final class ControllerSimulation implements AutoCloseable {
           .controller("sim")
           .of(WANT, "")
           .owns(HAVE, "")
+          .wakes(LINK, "", ControllerSimulation.this::linkedKeys)
+          .sweep(Duration.ofSeconds(7), ControllerSimulation.this::sweep)
+          .named(id)
           .effects()
           .workers(2)
           .ttl(TTL)
@@ -172,6 +162,7 @@ final class ControllerSimulation implements AutoCloseable {
 
     private void beginAgain() {
       controller = begin();
+      workers = store.pool.start(life, parts);
       stopping = false;
     }
 
@@ -192,33 +183,32 @@ final class ControllerSimulation implements AutoCloseable {
     }
   }
 
-  private StoreClient client(SimulatedProcess life) {
-    time.wallClockGoesOn(Duration.ofMillis(1));
-    return new DefaultStoreClient(
-        new ClientSettings(
-            NODES,
-            Duration.ofSeconds(5),
-            Duration.ofSeconds(1),
-            RetryBudget.standard(),
-            false,
-            true,
-            life::handOver,
-            Optional.of(life::handOver),
-            ObservationRegistry.NOOP,
-            Optional.empty()),
-        endpoint ->
-            new BoundChannel(
-                InProcessChannelBuilder.forName(prefix + endpoint)
-                    .directExecutor()
-                    .disableRetry()
-                    .intercept(new FakeDeadlines(time))
-                    .build(),
-                new FakeLoop(time)),
-        life);
+  /** A fact {@code link/x} wakes the key x. Some facts are always mishandled. */
+  private @Nullable Set<String> linkedKeys(Fact<String> link) {
+    String name = link.key().name();
+    if (name.equals("throws")) {
+      Misbehavior.fail(random);
+    }
+    return switch (name) {
+      case "null" -> null;
+      case "invalid" -> new HashSet<>(Arrays.asList(null, "\ud800"));
+      default -> Set.of(name);
+    };
   }
 
-  private Next reconcile(Instance process, Pass<String> pass) throws Exception {
+  private @Nullable Set<String> sweep() {
+    if (!calm && random.nextInt(3) == 0) {
+      Misbehavior.fail(random);
+    }
+    return calm ? null : Set.of(name(random.nextInt(NAMES)));
+  }
+
+  private @Nullable Next reconcile(Instance process, Pass<String> pass) throws Exception {
     String name = pass.key().name();
+    if (name.equals(HOPELESS)) {
+      hopeless = true;
+      Misbehavior.fail(random);
+    }
     passes++;
     begins(process, name, pass);
     try {
@@ -230,7 +220,7 @@ final class ControllerSimulation implements AutoCloseable {
         process.life.pause(TimeUnit.MILLISECONDS.toNanos(random.nextInt(8_000)));
       }
       if (!calm && random.nextInt(10) == 0) {
-        throw new IllegalStateException("the machine is away");
+        Misbehavior.fail(random);
       }
       FactKey<String> have = FactKey.of(HAVE, name);
       if (pass.fact().isEmpty()) {
@@ -245,12 +235,24 @@ final class ControllerSimulation implements AutoCloseable {
           pass.once("rent", new Rent(process, pass.view().epoch(), pass.token(), name));
         }
       }
-      return Next.done();
+      pass.view().get(FactKey.of(LINK, name)).ifPresent(link -> link(pass, link));
+      return switch (calm ? -1 : random.nextInt(20)) {
+        case 0 -> null;
+        case 1 -> Next.in(Misbehavior.FOREVER);
+        case 2 -> Next.in(Duration.ZERO);
+        default -> Next.done();
+      };
     } finally {
       if (!calm && random.nextInt(8) == 0) {
         process.life.takeInAnyCase(TimeUnit.MILLISECONDS.toNanos(random.nextInt(2_000)));
       }
       process.busy.remove(name);
+    }
+  }
+
+  private void link(Pass<String> pass, Fact<String> link) {
+    if (pass.view().epoch() == store.epoch() && store.leases.token(LEASE) == pass.token()) {
+      linked.put(link.key().name(), link.body());
     }
   }
 
@@ -394,6 +396,11 @@ final class ControllerSimulation implements AutoCloseable {
     return store.rollouts.succeeded;
   }
 
+  /** Calls of a worker. */
+  int jobs() {
+    return store.pool.jobs;
+  }
+
   /** Runs it; what broke a promise, in words. */
   List<String> run() {
     for (int round = 0; round < ROUNDS && violations.isEmpty(); round++) {
@@ -416,12 +423,22 @@ final class ControllerSimulation implements AutoCloseable {
       store.rollouts.act(oneProcess().client);
       return;
     }
-    switch (random.nextInt(24)) {
+    switch (random.nextInt(34)) {
+      case 24, 25, 26 -> store.pool.add();
+      case 27, 28 -> store.faults.inject(oneProcess().id);
+      case 29, 30 -> store.write("link/" + name, "l" + random.nextInt(100));
+      case 31 ->
+          store.write("link/" + List.of("null", "throws", "invalid").get(random.nextInt(3)), "");
+      case 32 -> {
+        store.write("want/short", "gone at once");
+        store.write("want/short", (String) null);
+      }
+      case 33 -> store.write("want/" + (random.nextBoolean() ? HOPELESS : name), "v");
       case 0, 1, 2, 3, 4, 5, 6, 7 -> store.write("want/" + name, "v" + random.nextInt(100));
       case 8, 9, 10 -> store.write("want/" + name, (String) null);
       case 11 -> store.write("want/" + name, UNREADABLE);
       case 12 -> store.write("have/" + name, "somebody was here");
-      case 13, 14 -> nodes.get(random.nextInt(NODES.size())).cutAll();
+      case 13, 14 -> nodes.get(random.nextInt(nodes.size())).cutAll();
       case 15, 16 -> {
         nodes.forEach(SimulatedWatches::cutAll);
         store.compact();
@@ -455,7 +472,8 @@ final class ControllerSimulation implements AutoCloseable {
     Instance process = oneProcess();
     if (!process.life.isStill() && !process.stopping) {
       process.stopping = true;
-      SimulatedParts.stop(process.controller)
+      CompletableFuture.allOf(
+              SimulatedParts.stop(process.controller), SimulatedParts.stop(process.workers))
           .thenRun(() -> process.life.schedule(1_000_000, process::beginAgain));
     }
   }
@@ -466,6 +484,7 @@ final class ControllerSimulation implements AutoCloseable {
       store.restore(revision - random.nextInt((int) Math.min(revision, 20)));
       // Whoever restores the store does the same to what it was told of.
       outside.clear();
+      linked.clear();
       newestTenant = 0;
       processes.forEach(this::forget);
     }
@@ -497,28 +516,67 @@ final class ControllerSimulation implements AutoCloseable {
   private void checkEnd() {
     calm = true;
     store.faultPercent = 0;
+    store.faults.heal();
     processes.forEach(process -> process.client.forgetEpoch());
     awaitAllDone();
+    store.rollouts.begin(oneProcess().client);
     for (int round = 0; round < 3 && violations.isEmpty(); round++) {
+      if (round == 1) {
+        // The other process has to take over.
+        leaders().stream().findFirst().ifPresent(one -> store.faults.revoke(one.id, Right.READ));
+      }
       for (int i = 0; i < NAMES; i++) {
         store.write("want/" + name(i), "calm" + round);
       }
+      store.pool.add();
       awaitAllDone();
+      store.faults.heal();
     }
+    if (violations.isEmpty()) {
+      checkPeace(store.revision());
+    }
+  }
+
+  private List<Instance> leaders() {
+    return processes.stream()
+        .filter(process -> process.controller.status().election().state() == ElectorState.LEADING)
+        .toList();
+  }
+
+  private void checkPeace(long written) {
     pass(TimeUnit.MINUTES.toNanos(2));
-    long leaders =
-        processes.stream()
-            .filter(
-                process -> process.controller.status().election().state() == ElectorState.LEADING)
-            .count();
-    if (leaders != 1 || store.leases.token(LEASE) == 0) {
-      violated("K10: " + leaders + " processes lead");
+    if (leaders().size() != 1 || store.leases.token(LEASE) == 0) {
+      violated("K10: " + leaders().size() + " processes lead");
+      return;
     }
     int before = passes;
+    int requests = store.pool.requests;
     long revision = store.revision();
-    pass(TimeUnit.MINUTES.toNanos(2));
+    pass(TimeUnit.MINUTES.toNanos(1));
     if (passes != before || store.revision() != revision) {
       violated("K11: " + (passes - before) + " passes where nothing changes");
+    }
+    if (store.pool.requests - requests > 3 * PROCESSES) {
+      violated("idle workers asked " + (store.pool.requests - requests) + " times in a minute");
+    }
+    for (Instance process : processes) {
+      ControllerStatus status = process.controller.status();
+      boolean fine = status.problems().stream().allMatch(left -> left.step().contains("link/"));
+      if (!status.ready() || !fine || !process.workers.status().healthy()) {
+        violated("K10: no recovery: " + status + ", " + process.workers.status());
+      }
+    }
+    leaders().forEach(leader -> checkLeader(leader, written));
+  }
+
+  private void checkLeader(Instance leader, long written) {
+    int remembered = SimulatedParts.remembered(leader.controller);
+    // The hopeless key has a place in the queue and a count of failures, and is never reconciled.
+    if (remembered > (hopeless ? 2 : 0)) {
+      violated("an idle controller keeps " + remembered + " entries for keys");
+    }
+    if (!hopeless && store.applied.getOrDefault(leader.id, 0L) < written) {
+      violated("revision " + written + " is never reported as reconciled: " + store.applied);
     }
   }
 
@@ -528,13 +586,20 @@ final class ControllerSimulation implements AutoCloseable {
       pass(TimeUnit.SECONDS.toNanos(2));
     }
     if (!open().isEmpty()) {
-      violated("K6: this is never done: " + open() + ", " + processes.get(0).controller.status());
+      violated(
+          "K6: this is never done: "
+              + open()
+              + ", "
+              + processes.stream()
+                  .map(one -> one.controller.status() + " " + one.workers.status())
+                  .toList());
     }
   }
 
   /** Keys that are not as they should be. */
   private List<String> open() {
     List<String> open = store.rollouts.open();
+    open.addAll(store.pool.open());
     for (int i = 0; i < NAMES; i++) {
       String name = name(i);
       dev.stele.proto.v1.Fact want = store.now().get("want/" + name);
@@ -543,6 +608,8 @@ final class ControllerSimulation implements AutoCloseable {
       String there = have == null ? "" : have.getBody().toStringUtf8();
       Told told = outside.get(name);
       boolean toldSo = told == null ? wanted.isEmpty() : told.value().equals(wanted);
+      dev.stele.proto.v1.Fact link = store.now().get("link/" + name);
+      toldSo &= link == null || link.getBody().toStringUtf8().equals(linked.get(name));
       if (!wanted.equals(UNREADABLE) && !(wanted.equals(there) && toldSo)) {
         open.add(name + ": " + wanted + " is wanted, " + there + " is there, told " + told);
       }
@@ -557,6 +624,6 @@ final class ControllerSimulation implements AutoCloseable {
           process.life.end();
           process.client.close();
         });
-    servers.forEach(Server::shutdownNow);
+    cluster.close();
   }
 }

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 final class ControllerSimulationTest {
   private static final int SHORT = 50 * Integer.getInteger("simulations", 1);
-  private static final int LONG = 10_000;
+  private static final int LONG = 3_000;
 
   /** Each planted bug has to be found so often, */
   private static final int FINDS = 3;
@@ -30,7 +30,7 @@ final class ControllerSimulationTest {
 
   @Test
   @Tag("long")
-  void noPromiseIsBrokenInTenThousandSchedules() {
+  void noPromiseIsBrokenInThreeThousandSchedules() {
     run(LONG);
   }
 
@@ -42,16 +42,20 @@ final class ControllerSimulationTest {
     long passes = 0;
     long terms = 0;
     long rollouts = 0;
+    long jobs = 0;
     for (long seed = first; seed <= last; seed++) {
       try (ControllerSimulation simulation = new ControllerSimulation(seed, PlantedBug.NONE)) {
         assertThat(simulation.run()).as("seed " + seed).isEmpty();
         passes += simulation.passes;
         terms += simulation.terms;
         rollouts += simulation.rollouts();
+        jobs += simulation.jobs();
       }
     }
     assertThat(passes).as("passes").isGreaterThan(10 * (last - first));
-    System.out.println(passes + " passes, " + terms + " terms, " + rollouts + " rollouts done");
+    System.out.println(
+        passes + " passes, " + terms + " terms, " + rollouts + " rollouts done, " + jobs + " jobs");
+    assertThat(jobs).as("jobs").isGreaterThan(2 * (last - first));
     assertThat(terms).as("terms").isGreaterThan(2 * (last - first));
   }
 

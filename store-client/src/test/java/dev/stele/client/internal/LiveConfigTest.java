@@ -16,7 +16,9 @@ import dev.stele.client.rollout.LiveConfigBuilder;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -93,6 +95,29 @@ final class LiveConfigTest {
       a().events(false, put(12, KEY, port("80")));
       assertThat(config.refusal()).isEmpty();
       assertThat(applied).containsExactly(80);
+    }
+  }
+
+  @Test
+  void settingsThatCouldNotBeRestoredAreAppliedAgain() {
+    Set<Integer> taken = new HashSet<>();
+    try (LiveConfig<Integer> config =
+        draft()
+            .onChange(
+                port -> {
+                  applied.add(port);
+                  if (taken.contains(port)) {
+                    throw new AssertionError("port " + port + " is taken");
+                  }
+                })
+            .start()) {
+      a().begins().page(10, true, fact(10, KEY, port("80")));
+      taken.addAll(Set.of(80, 81));
+      a().events(false, put(11, KEY, port("81")));
+      assertThat(config.status().refused().orElseThrow().reason()).contains("port 81", "port 80");
+      taken.clear();
+      a().events(false, put(12, KEY, port("80")));
+      assertThat(applied).containsExactly(80, 81, 80, 80);
     }
   }
 

@@ -2,6 +2,7 @@
 package dev.stele.client.internal;
 
 import dev.stele.client.error.Reason;
+import dev.stele.client.internal.SimulatedFaults.Right;
 import dev.stele.proto.v1.AcquireLeaseRequest;
 import dev.stele.proto.v1.AcquireLeaseResponse;
 import dev.stele.proto.v1.GetLeaseRequest;
@@ -16,6 +17,7 @@ import dev.stele.proto.v1.ReleaseLeaseResponse;
 import dev.stele.proto.v1.RenewLeaseRequest;
 import dev.stele.proto.v1.RenewLeaseResponse;
 import dev.stele.proto.v1.Renewal;
+import io.grpc.Context;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ServerCallStreamObserver;
@@ -34,6 +36,7 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
   private final SimulatedStore store;
   private final Map<String, Held> held = new HashMap<>();
   private final List<Waiter> waiters = new ArrayList<>();
+  private int anonymous;
 
   /** Is told of each token whose lease its holder gives up. */
   LongConsumer onRelease = token -> {};
@@ -50,7 +53,9 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
   }
 
   private record Waiter(
-      AcquireLeaseRequest request, ServerCallStreamObserver<AcquireLeaseResponse> observer) {}
+      AcquireLeaseRequest request,
+      ServerCallStreamObserver<AcquireLeaseResponse> observer,
+      Context context) {}
 
   SimulatedLeases(SimulatedStore store) {
     this.store = store;
@@ -74,12 +79,14 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
 
   @Override
   public void acquire(AcquireLeaseRequest request, StreamObserver<AcquireLeaseResponse> observer) {
-    StatusRuntimeException refusal = store.refusal(request.getHeader());
+    StatusRuntimeException refusal = store.refusal(request.getHeader(), Right.LEASE);
     if (refusal != null) {
       observer.onError(refusal);
       return;
     }
-    Waiter waiter = new Waiter(request, (ServerCallStreamObserver<AcquireLeaseResponse>) observer);
+    Waiter waiter =
+        new Waiter(
+            request, (ServerCallStreamObserver<AcquireLeaseResponse>) observer, Context.current());
     waiter.observer().setOnCancelHandler(() -> waiters.remove(waiter));
     waiters.add(waiter);
     serveWaiters();
@@ -98,30 +105,28 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
   private void serveWaiters() {
     for (Waiter waiter : List.copyOf(waiters)) {
       if (!held.containsKey(waiter.request().getName()) && waiters.remove(waiter)) {
-        grant(waiter);
+        waiter.context().run(() -> grant(waiter));
       }
     }
   }
 
   private void grant(Waiter waiter) {
     AcquireLeaseRequest request = waiter.request();
-    if (store.refusal(request.getHeader()) != null) {
-      waiter.observer().onError(store.refusal(request.getHeader()));
-      return;
-    }
+    String name = request.getName().isEmpty() ? "anonymous/" + ++anonymous : request.getName();
     store.write(
         waiter.observer(),
         request.getHeader(),
+        Right.LEASE,
         () -> {
-          if (held.containsKey(request.getName())) {
+          if (held.containsKey(name)) {
             throw Errors.of(Status.Code.FAILED_PRECONDITION, Reason.LEASE_HELD);
           }
           Held lease = new Held(store.commitNothing(), request.getTtlMillis());
-          held.put(request.getName(), lease);
-          renew(request.getName(), lease);
+          held.put(name, lease);
+          renew(name, lease);
           return AcquireLeaseResponse.newBuilder()
               .setHeader(store.header(SimulatedStore.LEADER, store.revision()))
-              .setName(request.getName())
+              .setName(name)
               .setToken(lease.token)
               .setTtlMillis(lease.ttlMillis)
               .build();
@@ -134,8 +139,15 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
     store.time.scheduleUnnoticed(ttlNanos, () -> expire(name, lease));
   }
 
+  /** The leader after an outage gives every lease its full TTL again. */
+  void restartTtls() {
+    held.forEach(this::renew);
+  }
+
   private void expire(String name, Held lease) {
-    if (held.get(name) == lease && store.time.nanoTime() - lease.untilNanos >= 0) {
+    if (held.get(name) == lease
+        && !store.faults.isOutage()
+        && store.time.nanoTime() - lease.untilNanos >= 0) {
       end(name);
     }
   }
@@ -143,17 +155,20 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
   private void end(String name) {
     held.remove(name);
     store.commitNothing();
+    store.pool.freeClaims();
     serveWaiters();
   }
 
   @Override
   public void release(ReleaseLeaseRequest request, StreamObserver<ReleaseLeaseResponse> observer) {
-    if (isHeld(request.getLease()) && store.refusal(request.getHeader()) == null) {
+    if (isHeld(request.getLease()) && store.epochRefusal(request.getHeader()) == null) {
       onRelease.accept(request.getLease().getToken());
+      store.pool.checkRelease(request.getLease().getName());
     }
     store.write(
         observer,
         request.getHeader(),
+        Right.LEASE,
         () -> {
           if (!isHeld(request.getLease())) {
             throw Errors.of(Status.Code.FAILED_PRECONDITION, Reason.FENCED);
@@ -168,6 +183,10 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
 
   @Override
   public void renew(RenewLeaseRequest request, StreamObserver<RenewLeaseResponse> observer) {
+    if (store.faults.isOutage()) {
+      observer.onError(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
+      return;
+    }
     Held lease = held.get(request.getLease().getName());
     if (lease == null || !isHeld(request.getLease())) {
       observer.onError(Errors.of(Status.Code.FAILED_PRECONDITION, Reason.FENCED));
@@ -226,6 +245,9 @@ final class SimulatedLeases extends LeasesGrpc.LeasesImplBase {
 
   private Renewal renewal(LeaseRef lease) {
     Renewal.Builder renewal = Renewal.newBuilder().setLease(lease);
+    if (store.faults.isOutage()) {
+      return renewal.setNotConfirmed("no quorum").build();
+    }
     Held now = held.get(lease.getName());
     if (now == null || !isHeld(lease)) {
       return renewal.setLost("somebody else may have it").build();

@@ -15,6 +15,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +39,9 @@ final class SimulatedProcess implements Scheduler, WorkThreads {
   private @Nullable Work current;
   private boolean still;
   private boolean over;
+
+  /** Whether some work hangs for longer than a minute, and ignores its interrupt. */
+  BooleanSupplier mayHang = () -> false;
 
   /** What is thrown in a process that has ended: nothing more happens in it. */
   static final class Ended extends Error {
@@ -152,8 +157,10 @@ final class SimulatedProcess implements Scheduler, WorkThreads {
   @Override
   public Running start(Runnable task) {
     Work work = new Work();
+    // There is one stack, so work hangs before it begins. Who started it cannot tell.
+    boolean hangs = mayHang.getAsBoolean() && random.nextInt(80) == 0;
     schedule(
-        random.nextInt(MOST_DELAY_NANOS),
+        hangs ? TimeUnit.SECONDS.toNanos(random.nextInt(100)) : random.nextInt(MOST_DELAY_NANOS),
         () -> {
           Work outer = current;
           current = work;

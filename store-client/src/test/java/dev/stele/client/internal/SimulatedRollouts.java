@@ -15,6 +15,7 @@ import dev.stele.client.kind.Kinds;
 import dev.stele.client.kind.Rollout;
 import dev.stele.client.kind.Rollout.Phase;
 import dev.stele.client.replica.Verdict;
+import dev.stele.client.rollout.HealthCheck.Step;
 import dev.stele.client.rollout.Plan;
 import dev.stele.client.rollout.Plan.Late;
 import dev.stele.proto.v1.AwaitAppliedRequest;
@@ -56,7 +57,15 @@ final class SimulatedRollouts {
   /** No watcher applies a body that ends so. */
   private static final String BAD = " bad";
 
+  /** Only one of a ring's two watchers applies a body that ends so. */
+  private static final String ODD = " odd";
+
   private final SimulatedStore store;
+  private final Set<String> refusing = new HashSet<>();
+
+  /** Nodes of earlier releases report only the earliest refusal. */
+  private final boolean oldNodes;
+
   private final List<String> violations;
   private final List<Watching> watchers = new ArrayList<>();
   private final Map<String, List<String>> plans = new HashMap<>();
@@ -72,11 +81,20 @@ final class SimulatedRollouts {
     private final String ring;
     private long applied;
     private long refused;
+    private long lastRefused;
+    private long judged = -1;
     private boolean away;
 
     Watching(String name, String ring) {
       this.name = name;
       this.ring = ring;
+    }
+
+    private void restart() {
+      applied = 0;
+      refused = 0;
+      lastRefused = 0;
+      judged = -1;
     }
 
     private WatcherStanding.State state(long revision) {
@@ -91,12 +109,14 @@ final class SimulatedRollouts {
           : WatcherStanding.State.LAGGING;
     }
 
-    private WatcherStanding standing(long revision) {
+    private WatcherStanding standing(long revision, boolean oldNodes) {
       return WatcherStanding.newBuilder()
           .setName(name)
           .setApplied(applied)
           .setRefused(refused)
-          .setRefusal(refused == 0 ? "" : "it does not suit")
+          // The text lets the checker know what an old node does not report.
+          .setRefusal(refused == 0 ? "" : String.valueOf(lastRefused))
+          .setLastRefused(oldNodes || lastRefused == refused ? 0 : lastRefused)
           .setState(state(revision))
           .setConnected(!away)
           .build();
@@ -109,6 +129,7 @@ final class SimulatedRollouts {
   SimulatedRollouts(SimulatedStore store, List<String> violations) {
     this.store = store;
     this.violations = violations;
+    this.oldNodes = store.random.nextInt(4) == 0;
     for (int i = 0; i < RINGS; i++) {
       watchers.add(new Watching("w" + i, "ring/" + i));
       watchers.add(new Watching("v" + i, "ring/" + i));
@@ -126,7 +147,7 @@ final class SimulatedRollouts {
               long revision = ((dev.stele.client.AppliedQuery) arguments[0]).revision();
               return heard(answer, token[0], revision, bug);
             });
-    RolloutSteps steps = new RolloutSteps(cluster, life, life::await, step -> Verdict.accept());
+    RolloutSteps steps = new RolloutSteps(cluster, life, life, step -> check(life, step));
     RolloutSteps.draft(parts.controller("rollouts"), "")
         .ttl(Duration.ofSeconds(3))
         .start(
@@ -136,6 +157,17 @@ final class SimulatedRollouts {
             });
   }
 
+  /** The check of some rollouts never works, so only their deadline ends them. */
+  private @Nullable Verdict check(SimulatedProcess life, Step step) throws InterruptedException {
+    if (step.rollout().endsWith("3") || (!calm && store.random.nextInt(10) == 0)) {
+      Misbehavior.fail(store.random);
+    }
+    if (!calm && store.random.nextInt(10) == 0) {
+      life.take(TimeUnit.MILLISECONDS.toNanos(store.random.nextInt(2_000)));
+    }
+    return step.rollout().endsWith("6") ? null : Verdict.accept();
+  }
+
   @SuppressWarnings("unchecked")
   private CompletableFuture<AppliedReport> heard(
       Object answer, long token, long revision, PlantedBug bug) {
@@ -143,9 +175,14 @@ final class SimulatedRollouts {
         .handle(
             (report, failure) -> {
               String ring = token + "@" + revision;
+              if (failure == null) {
+                hearRefusals(ring, revision, report);
+              }
               if (failure == null && report.applied()) {
                 hearYes(ring);
-                return report;
+                return bug == PlantedBug.EARLIER_REFUSAL_HIDES_THIS_ONE
+                    ? withoutEarlierRefusals(report, revision)
+                    : report;
               }
               if (failure == null && report.outcome() != AppliedReport.Outcome.INCOMPLETE) {
                 yeses.remove(ring);
@@ -159,6 +196,25 @@ final class SimulatedRollouts {
               }
               return report;
             });
+  }
+
+  private void hearRefusals(String ring, long revision, AppliedReport report) {
+    refusing.remove(ring);
+    for (AppliedReport.Watcher watcher : report.watchers()) {
+      if (watcher.refused() != 0
+          && watcher.applied() < revision
+          && Long.parseLong(watcher.refusal()) >= revision) {
+        refusing.add(ring);
+      }
+    }
+  }
+
+  private static AppliedReport withoutEarlierRefusals(AppliedReport report, long revision) {
+    List<AppliedReport.Watcher> heeded =
+        report.watchers().stream()
+            .filter(watcher -> watcher.refused() == 0 || watcher.refused() >= revision)
+            .toList();
+    return new AppliedReport(report.outcome(), heeded, report.unheardNodes(), report.info());
   }
 
   private void hearYes(String ring) {
@@ -235,6 +291,9 @@ final class SimulatedRollouts {
     Matcher had = SAME.matcher(record == null ? "" : record.getBody().toStringUtf8());
     long revision =
         had.find() ? Long.parseLong(had.group(1)) : record == null ? 0 : record.getModRevision();
+    if (refusing.contains(token + "@" + revision)) {
+      violations.add("K12: " + rollout + " leaves " + ring + " although a watcher refuses it");
+    }
     if (!baked.contains(token + "@" + revision)) {
       violations.add(
           "K12: " + rollout + " leaves " + ring + " at " + revision + " without a lasting yes");
@@ -249,10 +308,10 @@ final class SimulatedRollouts {
   void restored() {
     yeses.clear();
     baked.clear();
+    refusing.clear();
     watchers.forEach(
         watcher -> {
-          watcher.applied = 0;
-          watcher.refused = 0;
+          watcher.restart();
         });
   }
 
@@ -261,19 +320,24 @@ final class SimulatedRollouts {
     Watching watcher = watchers.get(store.random.nextInt(watchers.size()));
     if (!calm && store.random.nextInt(20) == 0) {
       watcher.away = !watcher.away;
-      watcher.applied = 0;
-      watcher.refused = 0;
+      watcher.restart();
     }
     watcher.away &= !calm;
     Fact fact = store.now().get(watcher.ring);
-    if (watcher.away || fact == null || fact.getModRevision() <= watcher.applied) {
+    long version = fact == null ? 0 : fact.getModRevision();
+    if (watcher.away || version == watcher.judged) {
       return;
     }
-    if (fact.getBody().toStringUtf8().endsWith(BAD)) {
+    watcher.judged = version;
+    // As a live configuration does, it refuses a ring that does not exist.
+    String body = fact == null ? BAD : fact.getBody().toStringUtf8();
+    if (body.endsWith(BAD) || (body.endsWith(ODD) && watcher.name.startsWith("w"))) {
+      watcher.lastRefused = store.revision();
       watcher.refused = watcher.refused == 0 ? store.revision() : watcher.refused;
     } else {
       watcher.applied = store.revision();
       watcher.refused = 0;
+      watcher.lastRefused = 0;
     }
   }
 
@@ -292,7 +356,7 @@ final class SimulatedRollouts {
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // one that can't begin now does not
-  private void begin(StoreClient client) {
+  void begin(StoreClient client) {
     String name = "r" + begun;
     begun++;
     int first = store.random.nextInt(RINGS);
@@ -302,7 +366,7 @@ final class SimulatedRollouts {
         .rollouts()
         .begin(
             name,
-            name + (store.random.nextInt(4) == 0 ? BAD : " good"),
+            name + List.of(BAD, ODD, " good", " good").get(store.random.nextInt(4)),
             Plan.first(ring(first), 1 + store.random.nextInt(2))
                 .then(ring(second), 1)
                 .bake(BAKE)
@@ -326,7 +390,7 @@ final class SimulatedRollouts {
   /** How the store answers who has applied a revision: sometimes it can't. */
   void answer(AwaitAppliedRequest request, StreamObserver<AwaitAppliedResponse> observer) {
     int fault = calm ? -1 : store.random.nextInt(10);
-    if (fault == 0) {
+    if (fault == 0 || store.faults.isOutage()) {
       observer.onError(Status.UNAVAILABLE.asRuntimeException());
     } else if (fault <= 2 && fault > 0) {
       tell(request, observer, Outcome.INCOMPLETE);
@@ -341,7 +405,7 @@ final class SimulatedRollouts {
     String ring = request.getSelector().getRange().getFrom().toStringUtf8();
     return watchers.stream()
         .filter(watcher -> watcher.ring.equals(ring))
-        .map(watcher -> watcher.standing(request.getRevision()))
+        .map(watcher -> watcher.standing(request.getRevision(), oldNodes))
         .toList();
   }
 

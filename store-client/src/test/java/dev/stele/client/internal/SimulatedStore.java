@@ -3,6 +3,7 @@ package dev.stele.client.internal;
 
 import com.google.protobuf.ByteString;
 import dev.stele.client.error.Reason;
+import dev.stele.client.internal.SimulatedFaults.Right;
 import dev.stele.proto.v1.ClusterGrpc;
 import dev.stele.proto.v1.Compare;
 import dev.stele.proto.v1.DeleteRequest;
@@ -27,6 +28,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -46,7 +48,13 @@ final class SimulatedStore {
   final Random random;
   final FakeScheduler time;
   final SimulatedLeases leases = new SimulatedLeases(this);
+  final SimulatedFaults faults = new SimulatedFaults(this);
   final SimulatedRollouts rollouts;
+  final SimulatedPool pool;
+
+  /** The last revision that each named watcher has reported as applied. */
+  final Map<String, Long> applied = new HashMap<>();
+
   private final List<String> violations;
   private List<List<WatchEvent>> events = new ArrayList<>();
   private List<TreeMap<String, Fact>> states = new ArrayList<>();
@@ -61,6 +69,7 @@ final class SimulatedStore {
     this.time = time;
     this.violations = violations;
     this.rollouts = new SimulatedRollouts(this, violations);
+    this.pool = new SimulatedPool(this, violations);
     states.add(new TreeMap<>());
     commit(List.of());
   }
@@ -123,6 +132,15 @@ final class SimulatedStore {
     return write(one);
   }
 
+  /** Writes a fact that may be bound to a lease. */
+  long write(String key, ByteString body, @Nullable LeaseRef lease) {
+    WatchEvent.Builder event = change(key, body).orElseThrow().toBuilder();
+    if (lease != null) {
+      event.getFactBuilder().setLease(lease);
+    }
+    return commit(List.of(event.build()));
+  }
+
   /** Writes at one revision; what is empty is deleted. */
   private long write(Map<String, Optional<ByteString>> bodies) {
     List<WatchEvent> changes = new ArrayList<>();
@@ -160,10 +178,17 @@ final class SimulatedStore {
     floor = revision;
     leases.forget();
     rollouts.restored();
+    pool.restored();
+    applied.clear();
   }
 
   /** Why a request is refused before anything is looked at; null when it is not. */
-  @Nullable StatusRuntimeException refusal(RequestHeader header) {
+  @Nullable StatusRuntimeException refusal(RequestHeader header, Right needed) {
+    StatusRuntimeException fault = faults.refusal(needed);
+    return fault == null ? epochRefusal(header) : fault;
+  }
+
+  @Nullable StatusRuntimeException epochRefusal(RequestHeader header) {
     return header.getEpoch() != 0 && header.getEpoch() != epoch
         ? Errors.of(Status.Code.FAILED_PRECONDITION, Reason.WRONG_EPOCH)
         : null;
@@ -175,8 +200,9 @@ final class SimulatedStore {
   }
 
   /** Decides a write and answers it, or goes wrong in one of the ways that writes can. */
-  <A> void write(StreamObserver<A> observer, RequestHeader header, Decision<A> decision) {
-    StatusRuntimeException refusal = refusal(header);
+  <A> void write(
+      StreamObserver<A> observer, RequestHeader header, Right needed, Decision<A> decision) {
+    StatusRuntimeException refusal = refusal(header, needed);
     if (refusal != null) {
       observer.onError(refusal);
       return;
@@ -215,7 +241,7 @@ final class SimulatedStore {
     }
   }
 
-  private void checkGuards(List<LeaseRef> guards) {
+  void checkGuards(List<LeaseRef> guards) {
     if (!guards.stream().allMatch(leases::isHeld)) {
       throw Errors.of(Status.Code.FAILED_PRECONDITION, Reason.FENCED);
     }
@@ -232,6 +258,7 @@ final class SimulatedStore {
   private PutResponse put(PutRequest request) {
     checkGuards(request.getGuardsList());
     String key = request.getKey().toStringUtf8();
+    faults.checkKind(key);
     Fact standing = now().get(key);
     if (request.getIfAbsent() && standing != null) {
       throw Errors.of(
@@ -243,7 +270,8 @@ final class SimulatedStore {
         && (standing == null || standing.getModRevision() != request.getIfRevision())) {
       throw compareFailed(standing);
     }
-    if (request.getExpectCase() == PutRequest.ExpectCase.EXPECT_NOT_SET) {
+    if (request.getExpectCase() == PutRequest.ExpectCase.EXPECT_NOT_SET
+        && !key.startsWith("control/failed/")) {
       violations.add("K2: " + key + " was written whatever stood there");
     }
     if (request.getGuardsCount() == 0 && !key.startsWith("kind/")) {
@@ -293,6 +321,7 @@ final class SimulatedStore {
       OperationResult.Builder result = answer.addResultsBuilder();
       if (operation.hasPut()) {
         Operation.Put put = operation.getPut();
+        faults.checkKind(put.getKey().toStringUtf8());
         writes.put(put.getKey().toStringUtf8(), Optional.of(put.getBody()));
         result.setPut(OperationResult.Put.getDefaultInstance());
       } else if (operation.hasDelete()) {
@@ -317,22 +346,22 @@ final class SimulatedStore {
   final class Service extends FactsGrpc.FactsImplBase {
     @Override
     public void put(PutRequest request, StreamObserver<PutResponse> observer) {
-      write(observer, request.getHeader(), () -> SimulatedStore.this.put(request));
+      write(observer, request.getHeader(), Right.WRITE, () -> SimulatedStore.this.put(request));
     }
 
     @Override
     public void delete(DeleteRequest request, StreamObserver<DeleteResponse> observer) {
-      write(observer, request.getHeader(), () -> SimulatedStore.this.delete(request));
+      write(observer, request.getHeader(), Right.WRITE, () -> SimulatedStore.this.delete(request));
     }
 
     @Override
     public void txn(TxnRequest request, StreamObserver<TxnResponse> observer) {
-      write(observer, request.getHeader(), () -> SimulatedStore.this.txn(request));
+      write(observer, request.getHeader(), Right.WRITE, () -> SimulatedStore.this.txn(request));
     }
 
     @Override
     public void get(GetRequest request, StreamObserver<GetResponse> observer) {
-      StatusRuntimeException refusal = refusal(request.getHeader());
+      StatusRuntimeException refusal = refusal(request.getHeader(), Right.READ);
       if (refusal != null) {
         observer.onError(refusal);
         return;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal;
 
+import dev.stele.client.internal.SimulatedFaults.Right;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.proto.v1.AwaitAppliedRequest;
 import dev.stele.proto.v1.AwaitAppliedResponse;
@@ -12,6 +13,7 @@ import dev.stele.proto.v1.WatchEnded;
 import dev.stele.proto.v1.WatchEvent;
 import dev.stele.proto.v1.WatchEvents;
 import dev.stele.proto.v1.WatchGrpc;
+import dev.stele.proto.v1.WatchProblem;
 import dev.stele.proto.v1.WatchProgress;
 import dev.stele.proto.v1.WatchRefused;
 import dev.stele.proto.v1.WatchRequest;
@@ -21,6 +23,7 @@ import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The watches of one node of a {@link SimulatedStore}, which lags and is cut off from its clients.
@@ -40,7 +43,15 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
   }
 
   /** One watch, and what is sent next. */
-  private record Watching(CreateWatch create, StreamObserver<WatchResponse> to) {
+  private record Watching(CreateWatch create, StreamObserver<WatchResponse> to, String caller) {
+    /** The kinds that it names. */
+    List<String> kinds() {
+      String prefix = create.getSelector().getPrefix().toStringUtf8();
+      return prefix.contains("/")
+          ? List.of(prefix.substring(0, prefix.indexOf('/')))
+          : create.getSelector().getKindsList();
+    }
+
     boolean selects(Fact fact) {
       String key = fact.getKey().toStringUtf8();
       List<String> kinds = create.getSelector().getKindsList();
@@ -66,6 +77,10 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
    * @param behind revisions that this node does not have yet
    */
   void step(long behind) {
+    if (store.faults.isOutage()) {
+      cutAll();
+      return;
+    }
     if (epoch != store.epoch()) {
       cutAll();
       epoch = store.epoch();
@@ -101,6 +116,13 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
   }
 
   private void send(Cursor cursor) {
+    if (store.faults.lacks(cursor.watch.caller(), Right.READ) && cursors.remove(cursor)) {
+      say(
+          cursor.watch,
+          WatchResponse.newBuilder()
+              .setEnded(WatchEnded.newBuilder().setProblem(FakeWatches.problem("FORBIDDEN"))));
+      return;
+    }
     if (cursor.next <= store.floor() && cursor.next <= applied) {
       cursors.remove(cursor);
       say(
@@ -128,13 +150,11 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
     CreateWatch create = watch.create();
     // A node that begins a watch with all facts, or now, has asked the leader where it stands.
     step(create.hasFromRevision() ? store.random.nextInt(4) : 0);
-    if (create.hasFromRevision() && create.getFromRevision() <= store.floor()) {
+    WatchProblem.Builder problem = problem(watch);
+    if (problem != null) {
       say(
           watch,
-          WatchResponse.newBuilder()
-              .setRefused(
-                  WatchRefused.newBuilder()
-                      .setProblem(FakeWatches.problem("COMPACTED").setFloor(store.floor()))));
+          WatchResponse.newBuilder().setRefused(WatchRefused.newBuilder().setProblem(problem)));
       return;
     }
     long next = create.hasFromRevision() ? create.getFromRevision() : applied + 1;
@@ -151,6 +171,27 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
     cursors.add(cursor);
   }
 
+  /** Why a watch cannot begin; null if it can. */
+  private WatchProblem.@Nullable Builder problem(Watching watch) {
+    if (store.faults.isOutage()) {
+      return FakeWatches.problem("NO_QUORUM");
+    }
+    if (store.faults.lacks(watch.caller(), Right.READ)) {
+      return FakeWatches.problem("FORBIDDEN");
+    }
+    if (store.faults.isRateLimited()) {
+      return FakeWatches.problem("OVER_BUDGET")
+          .setRetryAfterMillis(store.random.nextInt(3_000) + 1);
+    }
+    if (watch.kinds().stream().anyMatch(store.faults::isMissing)) {
+      return FakeWatches.problem("UNKNOWN_KIND");
+    }
+    CreateWatch create = watch.create();
+    return create.hasFromRevision() && create.getFromRevision() <= store.floor()
+        ? FakeWatches.problem("COMPACTED").setFloor(store.floor())
+        : null;
+  }
+
   private void progress(Cursor cursor) {
     cursor.progressNanos = store.time.nanoTime();
     send(cursor);
@@ -164,14 +205,17 @@ final class SimulatedWatches extends WatchGrpc.WatchImplBase {
 
   @Override
   public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> responses) {
+    String caller = SimulatedFaults.caller();
     ((ServerCallStreamObserver<WatchResponse>) responses).setOnCancelHandler(() -> end(responses));
     return new StreamObserver<>() {
       @Override
       public void onNext(WatchRequest request) {
         if (request.hasCreate()) {
-          create(new Watching(request.getCreate(), responses));
+          create(new Watching(request.getCreate(), responses, caller));
         } else if (request.hasCancel()) {
           forget(responses, request.getCancel().getWatchId());
+        } else if (request.hasReport() && request.getReport().getRefusal().isEmpty()) {
+          store.applied.put(caller, request.getReport().getRevision());
         } else if (request.hasProgress()) {
           long id = request.getProgress().getWatchId();
           cursors.stream()

@@ -2,6 +2,7 @@
 package dev.stele.client.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.Message;
 import dev.stele.client.controller.Workers;
@@ -11,6 +12,9 @@ import dev.stele.proto.v1.ReleaseClaimRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -58,6 +62,30 @@ final class WorkersTest {
       assertThat(received(ReleaseClaimRequest.class)).allMatch(ReleaseClaimRequest::getRetire);
       assertThat(workers.running()).isZero();
     }
+  }
+
+  @Test
+  void jobsThatEndAtTheSameTimeDoNotExceedTheConcurrency() {
+    AtomicInteger running = new AtomicInteger();
+    AtomicInteger most = new AtomicInteger();
+    AtomicInteger done = new AtomicInteger();
+    WorkersBuilder onThreads = cluster.client("a:1").workers("p").concurrency(2);
+    AtomicReference<@Nullable Workers> started = new AtomicReference<>();
+    try (Workers workers =
+        onThreads.start(
+            job -> {
+              Workers all = started.get();
+              most.accumulateAndGet(running.incrementAndGet(), Math::max);
+              most.accumulateAndGet(all == null ? 0 : all.running(), Math::max);
+              running.decrementAndGet();
+              if (done.incrementAndGet() == 1_000) {
+                nothingIsLeft();
+              }
+            })) {
+      started.set(workers);
+      await().until(() -> done.get() >= 1_000 && workers.running() == 0);
+    }
+    assertThat(most.get()).isLessThanOrEqualTo(2);
   }
 
   @Test

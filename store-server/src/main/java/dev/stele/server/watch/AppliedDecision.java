@@ -178,6 +178,9 @@ public final class AppliedDecision {
    *     none
    * @param refusal why it refused that revision
    * @param connected whether its stream is open
+   * @param lastRefused the latest revision that it refused and has not applied since; 0 unless it
+   *     is later than {@code refused}
+   * @param lastRefusal why it refused that revision
    */
   public record WatcherProgress(
       String name,
@@ -186,7 +189,9 @@ public final class AppliedDecision {
       long applied,
       long refused,
       String refusal,
-      boolean connected) {
+      boolean connected,
+      long lastRefused,
+      String lastRefusal) {
     /**
      * If two nodes report the same name, the greater report counts: that of the newer stream. If a
      * watcher wrongly uses an incarnation twice, the lower of its two revisions counts.
@@ -196,6 +201,18 @@ public final class AppliedDecision {
             .thenComparing(WatcherProgress::connected)
             .thenComparing(Comparator.comparingLong(WatcherProgress::applied).reversed())
             .thenComparing(WatcherProgress::node);
+
+    /** A watcher with at most one refusal. */
+    public WatcherProgress(
+        String name,
+        String node,
+        long incarnation,
+        long applied,
+        long refused,
+        String refusal,
+        boolean connected) {
+      this(name, node, incarnation, applied, refused, refusal, connected, 0, "");
+    }
 
     /** A watcher that no node knows. */
     public static WatcherProgress unheardOf(String name) {

@@ -36,7 +36,7 @@ public final class WatcherRegistry implements NamedWatchers {
   /** How long a watcher is remembered after its stream ended. */
   public static final Duration RETENTION = Duration.ofMinutes(10);
 
-  /** The most refusals that are kept for one name. The earliest ones are kept. */
+  /** How many of the earliest refusals are kept for one name, beside the latest one. */
   public static final int REFUSALS_MAX = 4;
 
   /**
@@ -274,6 +274,7 @@ public final class WatcherRegistry implements NamedWatchers {
 
     WatcherProgress standing() {
       Map.Entry<Long, String> refused = refusals.firstEntry();
+      Map.Entry<Long, String> last = refusals.size() > 1 ? refusals.lastEntry() : null;
       return new WatcherProgress(
           name,
           node,
@@ -281,7 +282,9 @@ public final class WatcherRegistry implements NamedWatchers {
           applied,
           refused == null ? 0 : refused.getKey(),
           refused == null ? "" : refused.getValue(),
-          connected);
+          connected,
+          last == null ? 0 : last.getKey(),
+          last == null ? "" : last.getValue());
     }
 
     @Override
@@ -317,15 +320,16 @@ public final class WatcherRegistry implements NamedWatchers {
       if (revision <= applied) {
         return false;
       }
-      Map.Entry<Long, String> before = refusals.firstEntry();
+      WatcherProgress before = standing();
       forgetRefusals(refusals.subMap(revision, true, revision, true));
       String text = textChars + why.length() > TEXTS_MAX_CHARS ? "" : why;
       textChars += text.length();
       refusals.put(revision, text);
-      if (refusals.size() > REFUSALS_MAX) {
-        forgetRefusals(refusals.tailMap(refusals.lastKey(), true));
+      if (refusals.size() > REFUSALS_MAX + 1) {
+        long dropped = refusals.lowerKey(refusals.lastKey());
+        forgetRefusals(refusals.subMap(dropped, true, dropped, true));
       }
-      return !refusals.firstEntry().equals(before);
+      return !standing().equals(before);
     }
 
     @Override

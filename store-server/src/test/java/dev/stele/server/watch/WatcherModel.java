@@ -93,6 +93,10 @@ final class WatcherModel {
         stream.refused.keySet().stream()
             .filter(revision -> revision > applied)
             .min(Comparator.naturalOrder());
+    Optional<Long> last =
+        stream.refused.keySet().stream()
+            .filter(revision -> revision > refused.orElse(Long.MAX_VALUE))
+            .max(Comparator.naturalOrder());
     return new WatcherRegistry.Known(
         new WatcherProgress(
             stream.name,
@@ -101,7 +105,9 @@ final class WatcherModel {
             applied,
             refused.orElse(0L),
             refused.map(stream.refused::get).orElse(""),
-            stream.leftNanos < 0),
+            stream.leftNanos < 0,
+            last.orElse(0L),
+            last.map(stream.refused::get).orElse("")),
         stream.selector);
   }
 }

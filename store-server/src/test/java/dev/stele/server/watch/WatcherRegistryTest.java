@@ -111,15 +111,29 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void ofTooManyRefusalsTheLatestAreForgotten() {
+  void ofTooManyRefusalsTheEarliestAndTheLatestAreKept() {
     Seat seat = seat("a", 1);
-    for (int revision = WatcherRegistry.REFUSALS_MAX + 1; revision >= 1; revision--) {
+    for (int revision = WatcherRegistry.REFUSALS_MAX + 2; revision >= 1; revision--) {
       seat.report(revision * 10L, "no to " + revision);
     }
     seat.report(WatcherRegistry.REFUSALS_MAX * 10L - 1, "");
     assertThat(standing("a").refused()).isEqualTo(WatcherRegistry.REFUSALS_MAX * 10L);
     seat.report(WatcherRegistry.REFUSALS_MAX * 10L, "");
-    assertThat(standing("a").refused()).as("the fifth").isZero();
+    assertThat(standing("a").refused())
+        .as("the fifth is forgotten, the sixth is not")
+        .isEqualTo((WatcherRegistry.REFUSALS_MAX + 2) * 10L);
+  }
+
+  @Test
+  void aLaterRefusalIsReportedBesideTheEarliest() {
+    Seat seat = seat("a", 1);
+    for (int revision = 1; revision <= 20; revision++) {
+      long version = registry.snapshot().version();
+      seat.report(revision, "no to " + revision);
+      assertThat(registry.snapshot().version()).isGreaterThan(version);
+    }
+    assertThat(standing("a"))
+        .isEqualTo(new WatcherProgress("a", "n1", 1, 0, 1, "no to 1", true, 20, "no to 20"));
   }
 
   @Test

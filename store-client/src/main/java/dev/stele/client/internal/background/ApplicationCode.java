@@ -3,6 +3,7 @@ package dev.stele.client.internal.background;
 
 import java.io.PrintWriter;
 import java.io.Writer;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionException;
@@ -83,14 +84,11 @@ public final class ApplicationCode {
     return cause;
   }
 
-  /** {@code text}, cut to {@link #MAX_TEXT} characters. */
+  /** {@code text} as well-formed Unicode of at most {@link #MAX_TEXT} characters. */
   public static String text(@Nullable Object text) {
     String whole = String.valueOf(String.valueOf(text));
-    if (whole.length() <= MAX_TEXT) {
-      return whole;
-    }
-    return whole.substring(
-        0, MAX_TEXT - (Character.isLowSurrogate(whole.charAt(MAX_TEXT)) ? 1 : 0));
+    String cut = whole.substring(0, Math.min(whole.length(), MAX_TEXT));
+    return new String(cut.getBytes(StandardCharsets.UTF_8), StandardCharsets.UTF_8);
   }
 
   /** A delay in nanoseconds, limited to 0 to 100 years. */

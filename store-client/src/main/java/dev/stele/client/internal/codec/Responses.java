@@ -311,6 +311,7 @@ public final class Responses {
     }
 
     private static AppliedReport.Watcher watcher(WatcherStanding message) {
+      boolean several = message.getLastRefused() != 0;
       return new AppliedReport.Watcher(
           message.getName(),
           AppliedReport.State.valueOf(message.getState().name()),
@@ -319,7 +320,9 @@ public final class Responses {
           message.getApplied(),
           message.getRefused(),
           message.getRefusal(),
-          message.getConnected());
+          message.getConnected(),
+          several ? message.getLastRefused() : message.getRefused(),
+          several ? message.getLastRefusal() : message.getRefusal());
     }
   }
 }

@@ -30,7 +30,12 @@ final class DefaultElector implements Elector {
 
   @Override
   public void close() {
-    await(campaign.stop(), CLOSE_NANOS);
+    await(stop(), CLOSE_NANOS);
+  }
+
+  /** As {@link #close}, without waiting. */
+  CompletableFuture<?> stop() {
+    return campaign.stop();
   }
 
   /** Waits for the end of work. An interrupt ends the wait and stays set. */

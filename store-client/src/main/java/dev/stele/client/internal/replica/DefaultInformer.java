@@ -1,28 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.replica;
 
+import dev.stele.client.controller.Problem;
 import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerView;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
-import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.replica.SharedReplicas.Look;
 import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.replica.ReplicaStatus;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** An informer: a replica, and those who wait for what it gets to see. */
 final class DefaultInformer implements Informer {
-  private static final Log LOG = Log.of(DefaultInformer.class);
-
   private final Informers informers;
   private final ViewIndexer indexer;
   private final Scheduler time;
@@ -30,6 +33,8 @@ final class DefaultInformer implements Informer {
   private final DefaultReplica replica;
   private final RevisionWaits waits;
   private final Set<Listening> listeners = ConcurrentHashMap.newKeySet();
+  private final BackgroundSteps steps;
+  private final AtomicInteger listenerNumbers = new AtomicInteger();
   private volatile @Nullable DefaultInformerView view;
 
   /**
@@ -49,6 +54,7 @@ final class DefaultInformer implements Informer {
     this.time = time;
     this.look = looks.apply(this::show);
     this.replica = look.replica();
+    this.steps = new BackgroundSteps("the informer of " + replica.selected(), time);
     this.waits = new RevisionWaits(client, time, replica.executor(), replica::requestProgress);
   }
 
@@ -91,7 +97,12 @@ final class DefaultInformer implements Informer {
 
   @Override
   public ReplicaStatus status() {
-    return replica.status();
+    ReplicaStatus below = replica.status();
+    // Its own view, which falls behind the replica's if a codec or an index blocks.
+    Optional<ReplicaStatus.State> state = Optional.ofNullable(view).map(DefaultReplica::state);
+    Optional<String> trouble =
+        below.trouble().or(() -> steps.problems().stream().findFirst().map(Problem::toString));
+    return new ReplicaStatus(state, below.refused(), trouble, below.passedOver());
   }
 
   void endWaits() {
@@ -108,21 +119,19 @@ final class DefaultInformer implements Informer {
 
   /** A listener, and the facts that it knows of. */
   private final class Listening implements Subscription {
-    private static final int MAX_DOUBLINGS = 6;
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final long MAX_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private final Consumer<? super List<Change>> listener;
     private final SerialExecutor calls;
+    private final String step = "notify listener " + listenerNumbers.incrementAndGet();
     private @Nullable FactTable told;
-    private int failures;
+    private final AtomicBoolean retrying = new AtomicBoolean();
     private volatile boolean closed;
 
     Listening(Consumer<? super List<Change>> listener) {
       this.listener = listener;
-      this.calls =
-          new SerialExecutor(
-              replica.executor(), fault -> LOG.atError().setCause(fault).log("an informer's call"));
+      this.calls = new SerialExecutor(replica.executor(), bug -> steps.failed(step, bug));
     }
 
     void post() {
@@ -136,30 +145,31 @@ final class DefaultInformer implements Informer {
         return;
       }
       List<Change> changes = (before == null ? FactTable.EMPTY : before).changesTo(now.facts());
-      if (before != null && changes.isEmpty()) {
-        return;
-      }
-      try {
-        listener.accept(changes);
+      Throwable failure =
+          before != null && changes.isEmpty()
+              ? null
+              : ApplicationCode.run(() -> listener.accept(changes));
+      if (failure == null) {
         told = now.facts();
-        failures = 0;
-      } catch (RuntimeException | Error e) {
-        long pauseNanos =
-            Math.min(MAX_PAUSE_NANOS, PAUSE_NANOS << Math.min(failures, MAX_DOUBLINGS));
-        failures++;
-        LOG.atError()
-            .setCause(e)
-            .addKeyValue("revision", now.revision())
-            .addKeyValue("changes", changes.size())
-            .log("the listener of an informer threw, and will be told the same again");
-        time.schedule(pauseNanos, this::post);
+        steps.succeeded(step);
+      } else if (!closed) {
+        int failures = steps.failed(step, failure);
+        if (!retrying.getAndSet(true)) {
+          time.schedule(steps.backoffNanos(failures, PAUSE_NANOS, MAX_PAUSE_NANOS), this::retry);
+        }
       }
+    }
+
+    private void retry() {
+      retrying.set(false);
+      post();
     }
 
     @Override
     public void close() {
       closed = true;
       listeners.remove(this);
+      steps.forget(step);
     }
   }
 }

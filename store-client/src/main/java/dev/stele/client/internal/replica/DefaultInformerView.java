@@ -101,7 +101,7 @@ final class DefaultInformerView implements InformerView {
   private <T> void addReadable(Fact<byte[]> raw, FactKind<T> kind, List<Fact<T>> to) {
     try {
       to.add(Fact.decode(raw, kind));
-    } catch (RuntimeException e) {
+    } catch (Throwable e) {
       if (broken.get(raw.key().utf8()).isEmpty()) {
         throw e;
       }

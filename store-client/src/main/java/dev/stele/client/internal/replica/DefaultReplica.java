@@ -96,7 +96,12 @@ final class DefaultReplica implements Replica {
         problems.passedOver());
   }
 
-  private static ReplicaStatus.State state(DefaultReplicaView view) {
+  /** What it selects, for log lines. */
+  String selected() {
+    return problems.selected;
+  }
+
+  static ReplicaStatus.State state(ReplicaView view) {
     return new ReplicaStatus.State(
         view.clusterId(), view.epoch(), view.revision(), view.size(), view.age(), view.source());
   }
@@ -115,17 +120,28 @@ final class DefaultReplica implements Replica {
   static final class ReplicaProblems {
     private static final Log LOG = Log.of(ReplicaProblems.class);
 
+    private final String selected;
     private final Map<About, String> troubles = new EnumMap<>(About.class);
     private final Deque<String> passedOver = new ArrayDeque<>();
 
     /** What a problem is about. */
     enum About {
       /** The replica cannot follow the store. */
-      STORE,
+      STORE("follow the store"),
       /** The replica cannot report what it has applied. */
-      REPORTS,
+      REPORTS("report what it has applied"),
       /** The disk copy cannot be written. */
-      COPY
+      COPY("write its disk copy");
+
+      private final String step;
+
+      About(String step) {
+        this.step = step;
+      }
+    }
+
+    ReplicaProblems(String selected) {
+      this.selected = selected;
     }
 
     synchronized void begin(About about, String trouble) {
@@ -133,7 +149,7 @@ final class DefaultReplica implements Replica {
         LOG.atWarn()
             .addKeyValue("about", about)
             .addKeyValue("reason", trouble)
-            .log("a replica has a problem");
+            .log("the replica of " + selected + " cannot " + about.step + ": " + trouble);
       }
     }
 
@@ -150,7 +166,7 @@ final class DefaultReplica implements Replica {
     synchronized void passOver(String file) {
       LOG.atWarn()
           .addKeyValue("file", file)
-          .log("a replica can't use a snapshot and tries the next one");
+          .log("the replica of " + selected + " skips a snapshot that it cannot use: " + file);
       if (passedOver.size() == ReplicaStatus.MAX_PASSED_OVER) {
         passedOver.removeFirst();
       }

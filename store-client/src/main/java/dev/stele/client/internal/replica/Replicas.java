@@ -163,7 +163,7 @@ public final class Replicas implements AutoCloseable {
       Scheduler time = replicas.time();
       EpochTracker epochs = new EpochTracker();
       Watches watches = replicas.watches(epochs);
-      ReplicaProblems problems = new ReplicaProblems();
+      ReplicaProblems problems = new ReplicaProblems(selection.toString());
       MemoryLimit limit = new MemoryLimit(maxBytes);
       Interner slim = new Interner();
       SnapshotFiles files = new SnapshotFiles(selection, limit, slim, time);

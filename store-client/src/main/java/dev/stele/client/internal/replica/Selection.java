@@ -55,6 +55,22 @@ final class Selection {
     return prefixes.isEmpty() ? watches.draft(selector) : watches.draft(prefixes);
   }
 
+  @Override
+  public String toString() {
+    if (!prefixes.isEmpty()) {
+      return String.join(", ", prefixes);
+    }
+    if (selector instanceof Selector.Range range) {
+      // A single key is the range up to its successor.
+      return range.to().equals(range.from() + '\0')
+          ? range.from()
+          : range.from() + " to " + range.to();
+    }
+    return selector instanceof Selector.Prefix one && !one.prefix().isEmpty()
+        ? one.prefix()
+        : "all facts";
+  }
+
   /** Whether this key is selected. */
   boolean has(byte[] key) {
     for (Span span : spans) {

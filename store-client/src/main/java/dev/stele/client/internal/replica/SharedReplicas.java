@@ -83,7 +83,14 @@ final class SharedReplicas {
       this.calls =
           new SerialExecutor(
               shared.replica.executor(),
-              fault -> LOG.atError().setCause(fault).log("an informer fails"));
+              fault ->
+                  LOG.atError()
+                      .setCause(fault)
+                      .log(
+                          "the informer of "
+                              + shared.replica.selected()
+                              + " has stopped updating: "
+                              + fault));
     }
 
     DefaultReplica replica() {

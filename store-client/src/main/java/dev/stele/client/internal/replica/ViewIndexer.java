@@ -6,6 +6,7 @@ import dev.stele.client.FactKey;
 import dev.stele.client.WatchEvent;
 import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Index;
+import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
 import java.nio.charset.StandardCharsets;
@@ -90,28 +91,25 @@ final class ViewIndexer {
 
   /** Why a fact can't be used; empty when it can. */
   private Optional<String> fault(Fact<byte[]> fact) {
-    try {
-      FactKind<?> kind = kinds.get(fact.key().kind().name());
-      if (kind != null) {
-        kind.codec().decode(fact.body());
-      }
-      for (Index<?> index : indexes) {
-        valuesOf(index, fact);
-      }
-      return Optional.empty();
-    } catch (RuntimeException | Error e) {
-      // Codecs and indexes are the application's. One bad fact must not keep the others from it.
-      return Optional.of(String.valueOf(e));
-    }
+    // Codecs and indexes are the application's. One bad fact must not keep the others from it.
+    Throwable failure =
+        ApplicationCode.run(
+            () -> {
+              FactKind<?> kind = kinds.get(fact.key().kind().name());
+              if (kind != null) {
+                kind.codec().decode(fact.body());
+              }
+              for (Index<?> index : indexes) {
+                valuesOf(index, fact);
+              }
+            });
+    return Optional.ofNullable(failure).map(ApplicationCode::text);
   }
 
+  /** None for a fact that can't be read. */
   private static Set<String> values(Index<?> index, Optional<Fact<byte[]>> fact) {
-    try {
-      return fact.isPresent() ? valuesOf(index, fact.get()) : Set.of();
-    } catch (RuntimeException | Error e) {
-      // It is among those that can't be read.
-      return Set.of();
-    }
+    return fact.map(there -> ApplicationCode.call(() -> valuesOf(index, there)).value())
+        .orElse(Set.of());
   }
 
   private static <T> Set<String> valuesOf(Index<T> index, Fact<byte[]> fact) {

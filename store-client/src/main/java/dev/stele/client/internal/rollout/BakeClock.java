@@ -18,12 +18,18 @@ final class BakeClock {
   private long lastNanos;
   private long bakedNanos;
   private long lateNanos;
+  private long checkingNanos;
 
   /** What is known of the watchers and their health. */
   enum Heard {
     /** Enough have applied it, and do well. */
     YES,
-    /** Too few have. */
+    /**
+     * Enough have applied it, and the health check is still running. The time counts as baked and
+     * as late until the check returns.
+     */
+    CHECKING,
+    /** Too few have, or the health check failed. */
     NOT_YET,
     /** Nobody knows. */
     NOTHING
@@ -53,17 +59,30 @@ final class BakeClock {
    *     which this process may have stood still
    */
   void hear(Heard now, long askedNanos, long nowNanos) {
-    long since = Math.min(nowNanos - lastNanos, LONGEST_GAP_NANOS);
-    if (now == Heard.YES && last == Heard.YES) {
-      bakedNanos += Math.min(askedNanos - lastNanos, LONGEST_GAP_NANOS);
-    }
-    if (now == Heard.NOT_YET) {
-      // It has to bake in one piece. What comes and goes is late in the end.
-      bakedNanos = 0;
-      lateNanos += last == Heard.NOTHING ? 0 : since;
+    long since = last == Heard.NOTHING ? 0 : Math.min(nowNanos - lastNanos, LONGEST_GAP_NANOS);
+    switch (now) {
+      case YES, CHECKING -> {
+        bakedNanos = bakedAt(askedNanos);
+        checkingNanos = now == Heard.YES ? 0 : checkingNanos + since;
+      }
+      case NOT_YET -> {
+        // It has to bake in one piece. What comes and goes is late in the end.
+        bakedNanos = 0;
+        lateNanos += checkingNanos + since;
+        checkingNanos = 0;
+      }
+      case NOTHING -> {
+        // Both times stand still.
+      }
     }
     last = now;
     lastNanos = nowNanos;
+  }
+
+  /** For how long the ring has baked if the answer to a question at this time is yes. */
+  long bakedAt(long askedNanos) {
+    boolean baking = last == Heard.YES || last == Heard.CHECKING;
+    return bakedNanos + (baking ? Math.min(askedNanos - lastNanos, LONGEST_GAP_NANOS) : 0);
   }
 
   long bakedNanos() {
@@ -71,6 +90,6 @@ final class BakeClock {
   }
 
   long lateNanos() {
-    return lateNanos;
+    return lateNanos + checkingNanos;
   }
 }

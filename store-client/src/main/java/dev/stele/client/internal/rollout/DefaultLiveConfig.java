@@ -7,6 +7,8 @@ import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.ApplicationCode.Outcome;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.ConfigDocument;
 import dev.stele.client.replica.Replica;
@@ -34,6 +36,8 @@ public final class DefaultLiveConfig<T> implements LiveConfig<T> {
   private final LiveConfigBuilder.Change<? super T> change;
   private final Replica replica;
   private volatile @Nullable Taken<T> taken;
+  private volatile @Nullable String logged;
+  private volatile boolean dirty;
 
   /** Settings, and the document that they were made of. */
   private record Taken<T>(ConfigDocument document, T settings) {}
@@ -55,39 +59,59 @@ public final class DefaultLiveConfig<T> implements LiveConfig<T> {
 
   /** The replica asks one state at a time. */
   private Verdict take(ReplicaView view) {
+    Outcome<Verdict> outcome = ApplicationCode.call(() -> take(view.get(key)));
+    Verdict verdict = outcome.value();
+    if (verdict != null) {
+      logged = null;
+      return verdict;
+    }
+    String reason = ApplicationCode.text(outcome.failure());
+    // A refused version is offered again every minute.
+    if (!reason.equals(logged)) {
+      logged = reason;
+      LOG.atWarn()
+          .setCause(outcome.failure())
+          .addKeyValue("key", key)
+          .addKeyValue("revision", view.revision())
+          .log("the application refuses " + key + " and keeps its previous settings: " + reason);
+    }
+    return Verdict.refuse(reason);
+  }
+
+  private Verdict take(Optional<Fact<ConfigDocument>> fact) throws Exception {
+    if (fact.isEmpty()) {
+      return Verdict.refuse("there is no " + key);
+    }
     Taken<T> before = taken;
-    try {
-      Optional<Fact<ConfigDocument>> fact = view.get(key);
-      if (fact.isEmpty()) {
-        return Verdict.refuse("there is no " + key);
-      }
-      ConfigDocument document = fact.get().body();
-      if (before != null && before.document().equals(document)) {
-        return Verdict.accept();
-      }
+    ConfigDocument document = fact.get().body();
+    if (before == null || dirty || !before.document().equals(document)) {
       T next = Objects.requireNonNull(parser.parse(document), "the parser gave null");
       apply(next, before);
       taken = new Taken<>(document, next);
-      return Verdict.accept();
-    } catch (Exception e) {
-      LOG.atWarn()
-          .setCause(e)
-          .addKeyValue("key", key)
-          .addKeyValue("revision", view.revision())
-          .log("a configuration is refused, the one before stays");
-      return Verdict.refuse(String.valueOf(e));
     }
+    return Verdict.accept();
   }
 
   private void apply(T next, @Nullable Taken<T> before) throws Exception {
     try {
       change.apply(next);
     } catch (Exception | Error e) {
-      if (before != null) {
-        change.apply(before.settings());
+      Throwable again =
+          before == null ? null : ApplicationCode.run(() -> change.apply(before.settings()));
+      if (again != null) {
+        // The application may now have neither version, so the old one must be applied again too.
+        dirty = true;
+        throw new IllegalStateException(
+            e + "; restoring the previous settings failed: " + again, e);
       }
       throw e;
     }
+    dirty = false;
+  }
+
+  @Override
+  public ReplicaStatus status() {
+    return replica.status();
   }
 
   @Override

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.rollout;
 
-import dev.stele.client.Calls;
 import dev.stele.client.Compare;
 import dev.stele.client.Compare.Relation;
 import dev.stele.client.Fact;
@@ -16,6 +15,8 @@ import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.NotFoundException;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.controller.ControlKind;
+import dev.stele.client.internal.controller.WorkThreads;
+import dev.stele.client.internal.controller.WorkThreads.SystemThreads;
 import dev.stele.client.internal.rollout.RolloutRecords.StoredPlan;
 import dev.stele.client.internal.rollout.RolloutRecords.StoredRing;
 import dev.stele.client.kind.Rollout;
@@ -183,7 +184,8 @@ public final class DefaultRollouts implements Rollouts {
       throw new IllegalArgumentException("the prefix '" + namePrefix + "' does not end with '/'");
     }
     String name = ("rollouts/" + namePrefix).replaceAll("/$", "");
+    WorkThreads threads = SystemThreads.named("stele-health-check-");
     return RolloutSteps.draft(client.controller(name), namePrefix)
-        .start(new RolloutSteps(client.cluster(), time, Calls::await, check));
+        .start(new RolloutSteps(client.cluster(), time, threads, check));
   }
 }

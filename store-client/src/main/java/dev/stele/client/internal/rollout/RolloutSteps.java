@@ -10,11 +10,16 @@ import dev.stele.client.Selector;
 import dev.stele.client.controller.ControllerBuilder;
 import dev.stele.client.controller.Next;
 import dev.stele.client.controller.Pass;
+import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.Reconciler;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.UnavailableException;
+import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.ApplicationCode.Outcome;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.controller.ControlKind;
+import dev.stele.client.internal.controller.WorkThreads;
 import dev.stele.client.internal.rollout.BakeClock.Heard;
 import dev.stele.client.internal.rollout.RolloutRecords.StoredRing;
 import dev.stele.client.kind.Kinds;
@@ -22,14 +27,18 @@ import dev.stele.client.kind.Rollout;
 import dev.stele.client.replica.Verdict;
 import dev.stele.client.rollout.HealthCheck;
 import dev.stele.client.rollout.HealthCheck.Step;
+import dev.stele.client.rollout.Plan;
 import dev.stele.client.rollout.Plan.Late;
 import dev.stele.client.rollout.Plan.Ring;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides when a rollout takes its next step. What is in the store says where it is; only for how
@@ -49,9 +58,25 @@ public final class RolloutSteps implements Reconciler<Rollout> {
 
   private final Cluster cluster;
   private final Scheduler time;
-  private final Waits waits;
+  private final WorkThreads threads;
   private final HealthCheck check;
-  private final Map<String, BakeClock> clocks = new ConcurrentHashMap<>();
+  private final Map<String, Turn> turns = new ConcurrentHashMap<>();
+  private volatile long token;
+
+  /** What the leader knows about the current ring of a rollout. For one pass at a time. */
+  private static final class Turn {
+    private final BakeClock clock;
+    private final BackgroundSteps steps;
+    private volatile @Nullable HealthProbe probe;
+
+    /** Kept in case the write that fails the rollout does not get through. */
+    private volatile @Nullable String refusal;
+
+    Turn(BakeClock clock, BackgroundSteps steps) {
+      this.clock = clock;
+      this.steps = steps;
+    }
+  }
 
   /** Waits for an answer as {@link dev.stele.client.Calls#await} does. */
   @FunctionalInterface
@@ -60,10 +85,10 @@ public final class RolloutSteps implements Reconciler<Rollout> {
   }
 
   /** Steps that ask {@code cluster} what watchers have applied. */
-  public RolloutSteps(Cluster cluster, Scheduler time, Waits waits, HealthCheck check) {
+  public RolloutSteps(Cluster cluster, Scheduler time, WorkThreads threads, HealthCheck check) {
     this.cluster = cluster;
     this.time = time;
-    this.waits = waits;
+    this.threads = threads;
     this.check = check;
   }
 
@@ -86,19 +111,24 @@ public final class RolloutSteps implements Reconciler<Rollout> {
   @Override
   public Next reconcile(Pass<Rollout> pass) throws Exception {
     String name = pass.key().name();
+    if (token != pass.token()) {
+      // Another leader may have finished the rollouts of the last term.
+      token = pass.token();
+      List.copyOf(turns.keySet()).forEach(this::forget);
+    }
     Optional<Fact<String>> plan = RolloutRecords.planOf(name, pass.view());
     if (plan.isEmpty()) {
       // It is over, or somebody keeps facts of this kind in a way of his own.
-      clocks.remove(name);
+      forget(name);
       return Next.done();
     }
-    RolloutPass steps = new RolloutPass(pass, plan.get(), waits);
+    RolloutPass steps = new RolloutPass(pass, plan.get(), threads::await);
     if (pass.fact().isEmpty()) {
       return steps.forget();
     }
     Rollout.Phase phase = pass.fact().get().body().phase();
     if (phase != Rollout.Phase.PROGRESSING) {
-      clocks.remove(name);
+      forget(name);
     }
     return switch (phase) {
       case PENDING, PROGRESSING -> forward(pass, steps);
@@ -109,84 +139,129 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     };
   }
 
+  private void forget(String name) {
+    Turn turn = turns.remove(name);
+    HealthProbe probe = turn == null ? null : turn.probe;
+    if (probe != null) {
+      probe.cancel();
+    }
+  }
+
+  private Turn turn(Pass<Rollout> pass, long revision) {
+    String name = pass.key().name();
+    long epoch = pass.view().epoch();
+    Turn known = turns.get(name);
+    if (known != null && known.clock.isOf(epoch, pass.token(), revision)) {
+      return known;
+    }
+    forget(name);
+    Turn turn =
+        new Turn(
+            new BakeClock(epoch, pass.token(), revision),
+            new BackgroundSteps("rollout " + name, time));
+    turns.put(name, turn);
+    return turn;
+  }
+
   private Next forward(Pass<Rollout> pass, RolloutPass steps) throws Exception {
     Optional<Next> first = steps.settle();
     if (first.isPresent()) {
       return first.get();
     }
     String name = pass.key().name();
-    Ring<byte[]> ring = steps.ring();
-    long revision = steps.revision();
-    long epoch = pass.view().epoch();
-    BakeClock clock =
-        clocks.compute(
-            name,
-            (key, known) ->
-                known != null && known.isOf(epoch, pass.token(), revision)
-                    ? known
-                    : new BakeClock(epoch, pass.token(), revision));
+    Plan<byte[]> plan = steps.plan();
+    Turn turn = turn(pass, steps.revision());
+    String refusal = turn.refusal;
+    if (refusal != null) {
+      return steps.fail(refusal);
+    }
     long askedNanos = time.nanoTime();
-    Answer answer = ask(name, ring, revision);
-    if (answer.refused()) {
-      return steps.fail(answer.why());
-    }
-    clock.hear(answer.heard(), askedNanos, time.nanoTime());
-    Duration left = steps.plan().bake().minusNanos(clock.bakedNanos());
-    if (answer.heard() == Heard.YES && !left.minusNanos(1).isNegative()) {
-      return Next.in(longer(SHORTEST_PAUSE, left.compareTo(PAUSE) < 0 ? left : PAUSE));
-    }
+    Answer answer = ask(steps.ring(), steps.revision());
+    long answeredNanos = time.nanoTime();
+    HealthProbe running = turn.probe;
     if (answer.heard() == Heard.YES) {
+      boolean baked = turn.clock.bakedAt(askedNanos) >= plan.bake().toNanos();
+      answer = check(turn, new Step(name, steps.ring().key(), steps.revision()), baked);
+    } else if (running != null) {
+      running.outdate();
+    }
+    if (answer.ending() == Ending.REFUSED) {
+      refusal = ApplicationCode.text(answer.why());
+      turn.refusal = refusal;
+      return steps.fail(refusal);
+    }
+    turn.clock.hear(answer.heard(), askedNanos, answeredNanos);
+    if (answer.ending() == Ending.DONE) {
       return steps.next();
     }
-    if (clock.lateNanos() < steps.plan().deadline().toNanos()) {
-      return Next.in(answer.heard() == Heard.NOTHING ? PAUSE : SHORTEST_PAUSE);
+    if (answer.heard() != Heard.YES && turn.clock.lateNanos() >= plan.deadline().toNanos()) {
+      forget(name);
+      String why = ApplicationCode.text(answer.why()) + ", after " + plan.deadline();
+      return plan.late() == Late.PAUSE ? steps.pause(why) : steps.fail(why);
     }
-    clocks.remove(name);
-    String why = answer.why() + ", after " + steps.plan().deadline();
-    return steps.plan().late() == Late.PAUSE ? steps.pause(why) : steps.fail(why);
+    long pause = PAUSE.toNanos() - (time.nanoTime() - askedNanos);
+    if (answer.heard() == Heard.YES) {
+      pause = Math.min(pause, plan.bake().toNanos() - turn.clock.bakedAt(time.nanoTime()));
+    }
+    // The controller's status lists a failing health check among the stuck keys.
+    return new Next(
+        Optional.of(Duration.ofNanos(Math.max(SHORTEST_PAUSE.toNanos(), pause))),
+        turn.steps.problems().stream().findFirst().map(Problem::toString));
   }
 
-  private static Duration longer(Duration one, Duration other) {
-    return one.compareTo(other) > 0 ? one : other;
+  /** Whether an answer ends the turn of a ring. */
+  private enum Ending {
+    NONE,
+    /** The ring has baked, and was healthy afterwards. */
+    DONE,
+    /** A watcher, or the check, says no. */
+    REFUSED
   }
 
   /**
    * What is known of a ring.
    *
-   * @param refused whether a watcher, or the check, says no
    * @param why it is no yes
    */
-  private record Answer(Heard heard, boolean refused, String why) {
+  private record Answer(Heard heard, Ending ending, String why) {
+    static Answer of(Heard heard, String why) {
+      return new Answer(heard, Ending.NONE, why);
+    }
+
     static Answer no(String why) {
-      return new Answer(Heard.NOT_YET, true, why);
+      return new Answer(Heard.NOT_YET, Ending.REFUSED, why);
     }
   }
 
-  private Answer ask(String name, Ring<byte[]> ring, long revision) throws InterruptedException {
+  private Answer ask(Ring<byte[]> ring, long revision) throws InterruptedException {
     AppliedReport report;
     try {
       report =
-          waits.await(
+          threads.await(
               cluster.awaitApplied(
                   AppliedQuery.of(revision)
                       .selector(Selector.key(ring.key()))
                       .count(ring.watchers())
                       .timeout(HOLD)));
     } catch (UnavailableException | LimitExceededException silence) {
-      return new Answer(Heard.NOTHING, false, silence.getMessage());
+      return Answer.of(Heard.NOTHING, silence.getMessage());
     }
+    boolean undecided = false;
     for (Watcher watcher : report.watchers()) {
-      // One that has refused an earlier body, and not seen this one yet, is only late.
-      if (watcher.refused() >= revision && watcher.applied() < revision) {
-        return Answer.no(watcher.name() + " refuses " + ring.key() + ": " + watcher.refusal());
+      if (watcher.lastRefused() >= revision && watcher.applied() < revision) {
+        return Answer.no(watcher.name() + " refuses " + ring.key() + ": " + watcher.lastRefusal());
       }
+      // It has refused an earlier body. Either it has not seen this one yet, or its node is of a
+      // release that reports only the earliest refusal. Neither is a yes.
+      undecided |= watcher.state() == AppliedReport.State.REFUSED;
     }
     return switch (report.outcome()) {
-      case APPLIED -> check(new Step(name, ring.key(), revision));
-      case LAGGING, REFUSED -> new Answer(Heard.NOT_YET, false, tooFew(ring, report));
+      case APPLIED, LAGGING, REFUSED ->
+          report.applied() && !undecided
+              ? Answer.of(Heard.YES, "")
+              : Answer.of(Heard.NOT_YET, tooFew(ring, report));
       case INCOMPLETE ->
-          new Answer(
-              Heard.NOTHING, false, "could not ask " + String.join(", ", report.unheardNodes()));
+          Answer.of(Heard.NOTHING, "could not ask " + String.join(", ", report.unheardNodes()));
     };
   }
 
@@ -202,7 +277,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
             .map(
                 one -> ", " + one.name() + " refuses since " + one.refused() + ": " + one.refusal())
             .orElse("");
-    return "only "
+    return (applied < ring.watchers() ? "only " : "")
         + applied
         + " of "
         + ring.watchers()
@@ -211,17 +286,37 @@ public final class RolloutSteps implements Reconciler<Rollout> {
         + refusals;
   }
 
-  private Answer check(Step step) throws InterruptedException {
-    try {
-      Verdict verdict = check.check(step);
-      return verdict
-          .refusal()
-          .map(why -> Answer.no("the health check refuses " + step.ring() + ": " + why))
-          .orElse(new Answer(Heard.YES, false, ""));
-    } catch (InterruptedException e) {
-      throw e;
-    } catch (Exception e) {
-      return new Answer(Heard.NOT_YET, false, "the health check of " + step.ring() + " threw " + e);
+  /**
+   * Starts the health check unless it is running, and returns what it has said.
+   *
+   * @param baked whether the ring has baked: only a check that starts after that ends its turn
+   */
+  private Answer check(Turn turn, Step step, boolean baked) throws InterruptedException {
+    HealthProbe probe = turn.probe;
+    if (probe == null) {
+      probe = new HealthProbe(time, threads, baked);
+      turn.probe = probe;
+      probe.start(check, step);
     }
+    String what = "the health check of " + step.ring();
+    Optional<Outcome<Verdict>> outcome = probe.await();
+    if (outcome.isEmpty()) {
+      if (probe.hangs()) {
+        turn.steps.failed("run " + what, "it has not returned for more than a minute");
+      }
+      return Answer.of(Heard.CHECKING, what + " has not returned");
+    }
+    turn.probe = null;
+    Verdict verdict = outcome.get().value();
+    if (verdict == null) {
+      Throwable failure = Objects.requireNonNull(outcome.get().failure());
+      turn.steps.failed("run " + what, failure);
+      return Answer.of(Heard.NOT_YET, what + " threw " + failure);
+    }
+    turn.steps.succeeded("run " + what);
+    return verdict
+        .refusal()
+        .map(why -> Answer.no("the health check refuses " + step.ring() + ": " + why))
+        .orElse(new Answer(Heard.YES, probe.isDecisive() ? Ending.DONE : Ending.NONE, ""));
   }
 }

@@ -31,5 +31,11 @@ public enum PlantedBug {
   /** An effect is recorded once it has happened. */
   RECORDED_AFTER_THE_ACT,
   /** Where nobody can say what watchers have applied, a rollout goes on. */
-  NO_REPORT_FOR_A_YES
+  NO_REPORT_FOR_A_YES,
+  /** A rollout ignores a watcher whose earliest open refusal is older than the ring's body. */
+  EARLIER_REFUSAL_HIDES_THIS_ONE,
+  /** A controller leads whatever the state of its cache. */
+  LEADS_WITHOUT_CACHE,
+  /** The retirement of a finished item is tried only once. */
+  RETIREMENT_NOT_RETRIED
 }

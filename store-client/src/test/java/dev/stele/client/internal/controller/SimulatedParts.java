@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.controller;
 
+import dev.stele.client.Claims;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
@@ -14,8 +15,12 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.Written;
 import dev.stele.client.controller.Controller;
 import dev.stele.client.controller.ControllerBuilder;
+import dev.stele.client.controller.Elector;
+import dev.stele.client.controller.ElectorBuilder;
 import dev.stele.client.controller.Term;
 import dev.stele.client.controller.WorkQueue.Lane;
+import dev.stele.client.controller.Workers;
+import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Informer;
@@ -24,12 +29,14 @@ import dev.stele.client.informer.InformerView;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.replica.ReplicaSource;
+import dev.stele.client.replica.ReplicaStatus;
 import io.micrometer.observation.ObservationRegistry;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -44,6 +51,13 @@ import org.jspecify.annotations.Nullable;
 
 /** Parts of a controller for one process of a simulation, one of them broken if a test wants so. */
 public final class SimulatedParts implements Controllers.Parts {
+  private static final ReplicaStatus HEALTHY =
+      new ReplicaStatus(
+          Optional.of(new ReplicaStatus.State("", 1, 1, 0, Duration.ZERO, ReplicaSource.WATCH)),
+          Optional.empty(),
+          Optional.empty(),
+          List.of());
+
   private final StoreClient client;
   private final Scheduler time;
   private final WorkThreads threads;
@@ -74,9 +88,48 @@ public final class SimulatedParts implements Controllers.Parts {
     return new Controllers(client, time, ObservationRegistry.NOOP, this).controller(name);
   }
 
+  /** Begins an elector of these parts. */
+  public ElectorBuilder elector(String lease) {
+    return new Controllers(client, time, ObservationRegistry.NOOP, this).elector(lease);
+  }
+
+  /** Begins workers of these parts. */
+  public WorkersBuilder workers(String pool) {
+    return new Controllers(client, time, ObservationRegistry.NOOP, this).workers(pool);
+  }
+
+  /** How many entries a controller keeps for keys. */
+  public static int remembered(Controller controller) {
+    return ((DefaultController<?>) controller).remembered();
+  }
+
+  /** Closes it without waiting. */
+  public static CompletableFuture<?> stop(Elector elector) {
+    return ((DefaultElector) elector).stop();
+  }
+
+  /** Closes them without waiting. */
+  public static CompletableFuture<?> stop(Workers workers) {
+    return ((PoolWorkers) workers).stop();
+  }
+
   /** Closes it without waiting. */
   public static CompletableFuture<?> stop(Controller controller) {
     return ((DefaultController<?>) controller).stop();
+  }
+
+  @Override
+  public Claims claims(StoreClient of) {
+    // The first request goes through the claim's handle, only retries come here.
+    return broken(
+        Claims.class,
+        of.claims(),
+        (method, arguments) ->
+            bug == PlantedBug.RETIREMENT_NOT_RETRIED
+                    && method.getName().equals("release")
+                    && arguments[3].equals(true)
+                ? CompletableFuture.completedFuture(0L)
+                : AS_IT_IS);
   }
 
   @Override
@@ -133,6 +186,7 @@ public final class SimulatedParts implements Controllers.Parts {
             switch (method.getName()) {
               case "view" -> view(informer.view());
               case "atLeast" -> bug == PlantedBug.VIEW_BEFORE_TOKEN ? soon(informer) : AS_IT_IS;
+              case "status" -> bug == PlantedBug.LEADS_WITHOUT_CACHE ? HEALTHY : AS_IT_IS;
               case "listen" -> listen(informer, arguments[0]);
               default -> AS_IT_IS;
             });

@@ -65,7 +65,7 @@ final class CopyWriterTest {
   void whatTakesLongIsWrittenLessOften() {
     SlowDisk time = new SlowDisk();
     Selection selection = new Selection(Selector.all());
-    ReplicaProblems complaints = new ReplicaProblems();
+    ReplicaProblems complaints = new ReplicaProblems("x/");
     SnapshotFiles files =
         new SnapshotFiles(selection, new MemoryLimit(Long.MAX_VALUE), new Interner(), time);
     DiskCopy copy = new DiskCopy(directory, selection, files, complaints);

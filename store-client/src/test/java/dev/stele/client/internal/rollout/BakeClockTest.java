@@ -50,6 +50,25 @@ final class BakeClockTest {
   }
 
   @Test
+  void theTimeOfASlowCheckBakesIfItAccepts() {
+    hear(Heard.CHECKING, 100);
+    hear(Heard.CHECKING, 104);
+    assertThat(clock.lateNanos()).isEqualTo(4 * SECOND);
+    hear(Heard.YES, 105);
+    assertThat(clock.bakedNanos()).isEqualTo(5 * SECOND);
+    assertThat(clock.lateNanos()).isZero();
+  }
+
+  @Test
+  void theTimeOfASlowCheckIsLateIfItFails() {
+    hear(Heard.CHECKING, 100);
+    hear(Heard.CHECKING, 104);
+    hear(Heard.NOT_YET, 105);
+    assertThat(clock.bakedNanos()).isZero();
+    assertThat(clock.lateNanos()).isEqualTo(5 * SECOND);
+  }
+
+  @Test
   void anotherLeaderAndAnotherRevisionBeginAnew() {
     assertThat(clock.isOf(1, 7, 20)).isTrue();
     assertThat(clock.isOf(1, 8, 20)).isFalse();

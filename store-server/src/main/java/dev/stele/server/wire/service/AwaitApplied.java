@@ -207,6 +207,7 @@ public final class AwaitApplied {
     for (AppliedVerdict.Judged watcher : verdict.watchers()) {
       WatcherProgress progress = watcher.standing();
       bytes += WATCHER_BYTES + progress.name().length() + progress.refusal().length();
+      bytes += progress.lastRefusal().length();
     }
     return bytes;
   }

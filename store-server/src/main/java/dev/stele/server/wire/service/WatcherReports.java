@@ -184,7 +184,9 @@ public final class WatcherReports {
           .setApplied(progress.applied())
           .setRefused(progress.refused())
           .setRefusal(ifRoom(progress.refusal()))
-          .setConnected(progress.connected());
+          .setConnected(progress.connected())
+          .setLastRefused(progress.lastRefused())
+          .setLastRefusal(ifRoom(progress.lastRefusal()));
     }
 
     private String ifRoom(String text) {
@@ -204,7 +206,9 @@ public final class WatcherReports {
           message.getApplied(),
           message.getRefused(),
           message.getRefusal(),
-          message.getConnected());
+          message.getConnected(),
+          message.getLastRefused(),
+          message.getLastRefusal());
     }
 
     static WatcherName name(dev.stele.proto.v1.WatcherName message) {

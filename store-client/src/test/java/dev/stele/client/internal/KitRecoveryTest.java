@@ -1,0 +1,353 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.stele.client.StoreClient;
+import dev.stele.client.controller.Controller;
+import dev.stele.client.controller.ControllerBuilder;
+import dev.stele.client.controller.Elector;
+import dev.stele.client.controller.Elector.ElectorState;
+import dev.stele.client.controller.Next;
+import dev.stele.client.controller.Pass;
+import dev.stele.client.controller.Problem;
+import dev.stele.client.controller.Workers;
+import dev.stele.client.error.CompareFailedException;
+import dev.stele.client.error.LimitExceededException;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.UnavailableException;
+import dev.stele.client.informer.Informer;
+import dev.stele.client.internal.SimulatedFaults.Right;
+import dev.stele.client.internal.controller.PlantedBug;
+import dev.stele.client.internal.controller.SimulatedParts;
+import dev.stele.client.internal.controller.WorkThreads;
+import dev.stele.client.kind.FactKind;
+import dev.stele.client.kind.Kinds;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** One fault at a time, on a simulated clock: the kit recovers, or says why it cannot. */
+final class KitRecoveryTest {
+  private static final FactKind<String> WANT = Kinds.json("want");
+  private static final FactKind<String> LINK = Kinds.json("link");
+  private static final Duration TTL = Duration.ofSeconds(3);
+
+  private final Random random = new Random(1);
+  private final SimulatedCluster cluster = new SimulatedCluster(random, new ArrayList<>());
+  private final SimulatedStore store = cluster.store;
+  private final SimulatedProcess life = new SimulatedProcess(cluster.time, random, this::passNanos);
+  private final StoreClient client = cluster.client(life, "p");
+  private final Threads threads = new Threads();
+  private final SimulatedParts parts =
+      new SimulatedParts(client, life, threads, life::leases, PlantedBug.NONE);
+  private final List<String> seen = new ArrayList<>();
+
+  /** The next so many pieces of work never return, and ignore their interrupt. */
+  private final class Threads implements WorkThreads {
+    private int hanging;
+
+    @Override
+    public Running start(Runnable work) {
+      return life.start(hanging-- > 0 ? () -> {} : work);
+    }
+
+    @Override
+    public <T> T await(CompletableFuture<T> future) throws InterruptedException {
+      return life.await(future);
+    }
+  }
+
+  KitRecoveryTest() {
+    store.faults.heal();
+  }
+
+  @AfterEach
+  void close() {
+    life.end();
+    client.close();
+    cluster.close();
+  }
+
+  private void passNanos(long nanos) {
+    for (long left = nanos; left > 0; left -= 20_000_000) {
+      cluster.time.advance(Duration.ofNanos(Math.min(left, 20_000_000)));
+      cluster.nodes.forEach(node -> node.step(0));
+      life.step();
+    }
+  }
+
+  private void passSeconds(int seconds) {
+    passNanos(seconds * 1_000_000_000L);
+  }
+
+  private ControllerBuilder<String> draft() {
+    return parts.controller("c").of(WANT, "").ttl(TTL);
+  }
+
+  private Next note(Pass<String> pass) {
+    seen.add(pass.key().name());
+    return Next.done();
+  }
+
+  @Test
+  void aLeaderWhoseCacheFailsStopsAtOnceStepsDownAndComesBack() {
+    store.write("want/a", "1");
+    Controller controller =
+        draft()
+            .start(
+                pass -> {
+                  note(pass);
+                  return Next.in(Duration.ofMillis(200));
+                });
+    passSeconds(2);
+    controller.awaitReady(Duration.ZERO);
+
+    store.faults.revoke("p", Right.READ);
+    passSeconds(1);
+    seen.clear();
+    passSeconds(5);
+    assertThat(seen).isEmpty();
+    assertThat(store.leases.token("controllers/c")).isZero();
+    assertThat(controller.status().election().state()).isEqualTo(ElectorState.PAUSING);
+    assertThat(controller.status().problems().toString()).contains("FORBIDDEN");
+    assertThatThrownBy(() -> controller.awaitReady(Duration.ZERO))
+        .isInstanceOf(UnavailableException.class)
+        .hasMessageContaining("cannot keep its cache up to date");
+
+    store.faults.heal();
+    passSeconds(15);
+    assertThat(seen).isNotEmpty();
+    assertThat(controller.status().problems()).isEmpty();
+  }
+
+  @Test
+  void aProcessWithoutACacheNeverTakesTheLease() {
+    store.faults.revoke("p", Right.READ);
+    long revision = store.revision();
+    Controller controller = draft().start(this::note);
+    passSeconds(10);
+    assertThat(store.revision()).isEqualTo(revision);
+    assertThat(controller.status().ready()).isFalse();
+  }
+
+  @Test
+  void leasesExpireAfterCloseIfWorkIgnoresItsInterrupt() {
+    store.write("want/a", "1");
+    store.pool.add();
+    threads.hanging = 3;
+    Controller controller = draft().start(this::note);
+    Elector elector = parts.elector("e").ttl(TTL).start(term -> {});
+    Workers workers = parts.workers("jobs").ttl(TTL).start(job -> {});
+    passSeconds(2);
+    List<CompletableFuture<?>> stops =
+        List.of(
+            SimulatedParts.stop(controller),
+            SimulatedParts.stop(elector),
+            SimulatedParts.stop(workers));
+    passSeconds(29);
+    assertThat(store.leases.token("controllers/c")).isPositive();
+    assertThat(store.pool.open().toString()).contains("OWNED");
+
+    passSeconds(7);
+    assertThat(stops).noneMatch(CompletableFuture::isDone);
+    assertThat(store.leases.token("controllers/c")).isZero();
+    assertThat(store.leases.token("e")).isZero();
+    assertThat(store.pool.open().toString()).contains("IDLE");
+    assertThat(elector.status().trouble().orElseThrow()).contains("no longer renewed");
+  }
+
+  @Test
+  void anEverywhereControllerClosesAtOnceBetweenTerms() {
+    store.write("want/a", "1");
+    Controller controller = draft().effects().everywhere(Duration.ofMinutes(1)).start(this::note);
+    passSeconds(3);
+    store.restore(store.revision());
+    for (int i = 0; i < 1_000 && !isBetweenTerms(controller); i++) {
+      passNanos(20_000_000);
+    }
+    assertThat(isBetweenTerms(controller)).isTrue();
+    assertThat(SimulatedParts.stop(controller)).isDone();
+  }
+
+  private static boolean isBetweenTerms(Controller controller) {
+    return controller.status().problems().stream()
+        .anyMatch(problem -> problem.step().equals("reconcile"));
+  }
+
+  @Test
+  void aConflictWithoutARevisionIsRetriedOnAnIdleStore() {
+    store.write("want/a", "1");
+    draft()
+        .start(
+            pass -> {
+              note(pass);
+              if (seen.size() < 3) {
+                throw new CompareFailedException("no such fact", null, 0);
+              }
+              return Next.done();
+            });
+    passSeconds(3);
+    assertThat(seen).hasSize(3);
+  }
+
+  @Test
+  void aKeyThatIsAlwaysRateLimitedIsListedAsFailing() {
+    store.write("want/a", "1");
+    Controller controller =
+        draft()
+            .start(
+                pass -> {
+                  note(pass);
+                  throw new LimitExceededException(Reason.OVER_BUDGET, "slow", null, Duration.ZERO);
+                });
+    passSeconds(10);
+    assertThat(seen).hasSizeBetween(10, 20);
+    assertThat(controller.status().failing().get(0).reason()).contains("slow");
+  }
+
+  @Test
+  void nothingIsRememberedOfDeletedKeys() {
+    Controller controller =
+        draft()
+            .start(
+                pass -> {
+                  threads.await(pass.facts().get(pass.key()));
+                  store.commitNothing();
+                  threads.await(pass.facts().get(pass.key()));
+                  return note(pass);
+                });
+    for (int i = 0; i < 5; i++) {
+      store.write("want/" + i, "1");
+      passSeconds(1);
+      store.write("want/" + i, (String) null);
+    }
+    passSeconds(25);
+    assertThat(seen).hasSizeGreaterThanOrEqualTo(9);
+    assertThat(SimulatedParts.remembered(controller)).isZero();
+  }
+
+  @Test
+  void morePassesMayHangThanThereAreWorkers() {
+    List.of("a", "b", "c").forEach(name -> store.write("want/" + name, "1"));
+    threads.hanging = 2;
+    Controller controller = draft().workers(1).start(this::note);
+    passSeconds(150);
+    assertThat(seen).containsExactly("c");
+    assertThat(controller.status().problems())
+        .extracting(Problem::step)
+        .containsExactly("finish reconciling the key a", "finish reconciling the key b");
+  }
+
+  @Test
+  void thePauseOfOneKeyDoesNotDelayAnother() {
+    List.of("a", "b").forEach(name -> store.write("want/" + name, "1"));
+    draft().workers(1).pause(Misbehavior.FOREVER).start(this::note);
+    passSeconds(2);
+    assertThat(seen).containsExactly("a", "b");
+  }
+
+  @Test
+  void aWakesFunctionThatFailsOrBlocksCostsOnlyItsFact() {
+    Controller controller =
+        draft()
+            .wakes(
+                LINK,
+                "",
+                link -> {
+                  if (link.body().equals("throws")) {
+                    throw new IllegalStateException("no such owner");
+                  }
+                  return link.body().equals("null") ? null : Set.of(link.body());
+                })
+            .start(this::note);
+    passSeconds(2);
+    threads.hanging = 1;
+    List.of("null", "throws", "a").forEach(body -> store.write("link/" + body, body));
+    passSeconds(4);
+    assertThat(seen).containsExactly("a");
+    assertThat(controller.status().problems().toString()).contains("link/throws", "no such owner");
+    store.write("link/throws", (String) null);
+    passSeconds(1);
+    assertThat(controller.status().problems()).isEmpty();
+  }
+
+  @Test
+  void aSweepThatHangsIsReportedAndNotStartedAgain() {
+    threads.hanging = 1;
+    Controller controller =
+        draft().sweep(Duration.ofSeconds(1), () -> Set.of("a")).start(this::note);
+    passSeconds(75);
+    assertThat(seen).isEmpty();
+    assertThat(controller.status().problems()).extracting(Problem::step).contains("run its sweep");
+  }
+
+  @Test
+  void aFinishedItemIsRetiredAfterAnOutage() {
+    store.pool.add();
+    Workers workers =
+        parts
+            .workers("jobs")
+            .start(
+                job -> {
+                  seen.add(job.item());
+                  store.faults.outageUntilHealed();
+                });
+    passSeconds(20);
+    assertThat(workers.status().problems()).extracting(Problem::step).contains("retire item 1");
+    store.faults.heal();
+    passSeconds(20);
+    assertThat(seen).containsExactly("1");
+    assertThat(store.pool.open().toString()).contains("RETIRED");
+    assertThat(workers.status().healthy()).isTrue();
+  }
+
+  @Test
+  void workersThatStartBeforeTheStoreGiveUpAFailingItem() {
+    store.faults.outageUntilHealed();
+    store.pool.add();
+    Workers workers = parts.workers("jobs").attempts(1).start(job -> Misbehavior.fail(random));
+    passSeconds(10);
+    store.faults.heal();
+    passSeconds(10);
+    assertThat(store.pool.open()).isEmpty();
+    assertThat(workers.status().givenUp()).isEqualTo(1);
+  }
+
+  @Test
+  void idleWorkersHaveOneTimer() {
+    parts.workers("jobs").start(job -> seen.add(job.item()));
+    for (int i = 0; i < 10; i++) {
+      store.pool.add();
+      passSeconds(1);
+    }
+    passSeconds(1);
+    int requests = store.pool.requests;
+    passSeconds(60);
+    assertThat(seen).hasSize(10);
+    assertThat(store.pool.requests - requests).isEqualTo(2);
+  }
+
+  @Test
+  void aListenerThatThrowsShowsInTheInformersStatus() {
+    try (Informer informer = client.informer().select(WANT, "").start()) {
+      informer.listen(
+          changes -> {
+            if (seen.isEmpty()) {
+              Misbehavior.fail(random);
+            }
+          });
+      passSeconds(2);
+      assertThat(informer.status().trouble().orElseThrow()).contains("cannot notify listener 1");
+      seen.add("fixed");
+      passSeconds(5);
+      assertThat(informer.status().trouble()).isEmpty();
+    }
+  }
+}
