@@ -11,6 +11,7 @@ import ch.qos.logback.core.read.ListAppender;
 import com.google.protobuf.ByteString;
 import dev.stele.proto.v1.ClusterGrpc;
 import dev.stele.proto.v1.FactsGrpc;
+import dev.stele.proto.v1.GetRequest;
 import dev.stele.proto.v1.PutRequest;
 import dev.stele.proto.v1.RemoveNodeRequest;
 import dev.stele.server.TestTls;
@@ -176,6 +177,49 @@ final class SecuredClusterTest {
         put(cluster, node, alice);
       }
       assertThat(isServed(cluster, 0, cluster.client("bob"))).isFalse();
+    }
+  }
+
+  @Test
+  void aNodeKeepsServingWhenItsCertificateIsReplacedAndTheOldOneDenied() throws Exception {
+    TestTls authority = new TestTls(folder, "stele");
+    try (LocalCluster cluster = LocalCluster.start(3)) {
+      for (int node = 0; node < 3; node++) {
+        cluster.stop(node);
+      }
+      for (int node = 0; node < 3; node++) {
+        cluster.restart(node, config -> with(config, Mode.REQUIRE, authority));
+      }
+      assertThat(cluster.awaitReady(PATIENCE)).isTrue();
+      int leader = cluster.awaitLeader(PATIENCE);
+      int follower = (leader + 1) % 3;
+      TlsFiles alice = authority.client("alice");
+      await().atMost(PATIENCE).until(() -> writesAndReads(cluster, follower, alice));
+      TlsFiles files = cluster.node(follower).config().tls().files();
+      String stolen = TlsContext.ofClient(files).own().orElseThrow().fingerprint();
+
+      authority.node("n" + follower);
+      put(
+          cluster,
+          leader,
+          cluster.node(leader).config().tls().files(),
+          PutRequest.newBuilder()
+              .setKey(ByteString.copyFromUtf8("stele-auth/deny/stolen"))
+              .setBody(ByteString.copyFromUtf8("sha256:" + stolen)));
+
+      await().atMost(PATIENCE).until(() -> writesAndReads(cluster, follower, alice));
+    }
+  }
+
+  /** A follower needs one connection to the leader for writes, and another for reads. */
+  private static boolean writesAndReads(LocalCluster cluster, int node, TlsFiles files) {
+    GetRequest get = GetRequest.newBuilder().setKey(ByteString.copyFromUtf8("config/a")).build();
+    try {
+      put(cluster, node, files);
+      return call(
+          cluster, node, files, channel -> FactsGrpc.newBlockingStub(channel).get(get).hasFact());
+    } catch (Exception refused) {
+      return false;
     }
   }
 
