@@ -34,6 +34,7 @@ record PromQl(Map<String, Map<String, String>> matchers, Set<String> grouped) {
           "min",
           "rate",
           "sum",
+          "time",
           "vector");
 
   private static final Set<String> OPERATORS = Set.of("and", "or", "unless", "bool");
