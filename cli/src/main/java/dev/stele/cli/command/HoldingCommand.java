@@ -66,7 +66,9 @@ public abstract class HoldingCommand extends StoreCommand {
       Thread ender = new Thread(() -> end(watchdog, done), "end-command");
       Runtime.getRuntime().addShutdownHook(ender);
       try {
-        watch(watchdog, holding.lease());
+        try (ForwardedSignals signals = new ForwardedSignals(name -> pass(watchdog, name))) {
+          watch(watchdog, holding.lease(), signals);
+        }
         giveUp(holding, watchdog.wasOverdue() ? ended(watchdog.exitCode()) : "");
       } finally {
         unhook(ender);
@@ -121,7 +123,7 @@ public abstract class HoldingCommand extends StoreCommand {
   }
 
   /** Tells the watchdog how long, until the program has ended. */
-  private static void watch(Watchdog watchdog, LeaseHandle lease)
+  private static void watch(Watchdog watchdog, LeaseHandle lease, ForwardedSignals signals)
       throws IOException, InterruptedException {
     long look = lease.ttl().toMillis() / LOOKS_A_TTL;
     Duration between =
@@ -137,7 +139,16 @@ public abstract class HoldingCommand extends StoreCommand {
         abandoned = true;
         watchdog.abandon();
       }
+      signals.poll();
     } while (!watchdog.awaitEnd(between));
+  }
+
+  private void pass(Watchdog watchdog, String signal) {
+    try {
+      watchdog.pass(signal);
+    } catch (IOException e) {
+      terminal().err().println("stele: cannot pass SIG" + signal + " to the command: " + e);
+    }
   }
 
   private static String ended(int exitCode) {
@@ -181,7 +192,7 @@ public abstract class HoldingCommand extends StoreCommand {
     return new CliException(Reason.FENCED, which + " was lost (" + how + ")" + why, null);
   }
 
-  /** On Ctrl-C or SIGTERM. The lease is renewed until the program has ended, and then given up. */
+  /** On SIGTERM. The lease is renewed until the program has ended, and then given up. */
   private void end(Watchdog watchdog, CountDownLatch done) {
     try {
       watchdog.end();

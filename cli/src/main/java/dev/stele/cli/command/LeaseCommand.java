@@ -238,8 +238,9 @@ public final class LeaseCommand {
             + " be renewed: by SIGTERM shortly before its time is over, by SIGKILL then; at once by"
             + " SIGKILL when this program is killed, and when somebody else has the lease. A watchdog"
             + " in a session of its own sees to that, even while this program is stopped. What"
-            + " COMMAND leaves behind in its group is ended as well. Ctrl-C and SIGTERM ask COMMAND"
-            + " to end, and the lease is released after it has.",
+            + " COMMAND leaves behind in its group is ended as well. SIGINT and SIGTERM are passed"
+            + " to COMMAND, which has 10 s to exit; then the lease is released. HUP, QUIT, USR1,"
+            + " USR2, ALRM, WINCH and open file descriptors are passed on too.",
         "",
         "What COMMAND runs by sudo is ended by 'sudo -n kill'. Where that is not allowed it is asked"
             + " to end, but can't be forced to, and this says so: let 'sudo stele lease hold' run all"

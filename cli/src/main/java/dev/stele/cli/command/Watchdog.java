@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
+import java.lang.ProcessBuilder.Redirect;
+import java.io.File;
 import dev.stele.cli.CallersLocale;
 import dev.stele.cli.CliException;
 import java.io.IOException;
@@ -23,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * it that could pause.
  *
  * <p>It is told by a named pipe, so that standard input, output and error stay the command's. Linux
- * only. Not thread-safe, except {@link #end}.
+ * only. Not thread-safe, except {@link #end} and {@link #pass}.
  */
 final class Watchdog implements AutoCloseable {
   private static final Path UPTIME = Path.of("/proc/uptime");
@@ -32,6 +34,18 @@ final class Watchdog implements AutoCloseable {
   private static final String OVERDUE = ".overdue";
   private static final String PID = ".pid";
   private static final int MILLIS_A_TICK = 10;
+
+  /** $0 is the starter's pid. If that is killed, it stays a zombie, which has no descriptors. */
+  private static final String STAND_IN =
+      """
+      echo $#; printf '%s\\0' "$@"
+      until read -t 0; do
+        [[ -e /proc/$0/fd/2 ]] || read -t 0 || exit 137
+        read -r -t 1 -N 1 space
+      done
+      read -r code
+      exit "$code"
+      """;
 
   private final Path directory;
   private final RandomAccessFile pipe;
@@ -81,11 +95,41 @@ final class Watchdog implements AutoCloseable {
       ProcessBuilder builder = new ProcessBuilder(line).inheritIO();
       CallersLocale.restore(builder.environment());
       builder.environment().putAll(environment);
-      return new Watchdog(directory, pipe, builder.start());
+      builder.environment().remove(ForwardedSignals.JVM_SIGNAL);
+      // Socket activation: the script puts in the command's pid.
+      builder
+          .environment()
+          .replace("LISTEN_PID", String.valueOf(ProcessHandle.current().pid()), "command");
+      return new Watchdog(directory, pipe, withDescriptors(builder).start());
     } catch (IOException | InterruptedException | RuntimeException e) {
       cleanUp(directory, pipe);
       throw e;
     }
+  }
+
+  /**
+   * The launcher's starter, which has the caller's descriptors, runs {@code direct}, and the returned
+   * process stands in for it: it sends the request and exits with the answer.
+   */
+  private static ProcessBuilder withDescriptors(ProcessBuilder direct) {
+    String requests = System.getProperty("stele.starter-requests");
+    if (requests == null) {
+      return direct;
+    }
+    List<String> line = new ArrayList<>(List.of("setsid", "bash", "-c", STAND_IN));
+    line.addAll(List.of(System.getProperty("stele.starter-pid"), "env"));
+    Map<String, String> wanted = direct.environment();
+    System.getenv().keySet().stream()
+        .filter(name -> !wanted.containsKey(name))
+        .forEach(name -> line.addAll(List.of("-u", name)));
+    wanted.entrySet().stream()
+        .filter(variable -> !variable.getValue().equals(System.getenv(variable.getKey())))
+        .forEach(variable -> line.add(variable.getKey() + "=" + variable.getValue()));
+    line.addAll(direct.command());
+    return new ProcessBuilder(line)
+        .redirectInput(new File(System.getProperty("stele.starter-answers")))
+        .redirectOutput(Redirect.appendTo(new File(requests)))
+        .redirectError(Redirect.INHERIT);
   }
 
   private static void check() {
@@ -136,9 +180,14 @@ final class Watchdog implements AutoCloseable {
     tell("end");
   }
 
+  /** Sends the command a signal, such as {@code USR1}. {@code INT} also ends it. Any thread. */
+  void pass(String signal) throws IOException {
+    tell((signal.equals("INT") ? "end " : "pass ") + signal);
+  }
+
   private void tell(String line) throws IOException {
     // One write, so that the line arrives whole.
-    byte[] bytes = (line + "\n").getBytes(StandardCharsets.US_ASCII);
+    byte[] bytes = (" " + line + "\n").getBytes(StandardCharsets.US_ASCII);
     pipe.write(bytes);
   }
 

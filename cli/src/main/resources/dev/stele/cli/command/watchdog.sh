@@ -5,9 +5,10 @@
 #
 #   watchdog FIFO TERM_MS GRACE_MS COMMAND...
 #
-# The holder keeps FIFO open and writes lines to it:
+# The holder keeps FIFO open and writes lines to it, each starting with a space:
 #   until MS   held until the boot clock (/proc/uptime) shows so many milliseconds
-#   end        ask the command to end, and end it after GRACE_MS
+#   end [NAME] ask the command to end, with SIGTERM or this signal, and end it after GRACE_MS
+#   pass NAME  send this signal to the command's own process
 # Deadlines are moments and not durations: a line may lie in the pipe while everybody is stopped, and must not promise
 # more when it is read than when it was written. The command gets SIGTERM at TERM_MS before the deadline, SIGKILL at it. The
 # exit code is the command's. FIFO.overdue is there when the deadline, or its coming near, ended it; FIFO.pid holds the group's
@@ -20,9 +21,10 @@ set -u
 fifo=$1 term_ms=$2 grace_ms=$3
 shift 3
 # For writing too at first: no open waits for the other side then. Later only the holder writes, and its death is the end.
-exec 8<>"$fifo"
-exec 9<"$fifo"
-exec 8>&-
+# The shell picks free descriptors: all others are the command's.
+exec {both}<>"$fifo"
+exec {lines}<"$fifo"
+exec {both}>&-
 # Handled, not ignored: what is ignored would be ignored by the command too.
 trap : INT TERM HUP QUIT
 
@@ -30,6 +32,11 @@ now() {
   local up rest
   read -r up rest </proc/uptime
   now=$((10#${up/./} * 10))
+}
+# A cleaner of /tmp may have removed the directory.
+note_overdue() {
+  [[ -d ${fifo%/*} ]] || mkdir -m 700 "${fifo%/*}"
+  : >"$fifo.overdue"
 }
 signal_group() { kill -s "$1" -- "-$child"; }
 signal_others() { sudo -n kill -s "$@" </dev/null >/dev/null 2>&1; }
@@ -45,7 +52,7 @@ can_kill_others() {
 warn_of_others() {
   can_kill_others ||
     echo "stele: part of the command runs as another user, who can be asked to end when the lease is lost, but not be" \
-      "forced to. Let 'sudo stele …' run all of it, or allow this user 'sudo -n kill'." >&7
+      "forced to. Let 'sudo stele …' run all of it, or allow this user 'sudo -n kill'." >&"$errors"
 }
 
 # Finds all that came of the command, and what reaches each: the 'group', a signal of its 'own', or 'sudo' only.
@@ -91,20 +98,20 @@ look() {
 
 # Asks all of it to end: the group, and whoever is outermost beyond it, who tells its children.
 ask() {
-  local pid above others=()
+  local pid above others=() signal=${1:-TERM}
   whom=all
   look
   for pid in "${!reach[@]}"; do
     above=${parent[$pid]}
     [[ ${reach[$above]:-group} == group && -z ${passes_on[$above]:-} ]] || continue
     case ${reach[$pid]} in
-      own) kill -s TERM "$pid" && kill -s CONT "$pid" ;;
+      own) kill -s "$signal" "$pid" && kill -s CONT "$pid" ;;
       sudo) others+=("$pid") ;;
     esac
   done
-  signal_group TERM
+  signal_group "$signal"
   signal_group CONT
-  ((${#others[@]} == 0)) || ! can_kill_others || signal_others TERM "${others[@]}"
+  ((${#others[@]} == 0)) || ! can_kill_others || signal_others "$signal" "${others[@]}"
 }
 
 # Stops $whom, and looks until all are found. Who is stopped starts nothing, and stays the parent of its children.
@@ -157,20 +164,24 @@ finish() {
     ((${#others[@]} == 0)) || ! can_kill_others || signal_others KILL "${others[@]}"
     sleep 0.02
   done
-  echo "stele: can't end all that came of the command; it runs on without the lease: pid ${!reach[*]}" >&7
+  echo "stele: can't end all that came of the command; it runs on without the lease: pid ${!reach[*]}" >&"$errors"
 }
 
-read -r word deadline <&9 || exit 125
+read -r word deadline <&"$lines" || exit 125
 [[ $word == until ]] || exit 125
 
 power='' whom=group
 ((EUID)) || power=all
-exec 7>&2
+exec {errors}>&2
 case ${1##*/} in
   sudo | doas | su | pkexec) warn_of_others ;;
 esac
 set -m
-"$@" 7>&- 9<&- &
+if [[ ${LISTEN_PID:-} == command ]]; then
+  LISTEN_PID=$BASHPID "$@" {errors}>&- {lines}<&- &
+else
+  "$@" {errors}>&- {lines}<&- &
+fi
 child=$!
 set +m
 # The shell's own words about what it kills are for nobody.
@@ -190,30 +201,34 @@ while alive; do
     fi
   fi
   if ((now >= deadline - lead)); then
-    : >"$fifo.overdue"
+    note_overdue
     whom=all
     break
   fi
   ((end_at == 0 || now < end_at)) || break
   if ((!told && now >= deadline - term_ms)); then
-    : >"$fifo.overdue"
+    note_overdue
     ask
     told=1
   fi
   # The deadline again, or a look whether the command has ended.
   left=$((deadline - lead - now))
   printf -v seconds '0.%03d' $((left < 1 ? 1 : left < 50 ? left : 50))
-  if read -r -t "$seconds" word value <&9; then
+  # A read that times out may drop what it has read, so it gets only the space that each line starts with.
+  read -t 0 <&"$lines" || read -r -t "$seconds" -N 1 _ <&"$lines"
+  read -t 0 <&"$lines" || continue
+  if read -r word value <&"$lines"; then
     case $word in
       until) ((value <= deadline)) || deadline=$value ;;
+      pass) kill -s "$value" "$child" || ! can_kill_others || signal_others "$value" "$child" ;;
       end)
-        ask
+        ask "$value"
         now
         end_at=$((now + grace_ms))
         told=1
         ;;
     esac
-  elif (($? <= 128)); then
+  else
     # Nobody writes any more: the holder is dead, and cleans nothing up.
     whom=all
     finish
