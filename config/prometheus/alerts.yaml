@@ -142,7 +142,8 @@ groups:
           runbook: docs/operations/troubleshoot.md#store-or-kind-nearly-full
 
       - alert: SteleKindFilling
-        expr: max by (kind) (stele_facts / stele_facts_limit) > 0.8
+        # Kinds without a policy, such as lease, report a limit of 0.
+        expr: max by (kind) (stele_facts / (stele_facts_limit > 0)) > 0.8
         for: 5m
         labels:
           severity: ticket
@@ -219,7 +220,7 @@ groups:
           runbook: docs/operations/troubleshoot.md#leases-expire
 
       - alert: SteleHeapFull
-        expr: sum by (node) (jvm_memory_used_bytes{area="heap"}) / sum by (node) (jvm_memory_max_bytes{area="heap"} > 0) > 0.95
+        expr: sum by (node) (jvm_memory_used_bytes{job="stele", area="heap"}) / sum by (node) (jvm_memory_max_bytes{job="stele", area="heap"} > 0) > 0.95
         for: 2m
         labels:
           severity: ticket

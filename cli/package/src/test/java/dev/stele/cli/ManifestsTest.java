@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.DeserializationFeature;
@@ -30,8 +33,9 @@ import org.junit.jupiter.api.Test;
 import org.yaml.snakeyaml.Yaml;
 
 /** The manifests for Kubernetes, held against its own types, and their variables against ours. */
+@ParameterizedClass
+@ValueSource(strings = {"stele.yaml", "stele-secure.yaml"})
 final class ManifestsTest {
-  private static final Path MANIFESTS = Path.of("../../config/kubernetes/stele.yaml");
   private static final Map<String, Class<? extends HasMetadata>> KINDS =
       Map.of(
           "Service", Service.class,
@@ -67,9 +71,11 @@ final class ManifestsTest {
 
   private final Map<String, HasMetadata> objects = new HashMap<>();
 
+  @Parameter private String manifest = "";
+
   @BeforeEach
   void read() throws IOException {
-    for (Object document : new Yaml().loadAll(Files.readString(MANIFESTS))) {
+    for (Object document : new Yaml().loadAll(Files.readString(Path.of("../../config/kubernetes", manifest)))) {
       String kind = (String) ((Map<?, ?>) document).get("kind");
       objects.put(kind, strict.convertValue(document, KINDS.get(kind)));
     }
@@ -104,6 +110,24 @@ final class ManifestsTest {
     assertThat(container().getReadinessProbe().getHttpGet().getPath()).isEqualTo("/readyz");
     assertThat(container().getPorts())
         .anySatisfy(port -> assertThat(port.getName()).isEqualTo("http"));
+  }
+
+  @Test
+  void probesUseTheSchemeOfTheNodeAndItsFilesAreMounted() {
+    boolean https =
+        container().getEnv().stream().anyMatch(each -> each.getName().equals("STELE_HTTP_TLS"));
+    assertThat(
+            List.of(
+                container().getStartupProbe(),
+                container().getLivenessProbe(),
+                container().getReadinessProbe()))
+        .allMatch(probe -> "HTTPS".equals(probe.getHttpGet().getScheme()) == https);
+    assertThat(container().getEnv())
+        .filteredOn(each -> String.valueOf(each.getValue()).startsWith("/"))
+        .allSatisfy(
+            path ->
+                assertThat(container().getVolumeMounts())
+                    .anyMatch(mount -> path.getValue().startsWith(mount.getMountPath() + "/")));
   }
 
   @Test
@@ -153,9 +177,11 @@ final class ManifestsTest {
               default -> "0123456789abcdef";
             };
       }
-      variables.put(
-          variable.getName(),
-          value.replace("$(POD_NAMESPACE)", variables.getOrDefault("POD_NAMESPACE", "")));
+      // As in Kubernetes, a variable can use only those before it.
+      for (Map.Entry<String, String> earlier : variables.entrySet()) {
+        value = value.replace("$(" + earlier.getKey() + ")", earlier.getValue());
+      }
+      variables.put(variable.getName(), value);
     }
     ByteArrayOutputStream said = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(said, true, StandardCharsets.UTF_8);

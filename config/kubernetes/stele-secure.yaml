@@ -1,0 +1,154 @@
+# SPDX-License-Identifier: Apache-2.0
+# Three nodes of Stele with TLS and authorization. Apply it instead of stele.yaml, after creating the secrets stele and
+# stele-tls: see docs/operations/install.md#kubernetes. Renewed certificates and secrets are loaded without a restart.
+apiVersion: v1
+kind: Service
+metadata:
+  name: stele
+  labels: {app: stele}
+spec:
+  # A name for each node, which leads to wherever it runs now.
+  clusterIP: None
+  # Nodes find each other by these names before any of them can be ready.
+  publishNotReadyAddresses: true
+  selector: {app: stele}
+  ports:
+    - {name: api, port: 7400}
+    - {name: raft, port: 7401}
+    - {name: http, port: 7402}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: stele
+  labels: {app: stele}
+spec:
+  serviceName: stele
+  replicas: 3
+  # None is ready without a second one.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {app: stele}
+  template:
+    metadata:
+      labels: {app: stele}
+    spec:
+      # Longer than node.stop-timeout.
+      terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: stele}
+      containers:
+        - name: stele
+          image: stele:latest
+          # Its defaults; the variables win over it.
+          args: [server, --config, /opt/stele/config/server.yaml]
+          env:
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: STELE_NODE_ID
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # The certificates name the cluster.
+            - {name: STELE_CLUSTER_NAME, value: prod}
+            - {name: STELE_CLUSTER_SECRET_FILE, value: /etc/stele/secret/cluster-secret}
+            - {name: STELE_CLUSTER_AUTH, value: enforce}
+            - name: STELE_CLUSTER_NODES
+              value: "stele-0=stele-0.stele.$(POD_NAMESPACE).svc:7400/stele-0.stele.$(POD_NAMESPACE).svc:7401,\
+                stele-1=stele-1.stele.$(POD_NAMESPACE).svc:7400/stele-1.stele.$(POD_NAMESPACE).svc:7401,\
+                stele-2=stele-2.stele.$(POD_NAMESPACE).svc:7400/stele-2.stele.$(POD_NAMESPACE).svc:7401"
+            - {name: STELE_NODE_DATA_DIR, value: /var/lib/stele/data}
+            - {name: STELE_API_LISTEN, value: "0.0.0.0:7400"}
+            - {name: STELE_RAFT_LISTEN, value: "0.0.0.0:7401"}
+            - {name: STELE_HTTP_LISTEN, value: "0.0.0.0:7402"}
+            - {name: STELE_TLS_MODE, value: require}
+            - {name: STELE_TLS_CA, value: /etc/stele/tls/ca.crt}
+            - {name: STELE_TLS_CERT, value: "/etc/stele/tls/$(STELE_NODE_ID).crt"}
+            - {name: STELE_TLS_KEY, value: "/etc/stele/tls/$(STELE_NODE_ID).key"}
+            - {name: STELE_HTTP_TLS, value: "true"}
+            - {name: STELE_SERVER_HEAP, value: 256m}
+          ports:
+            - {name: api, containerPort: 7400}
+            - {name: raft, containerPort: 7401}
+            - {name: http, containerPort: 7402}
+          # A start may have much of the log to read: five minutes.
+          startupProbe:
+            httpGet: {path: /livez, port: http, scheme: HTTPS}
+            periodSeconds: 5
+            failureThreshold: 60
+          livenessProbe:
+            httpGet: {path: /livez, port: http, scheme: HTTPS}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: http, scheme: HTTPS}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources:
+            requests: {cpu: 500m, memory: 768Mi}
+            limits: {memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/stele}
+            - {name: tmp, mountPath: /tmp}
+            - {name: secret, mountPath: /etc/stele/secret, readOnly: true}
+            - {name: tls, mountPath: /etc/stele/tls, readOnly: true}
+      volumes:
+        - name: tmp
+          emptyDir: {}
+        - name: secret
+          secret: {secretName: stele, defaultMode: 0440}
+        # The pods of a StatefulSet share one template, so each sees the keys of all nodes.
+        - name: tls
+          secret: {secretName: stele-tls, defaultMode: 0440}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 20Gi}
+---
+# Machines are emptied one at a time: two of three nodes are the majority.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: stele
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: stele}
+---
+# Only nodes need the Raft port.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: stele
+spec:
+  podSelector:
+    matchLabels: {app: stele}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {app: stele}
+    - ports:
+        - port: api
+        - port: http
