@@ -104,7 +104,7 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
     }
     List<String> place =
         data == null ? List.of() : List.of("node.data-dir=" + terminal.resolve(data));
-    return config.load(terminal, place).config();
+    return config.loadWithoutSecret(terminal, place).config();
   }
 
   private static String text(StoreConfig node, Restored restored) {

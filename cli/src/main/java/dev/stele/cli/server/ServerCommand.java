@@ -273,20 +273,34 @@ public final class ServerCommand implements Callable<Integer> {
      * @throws dev.stele.server.boot.config.ConfigException with everything that is wrong
      */
     public LoadedConfig load(Terminal terminal) {
-      return load(terminal, List.of());
+      return ConfigLoader.load(sources(terminal, List.of()));
     }
 
-    /** The same with {@code more} keys set, {@code key=value} each, which win over all others. */
-    public LoadedConfig load(Terminal terminal, List<String> more) {
+    /**
+     * The same for a command that does not talk Raft. It works without the cluster secret, which
+     * may be in the node's environment only.
+     *
+     * @param more {@code key=value} each, which win over all others
+     */
+    public LoadedConfig loadWithoutSecret(Terminal terminal, List<String> more) {
+      ConfigSources sources = sources(terminal, more);
+      List<String> all = new ArrayList<>(sources.overrides());
+      all.addAll(List.of("cluster.secret-file=", "cluster.secret=unused-by-this-command"));
+      return ConfigLoader.load(sources.withOverrides(all));
+    }
+
+    private ConfigSources sources(Terminal terminal, List<String> more) {
       List<String> all = new ArrayList<>(overrides);
       all.addAll(more);
       ConfigSources sources =
           ConfigSources.none().withEnvironment(terminal.environment()).withOverrides(all);
       if (file == null) {
-        return ConfigLoader.load(sources);
+        return sources;
       }
       Path resolved = FileArguments.readable(terminal, "--config", file, FileArguments.SMALL_BYTES);
-      return ConfigLoader.load(sources.withFile(resolved));
+      return sources
+          .withFile(resolved)
+          .withEnvironment(ServiceVariables.PACKAGED.addTo(terminal.environment(), resolved));
     }
   }
 }

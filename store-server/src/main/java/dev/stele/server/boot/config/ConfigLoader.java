@@ -53,7 +53,12 @@ public final class ConfigLoader {
     sources.file().ifPresent(file -> ConfigFile.read(file, loader.assigned, loader.problems));
     loader.environment(sources.environment());
     sources.overrides().forEach(loader::override);
-    return loader.finish(sources.file());
+    return loader.finish(sources.file().filter(file -> !isPipe(file)));
+  }
+
+  /** A pipe has no directory, so relative paths in it start at the working directory. */
+  private static boolean isPipe(Path file) {
+    return file.startsWith("/proc") || file.startsWith("/dev/fd") || file.startsWith("/dev/stdin");
   }
 
   /**
