@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import dev.stele.cli.command.ImportCommand;
+import dev.stele.cli.command.ExportCommand;
 import dev.stele.cli.auth.AuthCommand;
 import dev.stele.cli.auth.AuthCommand.WhoAmICommand;
 import dev.stele.cli.auth.AuthListCommand;
@@ -115,6 +117,8 @@ public final class Cli {
           "watch",
           "delete",
           "txn",
+          "export",
+          "import",
           "kind",
           "lease",
           "member",
@@ -210,6 +214,8 @@ public final class Cli {
       case "watch" -> new WatchCommand(terminal);
       case "delete" -> new DeleteCommand(terminal);
       case "txn" -> new TxnCommand(terminal);
+      case "export" -> new ExportCommand(terminal);
+      case "import" -> new ImportCommand(terminal);
       case "applied" -> new AppliedCommand(terminal);
       case "hash" -> new HashCommand(terminal);
       case "compact" -> new CompactCommand(terminal);

@@ -72,6 +72,11 @@ public final class CliException extends RuntimeException {
     return new CliException(Ending.PLACE_FAILED, message, null);
   }
 
+  /** A command of several steps has done some of them. */
+  public static CliException incomplete(String message) {
+    return new CliException(Ending.INCOMPLETE, message, null);
+  }
+
   static CliException outputLost(String why) {
     return new CliException(Ending.OUTPUT_LOST, "can't write standard output: " + why, null);
   }

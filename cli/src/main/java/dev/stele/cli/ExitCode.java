@@ -134,6 +134,13 @@ public final class ExitCode {
     static final Ending PLACE_FAILED =
         new Ending("PLACE_FAILED", ExitCode.UNAVAILABLE, "Look at the place, and try again.");
 
+    /** A command of several steps has done some of them. */
+    static final Ending INCOMPLETE =
+        new Ending(
+            "INCOMPLETE",
+            ExitCode.UNKNOWN,
+            "What was written stays. Fix the cause and run the command again to do the rest.");
+
     /** What a command did is done, but nobody was told. */
     static final Ending OUTPUT_LOST =
         new Ending(

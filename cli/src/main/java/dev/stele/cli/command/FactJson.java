@@ -100,7 +100,7 @@ public final class FactJson {
     return step;
   }
 
-  private static ObjectNode lease(LeaseRef lease) {
+  static ObjectNode lease(LeaseRef lease) {
     return Json.object().put("name", lease.name()).put("token", lease.token());
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
+import java.util.function.Predicate;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -55,6 +56,8 @@ import picocli.CommandLine.Option;
       "             {\"delete\": {\"key\": KEY}} or {\"delete\": {\"prefix\": PREFIX}}",
       "             {\"get\": {\"key\": KEY}}",
       "             {\"list\": {\"prefix\": PREFIX, \"limit\": N, \"keysOnly\": true}}",
+      "             a body has the form that 'get -o json' shows; for exact bytes, a put takes",
+      "             \"text\" or \"base64\" instead",
       "  guard      {\"name\": LEASE, \"token\": TOKEN}",
       "At most 128 compares, 128 operations a branch, 512 KiB; a key is written once in a branch."
     },
@@ -79,6 +82,7 @@ public final class TxnCommand extends StoreCommand {
       description = "The transaction, - for standard input.")
   private String file = "";
 
+  private String text = "";
   private TxnFile txn = new TxnFile(List.of(), List.of(), List.of(), List.of());
 
   /** For this terminal. */
@@ -88,11 +92,13 @@ public final class TxnCommand extends StoreCommand {
 
   @Override
   protected void prepare() {
-    txn = TxnFile.parse(Inputs.read(terminal(), "--file", file));
+    text = Inputs.read(terminal(), "--file", file);
+    txn = TxnFile.parse(text);
   }
 
   @Override
   protected int run(StoreClient client) throws Exception {
+    txn = TxnFile.parse(text, new KindPolicies(client)::isBytes);
     TxnResult result = await(new TxnRun(client.facts(), txn).run());
     ObjectNode document = new FactJson(new BodyViews(client)).txn(result, withBodies(result));
     if (isJson()) {
@@ -134,6 +140,11 @@ public final class TxnCommand extends StoreCommand {
      * @throws CliException that names the path of what is wrong, as in {@code then[0].put.body}
      */
     static TxnFile parse(String text) {
+      return parse(text, kind -> false);
+    }
+
+    /** The same, where {@code isBytes} says which kinds are of type bytes. */
+    static TxnFile parse(String text, Predicate<String> isBytes) {
       JsonNode root;
       try {
         root = Json.read(text);
@@ -143,9 +154,9 @@ public final class TxnCommand extends StoreCommand {
       JsonPath document = JsonPath.root(root);
       document.only(Set.of("compares", "then", "else", "guards"));
       return new TxnFile(
-          each(document.items("compares"), TxnFile::compare),
-          each(document.items("then"), TxnFile::operation),
-          each(document.items("else"), TxnFile::operation),
+          each(document.items("compares"), item -> compare(item, isBytes)),
+          each(document.items("then"), item -> operation(item, isBytes)),
+          each(document.items("else"), item -> operation(item, isBytes)),
           each(document.items("guards"), TxnFile::lease));
     }
 
@@ -156,7 +167,7 @@ public final class TxnCommand extends StoreCommand {
       return all;
     }
 
-    private static Compare compare(JsonPath compare) {
+    private static Compare compare(JsonPath compare, Predicate<String> isBytes) {
       FactKey<byte[]> key = Keys.raw(compare.required("key").text());
       Relation relation =
           compare
@@ -170,7 +181,7 @@ public final class TxnCommand extends StoreCommand {
         case "modRevision" -> Compare.modRevision(key, relation, target.number());
         case "version" -> Compare.version(key, relation, target.number());
         case "leaseToken" -> Compare.leaseToken(key, relation, target.number());
-        default -> Compare.body(key, relation, body(key, target));
+        default -> Compare.body(key, relation, body(key, target, isBytes));
       };
     }
 
@@ -181,10 +192,10 @@ public final class TxnCommand extends StoreCommand {
       return new Compare(key, relation, new Compare.Exists(target.flag()));
     }
 
-    private static Operation operation(JsonPath step) {
+    private static Operation operation(JsonPath step, Predicate<String> isBytes) {
       JsonPath operation = step.exactlyOne(Set.of("put", "delete", "get", "list"), Set.of());
       return switch (operation.name()) {
-        case "put" -> put(operation);
+        case "put" -> put(operation, isBytes);
         case "delete" -> delete(operation);
         case "get" -> {
           operation.only(Set.of("key"));
@@ -194,10 +205,10 @@ public final class TxnCommand extends StoreCommand {
       };
     }
 
-    private static Operation put(JsonPath put) {
-      put.only(Set.of("key", "body", "lease"));
+    private static Operation put(JsonPath put, Predicate<String> isBytes) {
+      put.only(Set.of("key", "body", "text", "base64", "lease"));
       FactKey<byte[]> key = Keys.raw(put.required("key").text());
-      byte[] body = body(key, put.required("body"));
+      byte[] body = body(key, BodyFields.NAMES.stream().anyMatch(put.node()::has) ? put.exactlyOne(BodyFields.NAMES, Set.of("key", "lease")) : put.required("body"), isBytes);
       return put.optional("lease")
           .map(lease -> Operation.put(key, body, lease(lease)))
           .orElseGet(() -> Operation.put(key, body));
@@ -226,12 +237,8 @@ public final class TxnCommand extends StoreCommand {
       return new LeaseRef(lease.required("name").text(), lease.required("token").number());
     }
 
-    private static byte[] body(FactKey<byte[]> key, JsonPath body) {
-      try {
-        return BodyFormat.encode(BodyFormat.kindOf(key.text()), Json.write(body.node()));
-      } catch (BadBodyException bad) {
-        throw body.wrong(String.valueOf(bad.getMessage()));
-      }
+    private static byte[] body(FactKey<byte[]> key, JsonPath body, Predicate<String> isBytes) {
+      return BodyFields.bytes(BodyFormat.kindOf(key.text()), body, isBytes);
     }
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
+import dev.stele.cli.command.TxnCommand.JsonPath;
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Converters.LeaseArgument;
 import dev.stele.cli.ExitCode;
@@ -183,6 +185,13 @@ public final class WriteCommands {
      */
     private byte[] stored(StoreClient client) throws Exception {
       String kind = BodyFormat.kindOf(key);
+      if (body.json != null && !BodyFormat.isBuiltIn(kind)) {
+        // The form in which 'get' shows bytes stands for those bytes.
+        JsonNode given = Json.read(new String(bytes, StandardCharsets.UTF_8));
+        return BodyFields.isWrapped(given) && new KindPolicies(client).isBytes(kind)
+            ? BodyFields.bytes(kind, new JsonPath("--json", "body", given), any -> true)
+            : bytes;
+      }
       if (body.file == null || BodyFormat.isBuiltIn(kind) || SavedText.isPlain(bytes)) {
         return bytes;
       }

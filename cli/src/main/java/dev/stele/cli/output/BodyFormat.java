@@ -53,7 +53,7 @@ public final class BodyFormat {
           "kind");
 
   /** The kind whose bodies are lines of text. */
-  private static final String PERMISSIONS = "stele-auth";
+  public static final String PERMISSIONS = "stele-auth";
 
   private BodyFormat() {}
 

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.output;
 
+import com.fasterxml.jackson.databind.node.MissingNode;
+import java.io.StringReader;
+import com.fasterxml.jackson.core.JsonParseException;
+import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -45,7 +49,18 @@ public final class Json {
    *     short
    */
   public static JsonNode read(String text) throws JsonProcessingException {
-    return Reader.MAPPER.readTree(text);
+    try (JsonParser parser = JsonTrees.parser(new StringReader(text))) {
+      JsonNode document =
+          parser.nextToken() == null ? MissingNode.getInstance() : JsonTrees.read(parser);
+      if (parser.nextToken() != null) {
+        throw new JsonParseException(parser, "Trailing token after the document");
+      }
+      return document;
+    } catch (JsonProcessingException notJson) {
+      throw notJson;
+    } catch (IOException impossible) {
+      throw new UncheckedIOException(impossible);
+    }
   }
 
   /** One line, without a line end. */
@@ -56,7 +71,21 @@ public final class Json {
     } catch (IOException impossible) {
       throw new UncheckedIOException(impossible);
     }
-    return text.toString();
+    return escapeLoneSurrogates(text.toString());
+  }
+
+  /** JSON can name them, but UTF-8 would turn them into question marks. */
+  private static String escapeLoneSurrogates(String json) {
+    StringBuilder escaped = new StringBuilder(json.length());
+    for (int at = 0; at < json.length(); at = json.offsetByCodePoints(at, 1)) {
+      int point = json.codePointAt(at);
+      if (point >= Character.MIN_SURROGATE && point <= Character.MAX_SURROGATE) {
+        escaped.append("\\u").append(Integer.toHexString(point));
+      } else {
+        escaped.appendCodePoint(point);
+      }
+    }
+    return escaped.toString();
   }
 
   /** As the node's own {@code toString} does, which loads all of Jackson's mapper first. */
@@ -76,6 +105,8 @@ public final class Json {
       to.writeEndArray();
     } else if (node.isNull()) {
       to.writeNull();
+    } else if (node instanceof JsonTrees.Spelled) {
+      to.writeNumber(node.asText());
     } else {
       ((BaseJsonNode) node).serialize(to, null);
     }
@@ -87,16 +118,5 @@ public final class Json {
     String where =
         place == null ? "" : " at line " + place.getLineNr() + ", column " + place.getColumnNr();
     return "not valid JSON" + where + ": " + problem.getOriginalMessage();
-  }
-
-  /** Loaded where JSON is read: writing needs none of it. */
-  private static final class Reader {
-    // A duplicated name or something behind the document is a mistake that must not pass silently.
-    private static final JsonMapper MAPPER =
-        JsonMapper.builder()
-            .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
-            .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-            .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
-            .build();
   }
 }
