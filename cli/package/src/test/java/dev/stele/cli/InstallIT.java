@@ -28,6 +28,11 @@ final class InstallIT {
   }
 
   @Test
+  void theManualWorksOnThreeHostsUnderSystemd() throws Exception {
+    run("systemd", packed(".deb"), "../../docs");
+  }
+
+  @Test
   void nodesAreFoundByTheirNamesWhereverTheyMove() throws Exception {
     run("names", "../../stele", "17500");
   }
