@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.tls;
 
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.LinkOption;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -225,11 +228,24 @@ public final class PemFiles {
       return;
     }
     // Whoever reads meanwhile gets the old file or the new one.
-    Path folder = file.toAbsolutePath().getParent();
-    Path whole = Files.createTempFile(folder, file.getFileName().toString(), ".new", attributes);
+    boolean exists = Files.exists(file);
+    Path target = exists ? file.toRealPath() : file.toAbsolutePath();
+    Path whole =
+        Files.createTempFile(
+            target.getParent(), target.getFileName().toString(), ".new", attributes);
     try {
       Files.writeString(whole, text);
-      Files.move(whole, file, StandardCopyOption.ATOMIC_MOVE);
+      if (exists && posix) {
+        // A node that runs as another user must still be able to read its renewed files.
+        PosixFileAttributes old = Files.readAttributes(target, PosixFileAttributes.class);
+        PosixFileAttributeView view =
+            Files.getFileAttributeView(
+                whole, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+        view.setGroup(old.group());
+        view.setOwner(old.owner());
+        view.setPermissions(old.permissions());
+      }
+      Files.move(whole, target, StandardCopyOption.ATOMIC_MOVE);
     } finally {
       Files.deleteIfExists(whole);
     }

@@ -206,4 +206,17 @@ final class PipesTest {
       }
     }
   }
+
+  @Test
+  void aRenewedKeyKeepsItsModeAndItsLink() throws IOException {
+    assertThat(run("cert ca --cluster prod --dir " + directory).code()).isZero();
+    assertThat(run("cert client alice --dir " + directory).code()).isZero();
+    Path key = Files.move(directory.resolve("alice.key"), directory.resolve("real.key"));
+    Files.createSymbolicLink(directory.resolve("alice.key"), key);
+    Files.setAttribute(key, "unix:mode", 0640);
+    String before = Files.readString(key);
+    assertThat(run("cert client alice --replace --dir " + directory).code()).isZero();
+    assertThat(Files.readString(key)).isNotEqualTo(before);
+    assertThat((Integer) Files.getAttribute(key, "unix:mode") & 0777).isEqualTo(0640);
+  }
 }
