@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import dev.stele.cli.command.ImportCommand;
-import dev.stele.cli.command.ExportCommand;
 import dev.stele.cli.auth.AuthCommand;
 import dev.stele.cli.auth.AuthCommand.WhoAmICommand;
 import dev.stele.cli.auth.AuthListCommand;
@@ -47,6 +45,8 @@ import dev.stele.cli.command.ContextCommand.ContextListCommand;
 import dev.stele.cli.command.ContextCommand.ContextRemoveCommand;
 import dev.stele.cli.command.ContextCommand.ContextShowCommand;
 import dev.stele.cli.command.ContextCommand.ContextUseCommand;
+import dev.stele.cli.command.ExportCommand;
+import dev.stele.cli.command.ImportCommand;
 import dev.stele.cli.command.KindCommand;
 import dev.stele.cli.command.KindCommand.KindDeleteCommand;
 import dev.stele.cli.command.KindCommand.KindListCommand;

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.Parameter;
-import org.junit.jupiter.params.ParameterizedClass;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.DeserializationFeature;
@@ -30,6 +27,9 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.yaml.snakeyaml.Yaml;
 
 /** The manifests for Kubernetes, held against its own types, and their variables against ours. */
@@ -75,7 +75,8 @@ final class ManifestsTest {
 
   @BeforeEach
   void read() throws IOException {
-    for (Object document : new Yaml().loadAll(Files.readString(Path.of("../../config/kubernetes", manifest)))) {
+    for (Object document :
+        new Yaml().loadAll(Files.readString(Path.of("../../config/kubernetes", manifest)))) {
       String kind = (String) ((Map<?, ?>) document).get("kind");
       objects.put(kind, strict.convertValue(document, KINDS.get(kind)));
     }

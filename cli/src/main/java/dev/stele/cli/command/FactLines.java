@@ -119,7 +119,8 @@ final class FactLines {
     in.reset();
     String start = new String(head, StandardCharsets.ISO_8859_1);
     if (start.startsWith("\u001f\u008b")) {
-      throw CliException.badInput("FILE", "the input is compressed; use: zcat FILE | stele import -");
+      throw CliException.badInput(
+          "FILE", "the input is compressed; use: zcat FILE | stele import -");
     }
     if (start.equals("STELESNP")) {
       throw CliException.badInput(

@@ -87,7 +87,9 @@ final class ForwardedSignals implements AutoCloseable {
   private static Object handler(Runnable action) {
     try {
       MethodHandle run =
-          MethodHandles.publicLookup().findVirtual(Runnable.class, "run", MethodType.methodType(void.class)).bindTo(action);
+          MethodHandles.publicLookup()
+              .findVirtual(Runnable.class, "run", MethodType.methodType(void.class))
+              .bindTo(action);
       return MethodHandleProxies.asInterfaceInstance(
           Class.forName("sun.misc.SignalHandler"),
           MethodHandles.dropArguments(run, 0, Object.class));

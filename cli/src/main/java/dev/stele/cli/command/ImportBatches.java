@@ -93,8 +93,14 @@ final class ImportBatches {
         client
             .facts()
             .txn()
-            .when(checkOnly ? new Compare[] {Compare.exists(any), Compare.absent(any)} : new Compare[0])
-            .then(puts.stream().map(put -> Operation.put(put.key(), put.body())).toArray(Operation[]::new));
+            .when(
+                checkOnly
+                    ? new Compare[] {Compare.exists(any), Compare.absent(any)}
+                    : new Compare[0])
+            .then(
+                puts.stream()
+                    .map(put -> Operation.put(put.key(), put.body()))
+                    .toArray(Operation[]::new));
     while (true) {
       try {
         txn.commit().join();

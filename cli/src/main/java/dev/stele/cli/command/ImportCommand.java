@@ -155,7 +155,10 @@ public final class ImportCommand extends StoreCommand {
           .filter(each -> each.getValue() != Action.UNCHANGED)
           .forEach(
               each ->
-                  changes.addObject().put("key", each.getKey()).put("action", name(each.getValue())));
+                  changes
+                      .addObject()
+                      .put("key", each.getKey())
+                      .put("action", name(each.getValue())));
     }
     return document;
   }

@@ -86,7 +86,9 @@ final class ImportPlan {
 
   Put put(Line line) {
     return new Put(
-        line.place(), Keys.raw(line.key()), BodyFields.bytes(line.kind(), line.body(), policies::isBytes));
+        line.place(),
+        Keys.raw(line.key()),
+        BodyFields.bytes(line.kind(), line.body(), policies::isBytes));
   }
 
   /** Checks the whole file and compares it with the store. Changes nothing. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
-import java.util.function.Predicate;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -12,7 +11,6 @@ import dev.stele.cli.Terminal;
 import dev.stele.cli.command.FactJson.BodyViews;
 import dev.stele.cli.command.WriteCommands.Inputs;
 import dev.stele.cli.output.BodyFormat;
-import dev.stele.cli.output.BodyFormat.BadBodyException;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Compare;
 import dev.stele.client.Compare.Relation;
@@ -34,6 +32,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -208,7 +207,13 @@ public final class TxnCommand extends StoreCommand {
     private static Operation put(JsonPath put, Predicate<String> isBytes) {
       put.only(Set.of("key", "body", "text", "base64", "lease"));
       FactKey<byte[]> key = Keys.raw(put.required("key").text());
-      byte[] body = body(key, BodyFields.NAMES.stream().anyMatch(put.node()::has) ? put.exactlyOne(BodyFields.NAMES, Set.of("key", "lease")) : put.required("body"), isBytes);
+      byte[] body =
+          body(
+              key,
+              BodyFields.NAMES.stream().anyMatch(put.node()::has)
+                  ? put.exactlyOne(BodyFields.NAMES, Set.of("key", "lease"))
+                  : put.required("body"),
+              isBytes);
       return put.optional("lease")
           .map(lease -> Operation.put(key, body, lease(lease)))
           .orElseGet(() -> Operation.put(key, body));

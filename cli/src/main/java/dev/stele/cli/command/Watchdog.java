@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
-import java.lang.ProcessBuilder.Redirect;
-import java.io.File;
 import dev.stele.cli.CallersLocale;
 import dev.stele.cli.CliException;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
+import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -108,8 +108,8 @@ final class Watchdog implements AutoCloseable {
   }
 
   /**
-   * The launcher's starter, which has the caller's descriptors, runs {@code direct}, and the returned
-   * process stands in for it: it sends the request and exits with the answer.
+   * The launcher's starter, which has the caller's descriptors, runs {@code direct}, and the
+   * returned process stands in for it: it sends the request and exits with the answer.
    */
   private static ProcessBuilder withDescriptors(ProcessBuilder direct) {
     String requests = System.getProperty("stele.starter-requests");

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
-import dev.stele.cli.command.TxnCommand.JsonPath;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Converters.LeaseArgument;
@@ -11,6 +10,7 @@ import dev.stele.cli.FileProblem;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;
+import dev.stele.cli.command.TxnCommand.JsonPath;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.BodyFormat.BadBodyException;
 import dev.stele.cli.output.Json;

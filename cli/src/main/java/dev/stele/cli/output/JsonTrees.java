@@ -26,10 +26,7 @@ public final class JsonTrees {
   private static final JsonFactory FACTORY =
       JsonFactory.builder()
           .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
-          .streamReadConstraints(
-              StreamReadConstraints.builder()
-                  .maxNameLength(1 << 20)
-                  .build())
+          .streamReadConstraints(StreamReadConstraints.builder().maxNameLength(1 << 20).build())
           .build();
 
   private JsonTrees() {}

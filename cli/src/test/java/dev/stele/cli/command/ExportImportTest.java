@@ -123,7 +123,8 @@ final class ExportImportTest {
     ok(source, "", "kind set blobs --type bytes --max-body 262144");
     List<byte[]> bodies = new ArrayList<>();
     COMPACT.forEach(json -> bodies.add(json.getBytes(UTF_8)));
-    List.of("{ \"a\" : 1 }\r\n", "\"\\u00e9\\/\"").forEach(json -> bodies.add(json.getBytes(UTF_8)));
+    List.of("{ \"a\" : 1 }\r\n", "\"\\u00e9\\/\"")
+        .forEach(json -> bodies.add(json.getBytes(UTF_8)));
     put(from, "app/", bodies);
     List.of("", "hello", "\uFEFF{}", "{\"a\":1,\"a\":2}", "\"\\ud800\"", "\0")
         .forEach(text -> bodies.add(text.getBytes(UTF_8)));
@@ -138,8 +139,13 @@ final class ExportImportTest {
     put(from, "desired/", List.of(new byte[] {8, 3}, new byte[] {8, 1, 8, 3}));
     ok(source, "", "claim pool ports --numbers 1-3");
     String export;
-    try (LeaseHandle lease = from.leases().acquire("a", LeaseOptions.ttl(Duration.ofMinutes(1))).join()) {
-      from.facts().txn().then(Operation.put(Keys.raw("config/bound"), new byte[0], lease.ref())).commit().join();
+    try (LeaseHandle lease =
+        from.leases().acquire("a", LeaseOptions.ttl(Duration.ofMinutes(1))).join()) {
+      from.facts()
+          .txn()
+          .then(Operation.put(Keys.raw("config/bound"), new byte[0], lease.ref()))
+          .commit()
+          .join();
       export = ok(source, "", "export");
     }
 
@@ -165,7 +171,10 @@ final class ExportImportTest {
       for (JsonNode fact : Json.read(listed).get("facts")) {
         String key = fact.get("key").textValue();
         String body = Json.write(fact.get("body"));
-        ok(target, "{\"then\":[{\"put\":{\"key\":\"" + key + "\",\"body\":" + body + "}}]}", "txn --file -");
+        ok(
+            target,
+            "{\"then\":[{\"put\":{\"key\":\"" + key + "\",\"body\":" + body + "}}]}",
+            "txn --file -");
         assertThat(bodies(to, kind + "/")).isEqualTo(before);
         ok(target, body, "put " + key + " --json -");
         assertThat(bodies(to, kind + "/")).isEqualTo(before);

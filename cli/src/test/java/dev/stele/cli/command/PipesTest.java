@@ -112,7 +112,8 @@ final class PipesTest {
     assertThat(run(saved.out(), "snapshot verify -").text()).endsWith("sound\n");
     // The secret that these nodes need is not needed to restore one.
     String nodes = " --set cluster.nodes=n0=a:1/a:2,n1=b:1/b:2";
-    assertThat(run(saved.out(), "snapshot restore - --data data" + nodes).text()).startsWith("restored 1 ");
+    assertThat(run(saved.out(), "snapshot restore - --data data" + nodes).text())
+        .startsWith("restored 1 ");
     byte[] cut = Arrays.copyOf(saved.out(), saved.out().length - 1);
     assertThat(run(cut, "snapshot verify /dev/stdin").text()).contains("TRUNCATED");
   }
