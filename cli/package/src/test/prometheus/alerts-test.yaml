@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# For 'promtool test rules'. Every alert is silent in the first test and fires in the second.
+# For 'promtool test rules'. Every alert is silent in the first test and fires in a later one.
 rule_files:
   - ../../../../../config/prometheus/alerts.yaml
 evaluation_interval: 30s
@@ -108,3 +108,16 @@ tests:
           - {labels: '{alertname="SteleRenewalsNotConfirmed"}', value: 1}
           - {labels: '{alertname="SteleLeasesFilling"}', value: 1}
           - {labels: '{alertname="SteleHeapFull"}', value: 1}
+
+  - name: a backup that is more than 26 hours old
+    interval: 5m
+    input_series:
+      - {series: 'stele_backup_last_success_timestamp_seconds{node="n0"}', values: 60x340}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="SteleBackupOld"})
+        eval_time: 26h
+        exp_samples: []
+      - expr: count(ALERTS{alertname="SteleBackupOld", alertstate="firing"})
+        eval_time: 28h
+        exp_samples:
+          - {labels: '{}', value: 1}
