@@ -153,15 +153,7 @@ final class NodeStarter {
     opened.first(http::close);
     IntegrityMonitor integrity = integrity(storage, consensus, api.stateHashes());
     opened.first(integrity::close);
-    CredentialRefresh certificates =
-        CredentialRefresh.start(
-            config,
-            identity,
-            tls,
-            consensus.membership().roster(),
-            storage.alarms(),
-            store,
-            faults);
+    CredentialRefresh certificates = credentialRefresh(storage, consensus, identity, tls);
     return new NodeComponents(
         storage,
         consensus,
@@ -173,6 +165,18 @@ final class NodeStarter {
         http,
         integrity,
         certificates);
+  }
+
+  private CredentialRefresh credentialRefresh(
+      StorageComponents storage, ConsensusNode consensus, PeerIdentity identity, NodeTls tls) {
+    return CredentialRefresh.start(
+        config,
+        identity,
+        tls,
+        consensus.membership().roster(),
+        storage.alarms(),
+        storage.store(),
+        faults);
   }
 
   private HttpListener http(ServerContext context, ApiServer api, NodeMetrics metrics)
