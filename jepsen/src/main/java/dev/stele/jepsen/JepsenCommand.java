@@ -50,6 +50,7 @@ public final class JepsenCommand {
             new CommandLine(new JepsenCommand())
                 .addSubcommand(new JepsenRunCommand(terminal))
                 .addSubcommand(new JepsenMutantsCommand(terminal))
+                .addSubcommand(new JepsenAgingCommand(terminal))
                 .addSubcommand(new JepsenInsideCommand(terminal))
                 .addSubcommand(new JepsenListCommand(terminal))
                 .addSubcommand(new JepsenCheckCommand(terminal)));
@@ -139,9 +140,7 @@ public final class JepsenCommand {
       if (!Sandbox.isInside(terminal.environment())) {
         throw CliException.badInput("inside", "it runs in a sandbox only: use 'stele jepsen run'");
       }
-      Thread watcher = new Thread(() -> endWith(terminal.in()), "stdin-watch");
-      watcher.setDaemon(true);
-      watcher.start();
+      endWithInput(terminal);
       Path kept = terminal.resolve(folder);
       SandboxRun run =
           new SandboxRun(
@@ -161,6 +160,12 @@ public final class JepsenCommand {
     }
 
     /** Ends this process, and with it the sandbox, once the process that started it has ended. */
+    static void endWithInput(Terminal terminal) {
+      Thread watcher = new Thread(() -> endWith(terminal.in()), "stdin-watch");
+      watcher.setDaemon(true);
+      watcher.start();
+    }
+
     private static void endWith(InputStream in) {
       try {
         while (in.read() >= 0) {

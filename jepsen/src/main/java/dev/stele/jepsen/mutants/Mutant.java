@@ -173,21 +173,34 @@ public enum Mutant {
     public static Map<String, String> environment(Mutant mutant, Path folder) throws IOException {
       Files.createDirectories(folder);
       String rules = mutant.id() + ".btm";
-      try (InputStream in = Planting.class.getResourceAsStream(rules)) {
-        if (in == null) {
-          return Map.of("LD_PRELOAD", library(mutant, folder).toString());
+      return Planting.class.getResource(rules) == null
+          ? Map.of("LD_PRELOAD", library(mutant, folder).toString())
+          : agent(List.of(rules), folder);
+    }
+
+    /**
+     * The environment variables that load Byteman rules into a server.
+     *
+     * @param resources the names of the rule files
+     * @param folder for copies of them; it must exist until the servers have started
+     */
+    public static Map<String, String> agent(List<String> resources, Path folder)
+        throws IOException {
+      Path agent =
+          Path.of(Main.class.getProtectionDomain().getCodeSource().getLocation().getPath());
+      Path helper = folder.toAbsolutePath().resolve("planted-bug.jar");
+      pack(PlantedBug.class, helper);
+      StringBuilder option = new StringBuilder("-javaagent:" + agent + "=sys:" + helper);
+      for (String resource : resources) {
+        Path script = folder.toAbsolutePath().resolve(Path.of(resource).getFileName());
+        try (InputStream in = Planting.class.getResourceAsStream(resource)) {
+          Files.copy(
+              Objects.requireNonNull(in, resource), script, StandardCopyOption.REPLACE_EXISTING);
         }
-        Path script = folder.toAbsolutePath().resolve(rules);
-        Files.copy(in, script, StandardCopyOption.REPLACE_EXISTING);
-        Path agent =
-            Path.of(Main.class.getProtectionDomain().getCodeSource().getLocation().getPath());
-        Path helper = folder.toAbsolutePath().resolve("planted-bug.jar");
-        pack(PlantedBug.class, helper);
-        // Unlike STELE_JAVA_OPTS this variable may hold quoted words.
-        return Map.of(
-            "JDK_JAVA_OPTIONS",
-            "\"-javaagent:%s=sys:%s,script:%s\"".formatted(agent, helper, script));
+        option.append(",script:").append(script);
       }
+      // Unlike STELE_JAVA_OPTS this variable may hold quoted words.
+      return Map.of("JDK_JAVA_OPTIONS", "\"" + option + "\"");
     }
 
     /**

@@ -63,6 +63,16 @@ final class Certificates {
         "cluster.auth=enforce");
   }
 
+  /** Makes a client trust the nodes, without a certificate of its own. */
+  void trust(StoreClientBuilder client) {
+    client.tls(authorities());
+  }
+
+  /** The command-line flags of a caller that {@link #identify} was called for. */
+  List<String> flags(String name) {
+    return List.of("--ca=" + authorities(), "--cert=" + certificate(name), "--cert-key=" + key(name));
+  }
+
   /** Has a client show who it is: a node's id, or the name of a caller. */
   synchronized void identify(StoreClientBuilder client, String name) {
     if (!Files.exists(certificate(name))) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.sandbox;
 
+import dev.stele.client.StoreClient;
 import dev.stele.client.StoreClientBuilder;
 import dev.stele.jepsen.sandbox.Preload.Syncs;
 import dev.stele.jepsen.sandbox.Preload.WallClocks;
@@ -42,6 +43,8 @@ public final class SandboxCluster {
           "-Duser.language=ar -Duser.country=EG");
 
   private static final String NAME = "jepsen";
+  private static final String SECRET_VARIABLE = "STELE_CLUSTER_SECRET";
+  private static final String SECRET = "known-to-this-sandbox-only";
   private static final long DISK_BYTES = 1L << 30;
   private static final String PRELOAD = "LD_PRELOAD";
 
@@ -157,7 +160,39 @@ public final class SandboxCluster {
     return node(number, id, root.resolve("data"), joining);
   }
 
-  private ServerNode node(int number, String id, Path data, List<String> membership)
+  /**
+   * Saves a backup of a secure cluster with {@code stele snapshot save}.
+   *
+   * @param caller already known from {@link #identify}
+   */
+  public void backUp(String caller, ServerNode from, Path file) throws IOException {
+    List<String> flags = new ArrayList<>(certificates.orElseThrow().flags(caller));
+    flags.addAll(List.of("--endpoints=" + from.endpoint(), "--timeout=30s"));
+    snapshot("save", file, flags);
+  }
+
+  /**
+   * The only node of a new cluster, with the data of a backup. It is not started, and has the
+   * network address of a {@link #newcomer}.
+   */
+  public ServerNode restored(Path backup) throws IOException {
+    int number = plan.size() + 1;
+    String id = "restored";
+    Path data = Sandbox.root(plan.surroundings()).resolve("nodes").resolve(id);
+    List<String> alone = List.of("cluster.nodes=" + member(id, number));
+    snapshot("restore", backup, flags(number, id, data, alone));
+    return node(number, id, data, alone);
+  }
+
+  private void snapshot(String verb, Path file, List<String> flags) throws IOException {
+    List<String> command = new ArrayList<>(List.of("env", SECRET_VARIABLE + "=" + SECRET));
+    command.addAll(List.of(plan.launcher().toString(), "snapshot", verb, file.toString()));
+    command.addAll(flags);
+    Tools.run(command);
+  }
+
+  /** The flags with a node's whole configuration. */
+  private List<String> flags(int number, String id, Path data, List<String> membership)
       throws IOException {
     List<String> settings = new ArrayList<>(membership);
     settings.add("cluster.name=" + NAME);
@@ -171,9 +206,15 @@ public final class SandboxCluster {
       settings.addAll(certificates.get().settings(id, network.host(number)));
     }
     settings.addAll(plan.settings());
+    List<String> flags = new ArrayList<>(List.of("--config", "/dev/null"));
+    settings.forEach(setting -> flags.addAll(List.of("--set", setting)));
+    return flags;
+  }
+
+  private ServerNode node(int number, String id, Path data, List<String> membership)
+      throws IOException {
     List<String> command = new ArrayList<>(List.of(plan.launcher().toString(), "server"));
-    command.addAll(List.of("--config", "/dev/null"));
-    settings.forEach(setting -> command.addAll(List.of("--set", setting)));
+    command.addAll(flags(number, id, data, membership));
     return new ServerNode(
         number,
         id,
@@ -196,7 +237,7 @@ public final class SandboxCluster {
     String own = network.javaOptions(number) + " " + LOCALES.get((number - 1) % LOCALES.size());
     environment.merge(Sandbox.JAVA_OPTIONS, own, (all, more) -> all + " " + more);
     environment.put("STELE_NO_BUILD", "1");
-    environment.put("STELE_CLUSTER_SECRET", "known-to-this-sandbox-only");
+    environment.put(SECRET_VARIABLE, SECRET);
     return environment;
   }
 
@@ -232,6 +273,11 @@ public final class SandboxCluster {
    * @throws IOException when one ends, or it takes longer
    */
   public void awaitReady(Duration longest) throws IOException {
+    awaitReady(nodes, longest);
+  }
+
+  /** The same for any nodes. */
+  public static void awaitReady(List<ServerNode> nodes, Duration longest) throws IOException {
     long until = System.nanoTime() + longest.toNanos();
     for (ServerNode node : nodes) {
       while (!node.isReady()) {
@@ -299,6 +345,13 @@ public final class SandboxCluster {
   /** Has a client of a secure cluster show that it is {@code caller}, or the node of this id. */
   public void identify(StoreClientBuilder client, String caller) {
     certificates.ifPresent(known -> known.identify(client, caller));
+  }
+
+  /** A client of a secure cluster that authenticates with an access token. */
+  public StoreClientBuilder withToken(String token) {
+    StoreClientBuilder client = StoreClient.builder().endpoints(endpoints());
+    certificates.orElseThrow().trust(client);
+    return client.token(token);
   }
 
   /** How permissions call the client {@code caller}. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.sandbox;
 
+import java.io.InputStream;
 import dev.stele.jepsen.sandbox.Sandbox.Tools;
 import java.io.Closeable;
 import java.io.IOException;
@@ -83,7 +84,7 @@ public final class ServerNode {
   }
 
   /** Its data directory. */
-  Path data() {
+  public Path data() {
     return data;
   }
 
@@ -206,7 +207,8 @@ public final class ServerNode {
     return new String(all, from, all.length - from, StandardCharsets.UTF_8).contains(words);
   }
 
-  private long pid() throws IOException {
+  /** The id of its latest process. */
+  public long pid() throws IOException {
     if (process == null) {
       throw new IOException(this + " was never started");
     }
@@ -243,6 +245,17 @@ public final class ServerNode {
       }
     } catch (IOException notYet) {
       return false;
+    }
+  }
+
+  /** Its metrics in Prometheus text format. */
+  public String metrics() throws IOException {
+    HttpURLConnection connection = ask("metrics");
+    connection.setReadTimeout((int) START_TIMEOUT.toMillis());
+    try (InputStream in = connection.getInputStream()) {
+      return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+    } finally {
+      connection.disconnect();
     }
   }
 

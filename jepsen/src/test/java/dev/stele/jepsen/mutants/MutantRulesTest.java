@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.mutants;
 
+import dev.stele.jepsen.aging.AgingRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.jepsen.CopyKillIT;
@@ -37,6 +38,18 @@ final class MutantRulesTest {
     }
     assertThat(objections).isEmpty();
     assertThat(rules).isGreaterThan(Mutant.values().length / 2);
+  }
+
+  @Test
+  void theRulesOfTheAgingRunFitTheServer() throws IOException {
+    List<String> files = new ArrayList<>(List.of(AgingRun.TIMERS));
+    AgingRun.MUTANTS.forEach(mutant -> files.add(AgingRun.rules(mutant)));
+    for (String file : files) {
+      try (InputStream in = AgingRun.class.getResourceAsStream(file)) {
+        assertThat(objections(file, new String(in.readAllBytes(), StandardCharsets.UTF_8)))
+            .isEmpty();
+      }
+    }
   }
 
   @Test
