@@ -68,6 +68,9 @@ public final class AgingRun {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
   private static final Duration CHANGE_TIMEOUT = Duration.ofMinutes(2);
 
+  /** Generous, because the Byteman agent slows a start. */
+  private static final Duration START_TIMEOUT = Duration.ofMinutes(5);
+
   private final SandboxCluster cluster;
   private final Path folder;
   private final Consumer<String> progress;
@@ -114,7 +117,10 @@ public final class AgingRun {
         SandboxCluster.create(
             new SandboxCluster.Plan(
                 launcher, environment, 3, SETTINGS, servers, logs, false, false, false, false, true));
-    cluster.start();
+    for (ServerNode node : cluster.nodes()) {
+      node.start();
+    }
+    cluster.awaitReady(START_TIMEOUT);
     AgingRun run = new AgingRun(cluster, folder, progress);
     try (StoreClient node = run.client(cluster.endpoints(), cluster.nodes().get(0).id())) {
       QuietLoad.admitOperator(node);
@@ -157,7 +163,7 @@ public final class AgingRun {
     change(operator, each -> each.transferLeadership(cluster.nodes().get(0).id()));
     node.restart();
     long began = System.nanoTime();
-    cluster.awaitReady();
+    cluster.awaitReady(START_TIMEOUT);
     record(Resource.RESTART, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began));
   }
 
@@ -229,7 +235,7 @@ public final class AgingRun {
     cluster.killAll();
     ServerNode restored = cluster.restored(backup);
     restored.start();
-    SandboxCluster.awaitReady(List.of(restored), SandboxCluster.START_TIMEOUT);
+    SandboxCluster.awaitReady(List.of(restored), START_TIMEOUT);
     List<String> found = facts(List.of(restored.endpoint()));
     restored.kill();
     if (saved.isEmpty() || !found.equals(saved)) {
