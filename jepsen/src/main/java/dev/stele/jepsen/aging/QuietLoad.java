@@ -75,6 +75,8 @@ final class QuietLoad {
    */
   void start(long fillBytes) {
     operator.facts().put(Keys.kind("aging"), KindPolicy.bytes()).join();
+    put(operator, AUTH + "role/scraper", "read cluster");
+    put(operator, AUTH + "grant/scraper", "name anonymous\nrole scraper");
     put(operator, AUTH + "role/visitor", "read /\nwrite /\nwrite watcher:*");
     put(operator, AUTH + "grant/visitors", "name token:visitor-*\nrole visitor");
     for (long filled = 0; filled < fillBytes; filled += 64L * LARGE_BYTES) {
