@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
+import dev.stele.cli.server.ServiceVariables;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
@@ -73,7 +74,7 @@ public final class AuthCommand {
       return ConfigLoader.load(
               ConfigSources.none()
                   .withFile(readable)
-                  .withEnvironment(terminal().environment())
+                  .withEnvironment(ServiceVariables.PACKAGED.addTo(terminal().environment(), readable))
                   .withOverrides(
                       List.of("cluster.secret-file=", "cluster.secret=unused-by-this-command")))
           .config();

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
+import java.nio.charset.StandardCharsets;
+import dev.stele.snapshot.WholeFile;
+import dev.stele.snapshot.FileAccess;
+import dev.stele.cli.FileArguments;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
@@ -97,20 +101,13 @@ public final class TokenCommands {
       Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
       Optional<Instant> until = Optional.ofNullable(life).map(now::plus);
       Stored stored = token.stored(until.map(Instant::toEpochMilli));
-      if (out == null) {
+      if (out == null || FileArguments.isStandardOutput(out)) {
         store(client, stored, now);
         printToken(token, until);
         return ExitCode.OK;
       }
-      // The file is there before the store knows the token, and replaces an older one only then.
       Path file = terminal().resolve(out);
-      Path whole = write(file, token);
-      try {
-        store(client, stored, now);
-        Files.move(whole, file, StandardCopyOption.ATOMIC_MOVE);
-      } finally {
-        Files.deleteIfExists(whole);
-      }
+      storeAndWrite(client, stored, now, token, file);
       if (isJson()) {
         print(json(until).put("file", file.toString()));
       } else {
@@ -119,13 +116,39 @@ public final class TokenCommands {
       return ExitCode.OK;
     }
 
-    private static Path write(Path file, Token token) {
+    /** The file is opened before the store knows the token, and replaced only afterwards. */
+    private void storeAndWrite(
+        StoreClient client, Stored stored, Instant now, Token token, Path file) throws Exception {
       try {
-        // Such a file is its owner's only.
-        Path whole = Files.createTempFile(file.getParent(), file.getFileName().toString(), ".new");
-        return Files.writeString(whole, token.text() + "\n");
+        Token unused =
+            WholeFile.write(
+                file,
+                Optional.of(FileAccess.OWNER_ONLY),
+                content -> {
+                  try {
+                    store(client, stored, now);
+                  } catch (Exception refused) {
+                    throw new StoreFailure(refused);
+                  }
+                  content.write((token.text() + "\n").getBytes(StandardCharsets.UTF_8));
+                  return token;
+                });
+      } catch (StoreFailure failure) {
+        throw failure.cause;
       } catch (IOException failure) {
         throw CliException.file(file, failure);
+      }
+    }
+
+    /** Carries a failure of the store through the writing of the file. */
+    private static final class StoreFailure extends RuntimeException {
+      private static final long serialVersionUID = 1L;
+
+      private final Exception cause;
+
+      StoreFailure(Exception cause) {
+        super(cause);
+        this.cause = cause;
       }
     }
 

@@ -231,6 +231,19 @@ final class AuthCommandsTest {
         .startsWith(
             "{\"tokens\":[{\"name\":\"token:ci\",\"state\":\"valid\",\"roles\":[\"admin\"]");
 
+    Path link = Files.createSymbolicLink(folder.resolve("link.token"), file);
+    Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r-----"));
+    String before = Files.readString(file);
+    refused("alice", "auth token create ci --out link.token", "there is a token ci already");
+    assertThat(file).hasContent(before);
+    did("alice", "auth token rotate ci --for 60d --out link.token");
+    assertThat(link).isSymbolicLink();
+    assertThat(Files.readString(file)).startsWith("stele_").isNotEqualTo(before);
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
+        .isEqualTo("rw-r-----");
+    assertThat(run("alice", "auth token rotate ci --for 60d --out -").out()).startsWith("stele_");
+    assertThat(folder.resolve("-")).doesNotExist();
+
     assertThat(did("alice", "auth token delete ci"))
         .isEqualTo("token:ci is deleted, with its roles: admin\n");
     refused("alice", "auth token delete token:ci", "there is no token ci");
