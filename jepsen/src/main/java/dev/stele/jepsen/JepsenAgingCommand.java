@@ -110,7 +110,8 @@ public final class JepsenAgingCommand implements Callable<Integer> {
     // The load is too light for the optimizing compiler to pay off.
     builder
         .environment()
-        .merge(Sandbox.JAVA_OPTIONS, "-XX:TieredStopAtLevel=1", (given, more) -> more + " " + given);
+        .merge(
+            Sandbox.JAVA_OPTIONS, "-XX:TieredStopAtLevel=1", (given, more) -> more + " " + given);
     Process process = builder.start();
     // The sandbox ends when this stream is closed, even if this process is killed.
     try (OutputStream alive = process.getOutputStream()) {

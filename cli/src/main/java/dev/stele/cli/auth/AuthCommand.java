@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
-import dev.stele.cli.server.ServiceVariables;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
@@ -9,6 +8,7 @@ import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table.Printable;
+import dev.stele.cli.server.ServiceVariables;
 import dev.stele.client.CallerName;
 import dev.stele.client.Fact;
 import dev.stele.client.ListOptions;
@@ -74,7 +74,8 @@ public final class AuthCommand {
       return ConfigLoader.load(
               ConfigSources.none()
                   .withFile(readable)
-                  .withEnvironment(ServiceVariables.PACKAGED.addTo(terminal().environment(), readable))
+                  .withEnvironment(
+                      ServiceVariables.PACKAGED.addTo(terminal().environment(), readable))
                   .withOverrides(
                       List.of("cluster.secret-file=", "cluster.secret=unused-by-this-command")))
           .config();

@@ -1,22 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
-import java.nio.charset.StandardCharsets;
-import dev.stele.snapshot.WholeFile;
-import dev.stele.snapshot.FileAccess;
-import dev.stele.cli.FileArguments;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.Token.Stored;
 import dev.stele.cli.output.Json;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
+import dev.stele.snapshot.FileAccess;
+import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
-import java.nio.file.Files;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;

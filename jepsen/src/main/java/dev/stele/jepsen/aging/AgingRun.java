@@ -116,7 +116,17 @@ public final class AgingRun {
     SandboxCluster cluster =
         SandboxCluster.create(
             new SandboxCluster.Plan(
-                launcher, environment, 3, SETTINGS, servers, logs, false, false, false, false, true));
+                launcher,
+                environment,
+                3,
+                SETTINGS,
+                servers,
+                logs,
+                false,
+                false,
+                false,
+                false,
+                true));
     for (ServerNode node : cluster.nodes()) {
       node.start();
     }
@@ -153,7 +163,9 @@ public final class AgingRun {
       writeSamples();
     }
     progress.accept(firedTimers(probe.metrics()));
-    return samples.entrySet().stream().map(each -> Trend.of(each.getKey(), each.getValue())).toList();
+    return samples.entrySet().stream()
+        .map(each -> Trend.of(each.getKey(), each.getValue()))
+        .toList();
   }
 
   /** Makes the third node the leader, so that the measured one also changes its role. */
@@ -171,7 +183,8 @@ public final class AgingRun {
       throws IOException, InterruptedException {
     for (int left = SAMPLES_PER_RESTART; left > 0; left--) {
       // On a slow machine the restart may have used up the time. The load must still progress.
-      long pause = Math.max(TimeUnit.MILLISECONDS.toNanos(500), (untilNanos - System.nanoTime()) / left);
+      long pause =
+          Math.max(TimeUnit.MILLISECONDS.toNanos(500), (untilNanos - System.nanoTime()) / left);
       TimeUnit.NANOSECONDS.sleep(pause);
       probe.sample().forEach(this::record);
     }
@@ -199,7 +212,14 @@ public final class AgingRun {
     long leases = metrics.sum("stele_leases_lost_total", "");
     long scrubs = metrics.sum("stele_scrub_passes_total", "sound");
     String summary =
-        compactions + " compactions, " + sessions + " expired sessions, " + leases + " ended leases, " + scrubs + " scrubs";
+        compactions
+            + " compactions, "
+            + sessions
+            + " expired sessions, "
+            + leases
+            + " ended leases, "
+            + scrubs
+            + " scrubs";
     if (compactions == 0 || sessions == 0 || leases == 0 || scrubs == 0) {
       throw new IOException("a periodic task never ran: " + summary);
     }
@@ -240,7 +260,11 @@ public final class AgingRun {
     restored.kill();
     if (saved.isEmpty() || !found.equals(saved)) {
       throw new IOException(
-          "the " + found.size() + " restored facts differ from the " + saved.size() + " saved ones");
+          "the "
+              + found.size()
+              + " restored facts differ from the "
+              + saved.size()
+              + " saved ones");
     }
     progress.accept("a backup restored all " + saved.size() + " facts of the load");
   }

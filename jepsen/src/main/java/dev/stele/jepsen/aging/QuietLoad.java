@@ -66,7 +66,10 @@ final class QuietLoad {
 
   /** Makes {@link #OPERATOR} an admin. Only a node can grant the first permission. */
   static void admitOperator(StoreClient node) {
-    put(node, AUTH + "grant/operator", "name " + SandboxCluster.callerName(OPERATOR) + "\nrole admin");
+    put(
+        node,
+        AUTH + "grant/operator",
+        "name " + SandboxCluster.callerName(OPERATOR) + "\nrole admin");
   }
 
   /**
@@ -116,7 +119,10 @@ final class QuietLoad {
   private void write(long round) {
     CompletableFuture.allOf(
             putLarge(),
-            operator.facts().raw().put(Keys.bytes(job(round + LIVE_JOBS)), random(64), PutOptions.none()),
+            operator
+                .facts()
+                .raw()
+                .put(Keys.bytes(job(round + LIVE_JOBS)), random(64), PutOptions.none()),
             operator.facts().deleteAll(Selector.range(job(0), job(round + 1))))
         .join();
   }

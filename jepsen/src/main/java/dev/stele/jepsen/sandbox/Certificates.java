@@ -70,7 +70,8 @@ final class Certificates {
 
   /** The command-line flags of a caller that {@link #identify} was called for. */
   List<String> flags(String name) {
-    return List.of("--ca=" + authorities(), "--cert=" + certificate(name), "--cert-key=" + key(name));
+    return List.of(
+        "--ca=" + authorities(), "--cert=" + certificate(name), "--cert-key=" + key(name));
   }
 
   /** Has a client show who it is: a node's id, or the name of a caller. */

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.sandbox;
 
-import java.io.InputStream;
 import dev.stele.jepsen.sandbox.Sandbox.Tools;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.net.Socket;

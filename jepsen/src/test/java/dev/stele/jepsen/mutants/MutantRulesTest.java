@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.mutants;
 
-import dev.stele.jepsen.aging.AgingRun;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.jepsen.CopyKillIT;
+import dev.stele.jepsen.aging.AgingRun;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

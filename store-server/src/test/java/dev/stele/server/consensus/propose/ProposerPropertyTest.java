@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.propose;
 
-import dev.stele.server.port.CommandLog.Origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -16,6 +15,7 @@ import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Limits;
+import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Leadership.Role;

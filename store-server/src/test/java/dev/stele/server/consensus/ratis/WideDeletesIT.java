@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.model.Limits;
-import dev.stele.server.core.model.Limits.FeatureLevels;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.storage.RocksStateStore;
