@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Three nodes of Stele with TLS and authorization. Apply it instead of stele.yaml, after creating the secrets stele and
+# A three-node cluster with TLS and authorization. Apply it instead of stele.yaml, after creating the secrets stele and
 # stele-tls: see docs/operations/install.md#kubernetes. Renewed certificates and secrets are loaded without a restart.
 apiVersion: v1
 kind: Service
@@ -7,9 +7,9 @@ metadata:
   name: stele
   labels: {app: stele}
 spec:
-  # A name for each node, which leads to wherever it runs now.
+  # Headless, so that each node has a stable DNS name.
   clusterIP: None
-  # Nodes find each other by these names before any of them can be ready.
+  # Nodes must resolve each other's names before they can become ready.
   publishNotReadyAddresses: true
   selector: {app: stele}
   ports:
@@ -25,7 +25,7 @@ metadata:
 spec:
   serviceName: stele
   replicas: 3
-  # None is ready without a second one.
+  # No pod becomes ready without a quorum, so they must start together.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: stele}
@@ -55,14 +55,14 @@ spec:
       containers:
         - name: stele
           image: stele:latest
-          # Its defaults; the variables win over it.
+          # The file holds the defaults. The environment variables override it.
           args: [server, --config, /opt/stele/config/server.yaml]
           env:
             - name: POD_NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: STELE_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            # The certificates name the cluster.
+            # Must match the cluster name in the certificates.
             - {name: STELE_CLUSTER_NAME, value: prod}
             - {name: STELE_CLUSTER_SECRET_FILE, value: /etc/stele/secret/cluster-secret}
             - {name: STELE_CLUSTER_AUTH, value: enforce}
@@ -84,7 +84,7 @@ spec:
             - {name: api, containerPort: 7400}
             - {name: raft, containerPort: 7401}
             - {name: http, containerPort: 7402}
-          # A start may have much of the log to read: five minutes.
+          # Allows five minutes for replaying the log at startup.
           startupProbe:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
             periodSeconds: 5
@@ -126,7 +126,7 @@ spec:
         resources:
           requests: {storage: 20Gi}
 ---
-# Machines are emptied one at a time: two of three nodes are the majority.
+# Evict one pod at a time: the quorum is two of three nodes.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-# Three nodes of Stele. Before: an image (config/container/Containerfile), and the secret that nodes prove to each other:
+# A three-node cluster. First build an image (config/container/Containerfile) and create the cluster secret:
 #   kubectl create secret generic stele --from-literal=cluster-secret="$(openssl rand -hex 32)"
-# Programs in the cluster reach it at stele-0.stele:7400,stele-1.stele:7400,stele-2.stele:7400.
+# Clients in the Kubernetes cluster connect to stele-0.stele:7400,stele-1.stele:7400,stele-2.stele:7400.
 apiVersion: v1
 kind: Service
 metadata:
   name: stele
   labels: {app: stele}
 spec:
-  # A name for each node, which leads to wherever it runs now.
+  # Headless, so that each node has a stable DNS name.
   clusterIP: None
-  # Nodes find each other by these names before any of them can be ready.
+  # Nodes must resolve each other's names before they can become ready.
   publishNotReadyAddresses: true
   selector: {app: stele}
   ports:
@@ -26,7 +26,7 @@ metadata:
 spec:
   serviceName: stele
   replicas: 3
-  # None is ready without a second one.
+  # No pod becomes ready without a quorum, so they must start together.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: stele}
@@ -56,7 +56,7 @@ spec:
       containers:
         - name: stele
           image: stele:latest
-          # Its defaults; the variables win over it.
+          # The file holds the defaults. The environment variables override it.
           args: [server, --config, /opt/stele/config/server.yaml]
           env:
             - name: POD_NAMESPACE
@@ -73,14 +73,14 @@ spec:
             - {name: STELE_API_LISTEN, value: "0.0.0.0:7400"}
             - {name: STELE_RAFT_LISTEN, value: "0.0.0.0:7401"}
             - {name: STELE_HTTP_LISTEN, value: "0.0.0.0:7402"}
-            # The network policy below leaves the Raft port to the nodes.
+            # The network policy below restricts the Raft port to the nodes.
             - {name: STELE_RAFT_ALLOW_UNAUTHENTICATED_NETWORK, value: "true"}
             - {name: STELE_SERVER_HEAP, value: 256m}
           ports:
             - {name: api, containerPort: 7400}
             - {name: raft, containerPort: 7401}
             - {name: http, containerPort: 7402}
-          # A start may have much of the log to read: five minutes.
+          # Allows five minutes for replaying the log at startup.
           startupProbe:
             httpGet: {path: /livez, port: http}
             periodSeconds: 5
@@ -115,7 +115,7 @@ spec:
         resources:
           requests: {storage: 20Gi}
 ---
-# Machines are emptied one at a time: two of three nodes are the majority.
+# Evict one pod at a time: the quorum is two of three nodes.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -125,7 +125,7 @@ spec:
   selector:
     matchLabels: {app: stele}
 ---
-# Raft messages are neither signed nor encrypted: nobody else reaches their port.
+# Raft traffic is neither authenticated nor encrypted, so only the nodes may reach its port.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

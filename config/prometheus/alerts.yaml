@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# What is worth waking somebody (severity: page) or a look in the morning (severity: ticket).
-# Each alert's runbook is a section of the manual. For one cluster a Prometheus; with several, add a label
-# for the cluster to the scrape job and to each "by".
+# Alerts for Stele. "severity: page" needs immediate attention; "severity: ticket" can wait for working hours.
+# Each alert's runbook is a section of the manual. The rules assume one cluster per Prometheus. For several,
+# add a cluster label to the scrape job and to each "by".
 groups:
   - name: stele
     rules:
@@ -11,8 +11,8 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: No node leads
-          description: For 10 s no node has said that it leads. Nothing is written, and only local reads are answered.
+          summary: The cluster has no leader
+          description: No node has reported being the leader for 10 s. Writes fail, and only local reads are served.
           runbook: docs/operations/troubleshoot.md#no-leader
 
       - alert: SteleNodeDown
@@ -22,7 +22,7 @@ groups:
           severity: page
         annotations:
           summary: Node {{ $labels.instance }} is down
-          description: Its metrics could not be read for 30 s. One more lost node may be the majority.
+          description: Scraping its metrics has failed for 30 s. Losing another node may cost the cluster its quorum.
           runbook: docs/operations/troubleshoot.md#node-down
 
       - alert: SteleElections
@@ -30,8 +30,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Leaders don't stay
-          description: The term changed {{ $value }} times within 10 minutes. Each election costs about a second of writes.
+          summary: Frequent leader elections
+          description: The term changed {{ $value }} times in 10 minutes. Each election stalls writes for about a second.
           runbook: docs/operations/troubleshoot.md#frequent-elections
 
       - alert: SteleLagging
@@ -40,8 +40,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Node {{ $labels.peer }} lags behind
-          description: The leader knows of {{ $value }} committed entries that it does not have, for a minute.
+          summary: Node {{ $labels.peer }} has high replication lag
+          description: It is {{ $value }} committed entries behind the leader, and has lagged for a minute.
           runbook: docs/operations/troubleshoot.md#replication-lag
 
       - alert: SteleApplyStuck
@@ -50,8 +50,8 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: Node {{ $labels.node }} does not apply what is committed
-          description: It is {{ $value }} entries behind its own log for 30 s, and not ready.
+          summary: Node {{ $labels.node }} is not applying committed entries
+          description: It has {{ $value }} unapplied entries, has lagged for 30 s, and is not ready.
           runbook: docs/operations/troubleshoot.md#replication-lag
 
       - alert: SteleCommitSlow
@@ -60,8 +60,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Commits are slow
-          description: One write in a hundred has waited {{ $value }} s or more from being proposed to being decided, for 5 minutes.
+          summary: High commit latency
+          description: The p99 commit latency is {{ $value }} s, and has been high for 5 minutes.
           runbook: docs/operations/troubleshoot.md#slow-commits
 
       - alert: SteleFsyncSlow
@@ -70,8 +70,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: The disk of node {{ $labels.node }} is slow
-          description: One sync of the log in a hundred takes {{ $value }} s or more, for 5 minutes.
+          summary: High fsync latency on node {{ $labels.node }}
+          description: The p99 fsync latency of the Raft log is {{ $value }} s, and has been high for 5 minutes.
           runbook: docs/operations/troubleshoot.md#slow-commits
 
       - alert: SteleQueueFilling
@@ -80,8 +80,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Writes queue up at node {{ $labels.node }}
-          description: "{{ $value }} commands wait; beyond 8,192 they are refused as OVERLOADED."
+          summary: The write queue of node {{ $labels.node }} is filling up
+          description: "{{ $value }} commands are queued. Above 8,192, writes are rejected with OVERLOADED."
           runbook: docs/operations/troubleshoot.md#overload
 
       - alert: SteleRefusing
@@ -90,8 +90,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Requests are refused as {{ $labels.reason }}
-          description: "{{ $value }} a second, for a minute and more."
+          summary: Requests are rejected with {{ $labels.reason }}
+          description: "{{ $value }} requests per second are rejected, for over a minute."
           runbook: docs/operations/troubleshoot.md#overload
 
       - alert: SteleNoQuorum
@@ -100,8 +100,8 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: Requests fail for want of a majority
-          description: "{{ $value }} a second. Nodes that run can't reach each other, or not enough of them run."
+          summary: Requests fail with NO_QUORUM
+          description: "{{ $value }} requests per second fail. Too few nodes are running, or they cannot reach each other."
           runbook: docs/operations/troubleshoot.md#no-leader
 
       - alert: SteleCorrupt
@@ -110,7 +110,7 @@ groups:
           severity: page
         annotations:
           summary: The state of node {{ $labels.node }} is corrupt
-          description: It differs from what a majority has, or is damaged on the disk. The node serves nothing and is to be replaced; one more lost node may be the majority.
+          description: Its state differs from the majority's, or is damaged on disk. The node serves no requests and must be replaced. Losing another node may cost the cluster its quorum.
           runbook: docs/operations/corruption.md#a-node-is-corrupt
 
       - alert: SteleDisputed
@@ -119,7 +119,7 @@ groups:
           severity: page
         annotations:
           summary: The nodes' states differ, and no majority agrees
-          description: Nothing is written until one does. Start the nodes that are down; if all run, somebody has to choose.
+          description: Writes are rejected until a majority agrees. Start any nodes that are down. If all are running, an operator must choose which state to keep.
           runbook: docs/operations/corruption.md#the-cluster-is-disputed
 
       - alert: SteleScrubFails
@@ -127,8 +127,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Node {{ $labels.node }} can't read its files again
-          description: A pass that looks for damage on the disk was given up. The log of the node says why.
+          summary: Disk scrubbing failed on node {{ $labels.node }}
+          description: A scan for damaged files was aborted. The node's log has the cause.
           runbook: docs/operations/corruption.md#disk-scrubbing
 
       - alert: SteleStoreFilling
@@ -138,7 +138,7 @@ groups:
           severity: ticket
         annotations:
           summary: The store is nearly full
-          description: Node {{ $labels.node }} holds {{ $value | humanizePercentage }} of the bytes that facts may have. At 100 % writes end as STORE_FULL.
+          description: Node {{ $labels.node }} uses {{ $value | humanizePercentage }} of the storage quota. At 100%, writes are rejected with STORE_FULL.
           runbook: docs/operations/troubleshoot.md#store-or-kind-nearly-full
 
       - alert: SteleKindFilling
@@ -149,7 +149,7 @@ groups:
           severity: ticket
         annotations:
           summary: Kind {{ $labels.kind }} is nearly full
-          description: It has {{ $value | humanizePercentage }} of the facts that it may have. At 100 % new ones end as KIND_FULL.
+          description: It is at {{ $value | humanizePercentage }} of its fact limit. At 100%, new facts are rejected with KIND_FULL.
           runbook: docs/operations/troubleshoot.md#store-or-kind-nearly-full
 
       - alert: SteleCertificate
@@ -157,8 +157,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: A certificate of node {{ $labels.node }} expires within 14 days, or new ones can't be used
-          description: The node goes on with those that it has. Its log and stele cluster status say which, and why.
+          summary: A certificate of node {{ $labels.node }} expires within 14 days, or failed to reload
+          description: The node keeps using its current certificates. Its log and 'stele cluster status' show the certificate and the cause.
           runbook: docs/operations/troubleshoot.md#certificate-expiry
 
       - alert: SteleSecret
@@ -166,8 +166,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Node {{ $labels.node }} can't use its file of the cluster's secrets
-          description: The node goes on with those that it has. Once the others accept none of them, they refuse it.
+          summary: Node {{ $labels.node }} cannot load its cluster secret file
+          description: The node keeps using its current secrets. Its peers will reject it once they accept none of them.
           runbook: docs/operations/rotate-credentials.md#cluster-secret
 
       - alert: SteleDiskLow
@@ -175,8 +175,8 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: The disk of node {{ $labels.node }} is low
-          description: It has less room than storage.reserve. New data are refused when it leads, or when no majority has room.
+          summary: Node {{ $labels.node }} is low on disk space
+          description: Its free space is below storage.reserve. Writes of new data are rejected if it is the leader, or if no majority has free space.
           runbook: docs/operations/troubleshoot.md#low-disk-space
 
       - alert: SteleBackupOld
@@ -195,8 +195,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Leases run out
-          description: "{{ $value }} a second end because nobody renewed them in time, for 5 minutes and more."
+          summary: Leases are expiring
+          description: "{{ $value }} leases per second expire without being renewed, for over 5 minutes."
           runbook: docs/operations/troubleshoot.md#leases-expire
 
       - alert: SteleRenewalsNotConfirmed
@@ -205,8 +205,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Renewals of leases are not confirmed
-          description: "{{ $value }} a second, for a minute. Their holders stop acting when that lasts longer than their TTL."
+          summary: Lease renewals fail their quorum check
+          description: "{{ $value }} renewals per second are not confirmed, for over a minute. Holders stop acting if this outlasts their TTL."
           runbook: docs/operations/troubleshoot.md#leases-expire
 
       - alert: SteleLeasesFilling
@@ -215,8 +215,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Nearly as many leases are held as can be
-          description: "{{ $value }} are held; beyond 100,000 an acquisition ends as LIMIT_REACHED."
+          summary: The number of leases is near its limit
+          description: "{{ $value }} leases are held. Above 100,000, acquisitions fail with LIMIT_REACHED."
           runbook: docs/operations/troubleshoot.md#leases-expire
 
       - alert: SteleHeapFull
@@ -226,5 +226,5 @@ groups:
           severity: ticket
         annotations:
           summary: The heap of node {{ $labels.node }} is nearly full
-          description: "{{ $value | humanizePercentage }} of it is used for two minutes. Long pauses and elections follow."
+          description: "Heap usage is {{ $value | humanizePercentage }}, and has been high for two minutes. Expect long GC pauses and elections."
           runbook: docs/operations/troubleshoot.md#heap-full

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# How Prometheus finds the nodes: each one's http.listen. The alerts take the job's name for granted.
+# Scrapes each node at its http.listen address. The alerts rely on the job name.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
