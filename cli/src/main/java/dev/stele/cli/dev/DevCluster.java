@@ -31,9 +31,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
 /** Starts and stops the processes of a local cluster. */
@@ -330,6 +329,8 @@ public final class DevCluster {
     /** How far two readings of one process's start may lie apart. */
     static final Duration START_TOLERANCE = Duration.ofSeconds(2);
 
+    private static final Duration EXIT_POLL = Duration.ofMillis(10);
+
     private final DevNode node;
     private final ProcessHandle handle;
 
@@ -353,7 +354,21 @@ public final class DevCluster {
     }
 
     boolean isAlive() {
-      return handle.isAlive();
+      return handle.isAlive() && !isZombie();
+    }
+
+    /**
+     * The JDK counts a process as alive until its parent reaps it. The parent of a detached node is
+     * init, which can be slow to do that, or in a container may never do it.
+     */
+    private boolean isZombie() {
+      try {
+        String status = Files.readString(Path.of("/proc", Long.toString(pid()), "status"));
+        // The other threads keep the ports and the lock until they have exited too.
+        return status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n");
+      } catch (IOException notLinuxOrGone) {
+        return false;
+      }
     }
 
     /** The node's process, if it runs. */
@@ -367,9 +382,9 @@ public final class DevCluster {
       }
       Instant started = Instant.ofEpochMilli(Long.parseLong(noted[1]));
       return ProcessHandle.of(Long.parseLong(noted[0]))
-          .filter(ProcessHandle::isAlive)
           .filter(process -> isNode(process.info(), node.config(), started))
-          .map(process -> new NodeProcess(node, process));
+          .map(process -> new NodeProcess(node, process))
+          .filter(NodeProcess::isAlive);
     }
 
     static boolean isNode(ProcessHandle.Info info, Path config, Instant started) {
@@ -419,19 +434,18 @@ public final class DevCluster {
     /** Ends it as {@code kill -9} does, and returns when it is gone. */
     public void kill() {
       handle.destroyForcibly();
-      handle.onExit().join();
+      while (isAlive()) {
+        LockSupport.parkNanos(EXIT_POLL.toNanos());
+      }
     }
 
     /** Waits for its end, and ends it by force after the bound. */
     void awaitEnd(Duration bound) throws IOException, InterruptedException {
-      try {
-        handle.onExit().get(bound.toMillis(), TimeUnit.MILLISECONDS);
-      } catch (TimeoutException late) {
-        handle.destroyForcibly();
-        handle.onExit().join();
-      } catch (ExecutionException e) {
-        throw new IllegalStateException("can't wait for process " + pid(), e);
+      long start = System.nanoTime();
+      while (isAlive() && System.nanoTime() - start < bound.toNanos()) {
+        Thread.sleep(EXIT_POLL.toMillis());
       }
+      kill();
       Files.deleteIfExists(node.pidFile());
     }
 

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,6 +27,8 @@ import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Node processes are stood in for by shell scripts; what the real ones do is the smoke's. */
@@ -148,6 +151,25 @@ final class DevCommandTest {
       assertThat(NodeProcess.find(node)).isEmpty();
     } finally {
       stranger.destroyForcibly();
+    }
+  }
+
+  @Test
+  @EnabledOnOs(OS.LINUX)
+  void aKilledNodeIsNotRunningEvenIfItsParentNeverReapsIt() throws Exception {
+    DevNode node = new DevNode("n0", port, folder);
+    String script = "sleep 600 & echo $!; exec sleep 600";
+    Process parent = new ProcessBuilder("sh", "-c", script).start();
+    try {
+      long pid = Long.parseLong(parent.inputReader(StandardCharsets.UTF_8).readLine());
+      ProcessHandle child = ProcessHandle.of(pid).orElseThrow();
+      long started = child.info().startInstant().orElseThrow().toEpochMilli();
+      Files.writeString(node.pidFile(), pid + " " + started);
+      child.destroyForcibly();
+      await().atMost(Duration.ofSeconds(30)).until(() -> child.info().commandLine().isEmpty());
+      await().atMost(Duration.ofSeconds(30)).until(() -> NodeProcess.find(node).isEmpty());
+    } finally {
+      parent.destroyForcibly();
     }
   }
 
