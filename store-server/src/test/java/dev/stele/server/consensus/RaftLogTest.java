@@ -96,9 +96,12 @@ final class RaftLogTest {
       cluster.write("config/first", "1");
       TestNode node = cluster.leader();
       for (int index = 1; index <= WRITES_OF_THREE_FILES; index++) {
-        // Opening a dangling link fails, like a full or broken disk.
-        Files.createSymbolicLink(
-            current(node.id).resolve("log_inprogress_" + index), Path.of("nowhere", "at", "all"));
+        Path segment = current(node.id).resolve("log_inprogress_" + index);
+        // An election starts a new segment, so the open one need not be the first.
+        if (!Files.exists(segment)) {
+          // Opening a dangling link fails, like a full or broken disk.
+          Files.createSymbolicLink(segment, Path.of("nowhere", "at", "all"));
+        }
       }
 
       fillUntilItStops(node);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.crash;
 
-import dev.stele.server.core.command.Command.EntryApplier.Decided;
 import dev.stele.server.core.command.Command.Result;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /**
  * What the rules call: ends this process where it was told to. Byteman makes an object of a
@@ -45,14 +45,12 @@ public class Failpoints {
     }
   }
 
-  /** An entry was decided whose results are told. */
-  public void decided(Decided decided) {
-    LAST_RESULTS.addAll(decided.results());
-  }
-
-  /** A command of an entry was decided whose results nobody here is told. */
-  public void decided(Result result) {
-    LAST_RESULTS.add(result);
+  /** Records each result of an entry before passing it on. */
+  public Consumer<Result> recording(Consumer<Result> next) {
+    return result -> {
+      LAST_RESULTS.add(result);
+      next.accept(result);
+    };
   }
 
   private static void endLater() {

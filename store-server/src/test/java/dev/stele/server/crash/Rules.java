@@ -6,13 +6,9 @@ final class Rules {
   /** Tells {@link Failpoints} what was decided, which a follower tells nobody. */
   static final String WATCH_DECISIONS =
       rule(
-              "WATCH_DECISIONS",
-              Step.At.exit("core.command.Command$EntryApplier", "decide"),
-              "decided($!)")
-          + rule(
-              "WATCH_RESULTS",
-              Step.At.entry("consensus.ratis.StoreStateMachine", "answeredElsewhere"),
-              "decided($1)");
+          "WATCH_DECISIONS",
+          Step.At.entry("core.command.EntryRun", "decide(List, Consumer)"),
+          "$2 = recording($2)");
 
   /** Logs are short: else no file of history would ever lie below what is kept. */
   static final String SHORT_SLACK =
