@@ -50,6 +50,9 @@ public final class ScriptedStore {
   /** With which endpoints and timeout it was opened, if it was. */
   public final List<String> opened = new ArrayList<>();
 
+  /** The response to every report of a backup. */
+  public CompletableFuture<Void> backupReport = CompletableFuture.completedFuture(null);
+
   private final Deque<Object> answers = new ArrayDeque<>();
   private final Deque<Consumer<WatchListener>> watches = new ArrayDeque<>();
 
@@ -163,7 +166,7 @@ public final class ScriptedStore {
         return proxy(part);
       }
     }
-    Object answer = answers.poll();
+    Object answer = method.getName().equals("reportBackup") ? backupReport : answers.poll();
     if (answer == null) {
       throw new IllegalStateException("nothing prepared for " + method);
     }

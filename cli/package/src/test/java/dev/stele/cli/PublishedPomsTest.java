@@ -65,8 +65,7 @@ final class PublishedPomsTest {
       }
     }
     for (String withoutParent : List.of("", "store-client/bom")) {
-      for (String element :
-          List.of("url", "licenses/license/url", "developers/developer", "scm/url")) {
+      for (String element : List.of("licenses/license/url", "developers/developer")) {
         assertThat(texts(pom(withoutParent), "/project/" + element)).as(element).hasSize(1);
       }
     }

@@ -25,6 +25,8 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,6 +43,17 @@ final class SnapshotCommandsTest {
   void workInAFolder() {
     cli.in(directory);
     file = directory.resolve("a.snapshot");
+  }
+
+  @Test
+  void aBackupThatCannotBeReportedIsKeptWithAWarning() {
+    answerPage(Optional.empty(), "config/a");
+    answerStatus();
+    cli.store.backupReport = CompletableFuture.failedFuture(new TimeoutException("no response"));
+    Result saved = cli.run("snapshot", "save", "a.snapshot");
+    assertThat(saved.code()).isZero();
+    assertThat(saved.err()).contains("stele_backup_age_seconds was not reset: no response");
+    assertThat(cli.run("snapshot", "verify", "a.snapshot").code()).isZero();
   }
 
   @Test
