@@ -34,6 +34,7 @@
 
   <modules>
     <module>proto</module>
+    <module>snapshot/tls</module>
     <module>snapshot</module>
     <module>store-server</module>
     <module>store-server/testing</module>
@@ -175,6 +176,11 @@
       <dependency>
         <groupId>dev.stele</groupId>
         <artifactId>stele-snapshot</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.stele</groupId>
+        <artifactId>stele-tls</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

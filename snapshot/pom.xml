@@ -19,6 +19,11 @@
   </properties>
 
   <dependencies>
+    <!-- Unused here. Earlier releases of this artifact contained dev.stele.tls, and programs may rely on that. -->
+    <dependency>
+      <groupId>dev.stele</groupId>
+      <artifactId>stele-tls</artifactId>
+    </dependency>
     <dependency>
       <groupId>com.github.luben</groupId>
       <artifactId>zstd-jni</artifactId>

@@ -48,6 +48,10 @@
       <artifactId>stele-snapshot</artifactId>
     </dependency>
     <dependency>
+      <groupId>dev.stele</groupId>
+      <artifactId>stele-tls</artifactId>
+    </dependency>
+    <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
     </dependency>

@@ -28,6 +28,10 @@
       <artifactId>stele-snapshot</artifactId>
     </dependency>
     <dependency>
+      <groupId>dev.stele</groupId>
+      <artifactId>stele-tls</artifactId>
+    </dependency>
+    <dependency>
       <groupId>org.apache.ratis</groupId>
       <artifactId>ratis-server</artifactId>
     </dependency>

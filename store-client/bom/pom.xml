@@ -61,6 +61,11 @@
       </dependency>
       <dependency>
         <groupId>dev.stele</groupId>
+        <artifactId>stele-tls</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.stele</groupId>
         <artifactId>stele-proto</artifactId>
         <version>${project.version}</version>
       </dependency>

@@ -37,6 +37,10 @@
       <artifactId>stele-snapshot</artifactId>
     </dependency>
     <dependency>
+      <groupId>dev.stele</groupId>
+      <artifactId>stele-tls</artifactId>
+    </dependency>
+    <dependency>
       <groupId>org.rocksdb</groupId>
       <artifactId>rocksdbjni</artifactId>
     </dependency>
@@ -103,6 +107,7 @@
               <artifactSet>
                 <excludes>
                   <exclude>dev.stele:stele-snapshot</exclude>
+                  <exclude>dev.stele:stele-tls</exclude>
                   <exclude>com.github.luben:*</exclude>
                   <exclude>org.rocksdb:*</exclude>
                   <exclude>org.apache.ratis:ratis-thirdparty-misc</exclude>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot;
 
-import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
 import com.tngtech.archunit.core.importer.ImportOption.DoNotIncludeTests;
@@ -10,9 +9,7 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import dev.stele.snapshot.place.SnapshotPlaces;
 
-@AnalyzeClasses(
-    packages = {"dev.stele.snapshot", "dev.stele.tls"},
-    importOptions = DoNotIncludeTests.class)
+@AnalyzeClasses(packages = "dev.stele.snapshot", importOptions = DoNotIncludeTests.class)
 final class SnapshotArchitectureTest {
   private static final String OBJECT_STORES = "dev.stele.snapshot.place.s3..";
 
@@ -43,13 +40,4 @@ final class SnapshotArchitectureTest {
           .dependOnClassesThat()
           .resideInAnyPackage(
               "org.apache.ratis..", "org.rocksdb..", "io.grpc..", "com.google.protobuf..");
-
-  @ArchTest
-  static final ArchRule certificates_need_the_jdk_only =
-      classes()
-          .that()
-          .resideInAPackage("dev.stele.tls..")
-          .should()
-          .onlyDependOnClassesThat()
-          .resideInAnyPackage("java..", "javax..", "dev.stele.tls..", "org.jspecify..");
 }

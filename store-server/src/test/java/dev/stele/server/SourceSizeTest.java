@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.tools.JavaCompiler;
 import javax.tools.StandardJavaFileManager;
@@ -53,7 +54,7 @@ final class SourceSizeTest {
   /** The sources that people wrote; Maven runs a module's tests in the module's folder. */
   static List<Path> productionSources() throws IOException {
     List<Path> sources = new ArrayList<>();
-    try (Stream<Path> modules = Files.list(Path.of("..").toRealPath())) {
+    try (Stream<Path> modules = modules()) {
       for (Path root : modules.map(module -> module.resolve("src/main/java")).toList()) {
         if (Files.isDirectory(root)) {
           try (Stream<Path> found = Files.walk(root)) {
@@ -64,6 +65,14 @@ final class SourceSizeTest {
     }
     assertThat(sources).as("production sources").isNotEmpty();
     return sources;
+  }
+
+  private static Stream<Path> modules() throws IOException {
+    Path root = Path.of("..").toRealPath();
+    return Pattern.compile("<module>(.+)</module>")
+        .matcher(Files.readString(root.resolve("pom.xml")))
+        .results()
+        .map(module -> root.resolve(module.group(1)));
   }
 
   private static final class LongMethods extends TreeScanner<Void, Void> {

@@ -7,6 +7,7 @@ import com.github.luben.zstd.Zstd;
 import com.google.common.base.Preconditions;
 import dev.stele.server.testing.LocalCluster;
 import dev.stele.snapshot.SnapshotReader;
+import dev.stele.tls.TlsFiles;
 import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
 import io.grpc.netty.shaded.io.netty.util.internal.PlatformDependent;
 import io.micrometer.common.KeyValue;
@@ -110,6 +111,7 @@ final class OlderLibrariesIT {
             Nullable.class,
             Observation.class,
             SnapshotReader.class,
+            TlsFiles.class,
             Zstd.class,
             // What the older gRPC asks for.
             Preconditions.class)

@@ -43,6 +43,7 @@ final class SpringBootVersionsIT {
           "stele-parent", ".",
           "stele-bom", "store-client/bom",
           "stele-snapshot", "snapshot",
+          "stele-tls", "snapshot/tls",
           "stele-client", "store-client",
           "stele-testing", "store-server/testing",
           "stele-spring-boot-starter", "store-client/spring-boot-starter");

@@ -50,6 +50,7 @@ final class IsolationIT {
     for (String type :
         List.of(
             QuietLogs.class.getName(),
+            "dev.stele.snapshot.SnapshotReader",
             "dev.stele.tls.TlsFiles",
             "com.github.luben.zstd.Zstd",
             "org.rocksdb.RocksDB",
