@@ -5,11 +5,8 @@
            xsi:schemaLocation="http://maven.apache.org/ASSEMBLY-COMPONENT/2.2.0 http://maven.apache.org/xsd/component-2.2.0.xsd">
   <fileSets>
     <fileSet>
-      <directory>${project.basedir}/../..</directory>
+      <directory>${project.basedir}/src/main/bin</directory>
       <outputDirectory>bin</outputDirectory>
-      <includes>
-        <include>stele</include>
-      </includes>
       <fileMode>0755</fileMode>
       <directoryMode>0755</directoryMode>
     </fileSet>

@@ -17,11 +17,21 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The script {@code stele}, with scripts in place of the JVM and of Maven. */
+/** The source tree's launcher and the installed one, with scripts in place of the JVM and Maven. */
 final class LauncherIT {
-  private static final Path LAUNCHER = Path.of("..", "stele").toAbsolutePath().normalize();
+  private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
+  private static final String INSTALLED = "cli/package/src/main/bin/stele";
+  private static final Path LAUNCHER = ROOT.resolve(INSTALLED);
   private static final List<String> MODULES =
-      List.of("proto", "snapshot", "store-server", "store-client", "bench", "jepsen", "cli");
+      List.of(
+          "proto",
+          "snapshot/tls",
+          "snapshot",
+          "store-server",
+          "store-client",
+          "bench",
+          "jepsen",
+          "cli");
 
   @TempDir private Path folder;
 
@@ -184,13 +194,26 @@ final class LauncherIT {
     }
   }
 
+  @Test
+  void bothLaunchersWorkThroughSymbolicLinks() throws Exception {
+    makeTree("tree");
+    write("home/lib/stele-cli-1.jar", "");
+    Files.copy(LAUNCHER, Files.createDirectories(folder.resolve("home/bin")).resolve("stele"));
+    for (String launcher : List.of("tree/stele", "home/bin/stele")) {
+      Files.deleteIfExists(folder.resolve("link"));
+      Files.createSymbolicLink(folder.resolve("link"), Path.of(launcher));
+      assertThat(run("link", "C", "get").lines()).endsWith("dev.stele.cli.Main", "get");
+    }
+  }
+
   private void makeTree(String tree) throws IOException {
     write(tree + "/pom.xml", "<project/>");
     for (String module : MODULES) {
       write(tree + "/" + module + "/pom.xml", "<project/>");
       write(tree + "/" + module + "/src/main/A.java", "class A {}");
     }
-    Files.copy(LAUNCHER, folder.resolve(tree).resolve("stele"));
+    write(tree + "/" + INSTALLED, Files.readString(LAUNCHER));
+    Files.copy(ROOT.resolve("stele"), folder.resolve(tree).resolve("stele"));
   }
 
   private void copy(String from, String to) throws IOException {

@@ -28,7 +28,7 @@ final class LauncherTest {
 
   private List<String> said(int code, String... command) throws IOException, InterruptedException {
     Path script = Files.createDirectories(folder.resolve("bin")).resolve("stele");
-    Files.copy(Path.of("..", "stele"), script);
+    Files.copy(Path.of("package/src/main/bin/stele"), script);
     Files.createDirectories(folder.resolve("lib"));
     Path java = folder.resolve("java");
     Files.writeString(
