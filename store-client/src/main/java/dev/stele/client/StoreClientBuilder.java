@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.ClientSettings;
 import dev.stele.client.internal.DefaultStoreClient;
-import dev.stele.client.internal.DefaultStoreClient.ClientSettings;
 import dev.stele.client.internal.concurrent.ListenerExecutor;
-import dev.stele.client.internal.transport.Endpoints.HostPort;
+import dev.stele.client.internal.transport.HostPort;
 import dev.stele.client.internal.transport.TokenSource;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.TlsContext;

@@ -10,7 +10,7 @@ import dev.stele.client.Operation;
 import dev.stele.client.kind.BodyCodec;
 import dev.stele.client.kind.FactKind;
 import dev.stele.server.core.auth.Permissions;
-import dev.stele.server.core.model.Limits.FeatureLevels;
+import dev.stele.server.core.model.FeatureLevels;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.List;

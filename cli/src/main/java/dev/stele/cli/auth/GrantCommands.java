@@ -9,7 +9,7 @@ import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table.Printable;
 import dev.stele.client.StoreClient;
-import dev.stele.server.core.model.Limits.FeatureLevels;
+import dev.stele.server.core.model.FeatureLevels;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

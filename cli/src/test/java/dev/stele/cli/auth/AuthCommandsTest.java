@@ -15,7 +15,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.Watch;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.ConfigLoader;
-import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
+import dev.stele.server.boot.config.ConfigSources;
 import dev.stele.server.testing.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -8,7 +8,7 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.dev.DevConfig.DevNode;
 import dev.stele.cli.dev.DevConfig.DevPlan;
 import dev.stele.server.boot.config.ConfigLoader;
-import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
+import dev.stele.server.boot.config.ConfigSources;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.tls.CertificateName;

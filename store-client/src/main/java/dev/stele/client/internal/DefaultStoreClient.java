@@ -14,7 +14,6 @@ import dev.stele.client.Facts;
 import dev.stele.client.Leases;
 import dev.stele.client.Members;
 import dev.stele.client.NodeChange;
-import dev.stele.client.RetryBudget;
 import dev.stele.client.Selector;
 import dev.stele.client.Services;
 import dev.stele.client.StateComparison;
@@ -27,17 +26,17 @@ import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.informer.InformerBuilder;
 import dev.stele.client.internal.call.ConnectionCheck;
+import dev.stele.client.internal.call.NodeDiscovery;
+import dev.stele.client.internal.call.RpcCall;
 import dev.stele.client.internal.call.RpcClient;
-import dev.stele.client.internal.call.RpcClient.NodeDiscovery;
 import dev.stele.client.internal.call.RpcMethod;
 import dev.stele.client.internal.call.RpcMethod.ClusterMethods;
-import dev.stele.client.internal.call.RpcMethod.RpcCall;
 import dev.stele.client.internal.claim.DefaultClaims;
+import dev.stele.client.internal.codec.AppliedMessages;
 import dev.stele.client.internal.codec.Responses;
-import dev.stele.client.internal.codec.Responses.AppliedMessages;
 import dev.stele.client.internal.concurrent.Part;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.concurrent.Scheduler.SystemScheduler;
+import dev.stele.client.internal.concurrent.SystemScheduler;
 import dev.stele.client.internal.controller.Controllers;
 import dev.stele.client.internal.facts.DefaultFacts;
 import dev.stele.client.internal.lease.DefaultLeases;
@@ -47,15 +46,14 @@ import dev.stele.client.internal.replica.Informers;
 import dev.stele.client.internal.replica.Replicas;
 import dev.stele.client.internal.rollout.DefaultLiveConfig;
 import dev.stele.client.internal.rollout.DefaultRollouts;
-import dev.stele.client.internal.transport.EndpointConnection.ChannelFactory;
+import dev.stele.client.internal.transport.ChannelFactory;
+import dev.stele.client.internal.transport.DiscoveredNodes;
 import dev.stele.client.internal.transport.Endpoints;
-import dev.stele.client.internal.transport.Endpoints.DiscoveredNodes;
-import dev.stele.client.internal.transport.Endpoints.Route;
 import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.transport.NettyChannels;
+import dev.stele.client.internal.transport.Route;
 import dev.stele.client.internal.transport.SocketChannels;
 import dev.stele.client.internal.transport.StartingChannels;
-import dev.stele.client.internal.transport.TokenSource;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.internal.watch.Watches.Incarnations;
 import dev.stele.client.kind.ConfigDocument;
@@ -76,13 +74,10 @@ import dev.stele.proto.v1.ReportBackupResponse;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.TransferLeadershipRequest;
-import dev.stele.tls.TlsContext;
-import io.micrometer.observation.ObservationRegistry;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 
@@ -462,60 +457,6 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
       watches.close();
       replicas.close();
       informers.close();
-    }
-  }
-
-  /**
-   * The checked settings of the builder.
-   *
-   * @param endpoints {@code host:port} each, at least one, all different
-   * @param requestTimeout for a request with all its retries
-   * @param connectTimeout for one connection
-   * @param retryBudget for all requests together
-   * @param sessions whether writes belong to a session
-   * @param discovery whether the client looks for the leader and for further nodes
-   * @param callbackExecutor completes futures
-   * @param watchExecutor runs listeners of watches; empty for the client's own threads
-   * @param observationRegistry records requests
-   * @param tls certificates; empty for connections in plaintext
-   * @param token by which the nodes recognise the client; only with {@code tls}
-   */
-  public record ClientSettings(
-      List<String> endpoints,
-      Duration requestTimeout,
-      Duration connectTimeout,
-      RetryBudget retryBudget,
-      boolean sessions,
-      boolean discovery,
-      Executor callbackExecutor,
-      Optional<Executor> watchExecutor,
-      ObservationRegistry observationRegistry,
-      Optional<TlsContext> tls,
-      Optional<TokenSource> token) {
-    /** Settings without a token. */
-    public ClientSettings(
-        List<String> endpoints,
-        Duration requestTimeout,
-        Duration connectTimeout,
-        RetryBudget retryBudget,
-        boolean sessions,
-        boolean discovery,
-        Executor callbackExecutor,
-        Optional<Executor> watchExecutor,
-        ObservationRegistry observationRegistry,
-        Optional<TlsContext> tls) {
-      this(
-          endpoints,
-          requestTimeout,
-          connectTimeout,
-          retryBudget,
-          sessions,
-          discovery,
-          callbackExecutor,
-          watchExecutor,
-          observationRegistry,
-          tls,
-          Optional.empty());
     }
   }
 }

@@ -11,7 +11,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
-import dev.stele.client.internal.concurrent.Scheduler.SystemScheduler;
+import dev.stele.client.internal.concurrent.SystemScheduler;
 import dev.stele.client.internal.transport.NettyChannels;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.proto.v1.FactsGrpc;

@@ -7,7 +7,7 @@ import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.ReadMode;
 import dev.stele.client.StoreClient;
-import dev.stele.client.internal.transport.Endpoints;
+import dev.stele.client.internal.transport.DiscoveredNodes;
 import dev.stele.client.kind.DesiredState;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
@@ -181,7 +181,7 @@ final class PinningTest {
   @Test
   void noMoreLeadersAreLearnedThanTheLimit() {
     StoreClient client = cluster.client("b:1");
-    for (int i = 1; i <= Endpoints.MAX_LEARNED; i++) {
+    for (int i = 1; i <= DiscoveredNodes.MAX_LEARNED; i++) {
       FakeNode node = cluster.start("l" + i + ":1");
       cluster.b.header = FakeCluster.header("b:1", "l" + i + ":1", i, 10);
       node.header = cluster.b.header;

@@ -3,8 +3,7 @@ package dev.stele.client.internal;
 
 import dev.stele.client.RetryBudget;
 import dev.stele.client.StoreClient;
-import dev.stele.client.internal.DefaultStoreClient.ClientSettings;
-import dev.stele.client.internal.transport.EndpointConnection.BoundChannel;
+import dev.stele.client.internal.transport.BoundChannel;
 import io.grpc.Server;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;

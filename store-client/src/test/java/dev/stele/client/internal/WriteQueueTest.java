@@ -15,8 +15,8 @@ import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
-import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.call.SessionPool;
+import dev.stele.client.internal.call.WriteQueue;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.proto.v1.DeleteRequest;
 import dev.stele.proto.v1.GetRequest;
@@ -294,7 +294,7 @@ final class WriteQueueTest {
     StoreClient client = cluster.client("a:1");
     silentWrites(client, UNDER_WAY);
     List<CompletableFuture<?>> waiting = new ArrayList<>();
-    for (int i = 0; i < RpcClient.MAX_WAITING_WRITES; i++) {
+    for (int i = 0; i < WriteQueue.MAX_WAITING_WRITES; i++) {
       waiting.add(client.facts().put(WEB, THREE));
     }
     assertThat(waiting).noneMatch(CompletableFuture::isDone);

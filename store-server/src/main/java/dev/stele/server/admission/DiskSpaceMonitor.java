@@ -1,19 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.admission;
 
+import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
-import dev.stele.server.port.Alarms.Alarm;
-import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Ticker;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -93,87 +85,6 @@ public final class DiskSpaceMonitor {
   /** The free space at the last successful look; -1 before the first. Any thread. */
   public long freeBytes() {
     return freeBytes;
-  }
-
-  /**
-   * Has a {@link DiskSpaceMonitor} look regularly, on a thread of its own: a disk that hangs then
-   * blocks nothing else.
-   */
-  public static final class DiskLooks implements AutoCloseable {
-    /** Even at the network's full speed, far less than the reserve is written in this time. */
-    static final Duration EVERY = Duration.ofMillis(250);
-
-    private final ScheduledExecutorService thread;
-
-    private DiskLooks(ScheduledExecutorService thread) {
-      this.thread = thread;
-    }
-
-    /**
-     * Looks once before it returns, so that a node knows its free space before it serves, and then
-     * from the thread.
-     *
-     * @param faults gets errors that are not the disk's
-     */
-    public static DiskLooks start(DiskSpaceMonitor watch, FaultPolicy faults) {
-      watch.look();
-      ScheduledExecutorService thread =
-          Executors.newSingleThreadScheduledExecutor(
-              task -> {
-                Thread named = new Thread(task, "stele-disk");
-                named.setDaemon(true);
-                return named;
-              });
-      ScheduledFuture<?> unused =
-          thread.scheduleWithFixedDelay(
-              () -> look(watch, faults), EVERY.toMillis(), EVERY.toMillis(), TimeUnit.MILLISECONDS);
-      return new DiskLooks(thread);
-    }
-
-    private static void look(DiskSpaceMonitor watch, FaultPolicy faults) {
-      try {
-        watch.look();
-      } catch (RuntimeException | Error e) {
-        faults.fatal("can't watch the free space of the disk", e);
-      }
-    }
-
-    /** Does not wait for a look that is running: the disk may never answer. */
-    @Override
-    public void close() {
-      thread.shutdownNow();
-    }
-  }
-
-  /** Reads the free space; tests have their own. */
-  @FunctionalInterface
-  public interface FreeSpace {
-    /** The folder with the least free space. May block on the disk. */
-    Least least() throws IOException;
-
-    /**
-     * @param bytes that this process may still write there
-     */
-    record Least(Path place, long bytes) {}
-
-    /**
-     * Reads the free space of {@code places}, which may be on one disk or on several.
-     *
-     * @param places existing folders, at least one
-     */
-    static FreeSpace of(List<Path> places) {
-      List<Path> all = List.copyOf(places);
-      return () -> {
-        Least least = new Least(all.get(0), Long.MAX_VALUE);
-        for (Path place : all) {
-          long bytes = Files.getFileStore(place).getUsableSpace();
-          if (bytes < least.bytes()) {
-            least = new Least(place, bytes);
-          }
-        }
-        return least;
-      };
-    }
   }
 
   /** Formats sizes for people. */

@@ -6,16 +6,15 @@ import dev.stele.server.common.RetryDelay;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.MemberCommands.UpdateMember;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.kind.MemberRecord;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.LeaseRef;
-import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.core.view.RecordLookup.Members;
+import dev.stele.server.core.view.Members;
 import dev.stele.server.core.view.View;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.CommandLog.Origin;
@@ -324,30 +323,6 @@ public final class MemberReports {
     }
   }
 
-  /** The outcome of one report. */
-  public sealed interface ReportOutcome {
-    /** It was written at {@code revision}. */
-    record Written(long revision) implements ReportOutcome {}
-
-    /** It hardly differs from the stored member, so it was not written. */
-    record Unchanged() implements ReportOutcome {}
-
-    /** The budget is used up for so long. The report was dropped. */
-    record Deferred(Duration retryAfter) implements ReportOutcome {}
-
-    /** The member no longer holds its lease: it has to register again. */
-    record Lost(String message) implements ReportOutcome {}
-
-    /** It may have been written, or may still be. */
-    record Unknown(String message) implements ReportOutcome {}
-
-    /** It was refused, and not written. */
-    record Refused(String message) implements ReportOutcome {}
-
-    /** It did not reach the log. */
-    record NotProposed(Proposal.NotProposed proposal) implements ReportOutcome {}
-  }
-
   /** Counts the reports by their outcomes. */
   static final class ReportMetrics {
     private final Counter written;
@@ -392,37 +367,6 @@ public final class MemberReports {
         return unknown;
       }
       return outcome instanceof ReportOutcome.Refused ? refused : notProposed;
-    }
-  }
-
-  /**
-   * Decides which reports are written.
-   *
-   * @param thresholdPercent of the stored capacity, 0 to {@link #THRESHOLD_MAX_PERCENT}. Smaller
-   *     changes are not written
-   * @param interval between two writes of one member, zero to {@link #INTERVAL_MAX}
-   * @param writesPerSecond of all members together, and also the most at one time; 1 to {@link
-   *     Limits#BUDGET_MAX_WRITES}
-   */
-  public record ReportSettings(int thresholdPercent, Duration interval, int writesPerSecond) {
-    public static final int THRESHOLD_MAX_PERCENT = 100;
-    public static final Duration INTERVAL_MAX = Duration.ofHours(1);
-
-    public ReportSettings {
-      require(thresholdPercent >= 0 && thresholdPercent <= THRESHOLD_MAX_PERCENT, "threshold");
-      require(!interval.isNegative() && interval.compareTo(INTERVAL_MAX) <= 0, "interval");
-      require(writesPerSecond >= 1 && writesPerSecond <= Limits.BUDGET_MAX_WRITES, "writes");
-    }
-
-    /** The defaults. */
-    public static ReportSettings standard() {
-      return new ReportSettings(10, Duration.ofSeconds(1), 200);
-    }
-
-    private static void require(boolean allowed, String what) {
-      if (!allowed) {
-        throw new IllegalArgumentException(what + " is out of range");
-      }
     }
   }
 }

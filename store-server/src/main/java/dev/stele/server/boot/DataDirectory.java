@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
-import dev.stele.server.admission.DiskSpaceMonitor.FreeSpace;
 import dev.stele.server.admission.DiskSpaceMonitor.Sizes;
+import dev.stele.server.admission.FreeSpace;
 import dev.stele.server.boot.DataMarker.Belonging;
 import dev.stele.server.boot.FaultPolicies.ProcessFaults;
-import dev.stele.server.boot.NodeStarter.StartFailure;
 import dev.stele.server.common.DurableFiles;
-import dev.stele.server.storage.RocksStateStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -15,7 +13,6 @@ import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
@@ -23,10 +20,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Optional;
-import java.util.Set;
 import java.util.UUID;
-import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /**
  * The folder with everything that a node must not lose: {@code node.json} (says whose data it is),
@@ -37,6 +31,9 @@ import java.util.stream.Stream;
  * node does not start on data that don't belong together.
  */
 public final class DataDirectory implements AutoCloseable {
+  /** Where the data are built. */
+  static final String STAGING = ".restoring";
+
   /** Holds the native libraries that the program unpacks. */
   static final String LIBRARIES = "native";
 
@@ -223,7 +220,7 @@ public final class DataDirectory implements AutoCloseable {
 
   private static DataMarker created(Path root, String cluster, String node, Belonging belonging)
       throws IOException {
-    if (Files.exists(root.resolve(DataRestore.STAGING))) {
+    if (Files.exists(root.resolve(STAGING))) {
       throw new DataDirectoryException(
           "a restore into %s was interrupted. Run 'stele snapshot restore' again, or empty the directory."
               .formatted(root));
@@ -282,112 +279,6 @@ public final class DataDirectory implements AutoCloseable {
       part.check(root, marker);
     }
     return marker;
-  }
-
-  /**
-   * The folders that hold a node's data. Each contains a small file with the same data id as the
-   * marker. So a folder that was emptied, or that came from another node, is recognised.
-   */
-  enum DataParts {
-    RAFT("raft", "its votes and its log are gone") {
-      @Override
-      boolean isThere(Path folder) throws IOException {
-        return holds(folder, "raft-meta"::equals);
-      }
-    },
-    STORE("store", "the Raft log need not hold all of what was in it") {
-      @Override
-      boolean isThere(Path folder) throws IOException {
-        return RocksStateStore.isIn(folder);
-      }
-    };
-
-    static final String OWNER_FILE = "owner";
-
-    /** Files that are no data: the owner file, and a lock file that Ratis leaves behind. */
-    private static final Set<String> NO_DATA = Set.of(OWNER_FILE, "in_use.lock");
-
-    /** An owner file holds one UUID. A longer file is none. */
-    private static final int MAX_OWNER_BYTES = 1024;
-
-    private final String folder;
-    private final String loss;
-
-    DataParts(String folder, String loss) {
-      this.folder = folder;
-      this.loss = loss;
-    }
-
-    /** Whether {@code folder} has the files that exist from the node's first run on. */
-    abstract boolean isThere(Path folder) throws IOException;
-
-    Path in(Path root) {
-      return root.resolve(folder);
-    }
-
-    boolean hasData(Path root) throws IOException {
-      return holds(in(root), name -> !NO_DATA.contains(name));
-    }
-
-    /** Creates the folder with its owner file; returns once both would survive a power loss. */
-    void create(Path root, String dataId) throws IOException {
-      Path directory = Files.createDirectories(in(root));
-      byte[] owner = (dataId + "\n").getBytes(StandardCharsets.US_ASCII);
-      // Not by replace(): a crash could leave its unfinished file, which would count as data.
-      DurableFiles.REAL.write(directory.resolve(OWNER_FILE), owner);
-      DurableFiles.REAL.sync(directory);
-    }
-
-    /**
-     * Refuses a folder that was emptied, or that belongs to other data than {@code marker}.
-     *
-     * @throws DataDirectoryException if so
-     */
-    void check(Path root, DataMarker marker) throws IOException {
-      Optional<String> owner = owner(root);
-      if (!isThere(in(root)) && (marker.used() || owner.isEmpty())) {
-        throw new DataDirectoryException(
-            in(root)
-                + " was wiped: this node has run here before, and "
-                + loss
-                + ". A wiped voter must not come back under its old name. Put the data back, or"
-                + " remove "
-                + root
-                + " and let the node join under a new node.id.");
-      }
-      if (owner.isEmpty() || !owner.get().equals(marker.dataId())) {
-        throw new DataDirectoryException(
-            in(root)
-                + " belongs to other data than "
-                + root.resolve(DataMarker.FILE)
-                + ": it was put there from another node, or from another time. Put back what belongs"
-                + " together, or remove "
-                + root
-                + " and let the node join under a new node.id.");
-      }
-    }
-
-    private Optional<String> owner(Path root) throws IOException {
-      Path file = in(root).resolve(OWNER_FILE);
-      try {
-        return Files.size(file) > MAX_OWNER_BYTES
-            ? Optional.of("")
-            : Optional.of(new String(Files.readAllBytes(file), StandardCharsets.US_ASCII).strip());
-      } catch (NoSuchFileException absent) {
-        return Optional.empty();
-      }
-    }
-
-    private static boolean holds(Path directory, Predicate<String> name) throws IOException {
-      if (!Files.exists(directory)) {
-        return false;
-      }
-      try (Stream<Path> files = Files.walk(directory)) {
-        return files
-            .filter(Files::isRegularFile)
-            .anyMatch(file -> name.test(file.getFileName().toString()));
-      }
-    }
   }
 
   /**

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
-import dev.stele.server.boot.DataDirectory.DataParts;
 import dev.stele.server.boot.DataMarker.Belonging;
-import dev.stele.server.boot.NodeStarter.PartSettings;
-import dev.stele.server.boot.StoreServer.BuildVersion;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.consensus.ratis.RaftDirectory;
-import dev.stele.server.consensus.ratis.RaftDirectory.RestoredLog;
+import dev.stele.server.consensus.ratis.RestoredLog;
 import dev.stele.server.port.StoreFault;
 import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.restore.SnapshotRestore.Restored;
@@ -44,12 +41,10 @@ import java.util.stream.Stream;
  * restore removes what a crash left behind.
  */
 public final class DataRestore {
-  /** Where the data are built. */
-  static final String STAGING = ".restoring";
 
   /** What a directory without data may contain. */
   private static final Set<String> NO_DATA =
-      Set.of(DataDirectory.LOCK_FILE, DataDirectory.LIBRARIES, STAGING, "lost+found");
+      Set.of(DataDirectory.LOCK_FILE, DataDirectory.LIBRARIES, DataDirectory.STAGING, "lost+found");
 
   private final StoreConfig config;
   private final LongConsumer progress;
@@ -103,7 +98,7 @@ public final class DataRestore {
       requireFree(target);
       try {
         clear(target);
-        Path staging = Files.createDirectory(target.resolve(STAGING));
+        Path staging = Files.createDirectory(target.resolve(DataDirectory.STAGING));
         DurableFiles.REAL.sync(target);
         Restored restored = fill(backup, staging);
         publish(staging, target);
@@ -152,7 +147,7 @@ public final class DataRestore {
 
   /** Whether {@code raft/} and {@code store/}, if they exist, are from an interrupted restore. */
   private static boolean isHalfMoved(Path target) {
-    return Files.exists(target.resolve(STAGING).resolve(DataMarker.FILE))
+    return Files.exists(target.resolve(DataDirectory.STAGING).resolve(DataMarker.FILE))
         && Files.notExists(target.resolve(DataMarker.FILE));
   }
 
@@ -272,7 +267,7 @@ public final class DataRestore {
         delete(part.in(target));
       }
     }
-    delete(target.resolve(STAGING));
+    delete(target.resolve(DataDirectory.STAGING));
   }
 
   private static void delete(Path tree) throws IOException {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
-import dev.stele.server.admission.DiskSpaceMonitor.FreeSpace;
 import dev.stele.server.admission.DiskSpaceMonitor.Sizes;
-import dev.stele.server.boot.DataDirectory.DataParts;
+import dev.stele.server.admission.FreeSpace;
 import dev.stele.server.port.FaultPolicy;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -2,8 +2,8 @@
 package dev.stele.server.boot;
 
 import dev.stele.server.admission.DiskSpaceMonitor;
+import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
-import dev.stele.server.port.Alarms.Alarm;
 import dev.stele.server.storage.RocksStateStore;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;

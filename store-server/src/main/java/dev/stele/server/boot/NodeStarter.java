@@ -1,66 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
-import dev.stele.server.admission.DiskSpaceMonitor.FreeSpace;
-import dev.stele.server.admission.MemberReports.ReportSettings;
 import dev.stele.server.boot.FaultPolicies.DiskFault;
-import dev.stele.server.boot.FaultPolicies.ProcessFaults;
-import dev.stele.server.boot.NodeComponents.CloseSteps;
-import dev.stele.server.boot.StoreServer.BuildVersion;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.common.ChangeQueue;
 import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
-import dev.stele.server.consensus.CheckpointDownloader.CopyTarget;
 import dev.stele.server.consensus.ConsensusNode;
-import dev.stele.server.consensus.ratis.ConsensusSettings;
-import dev.stele.server.consensus.ratis.RaftLogChecker.DamagedLogException;
+import dev.stele.server.consensus.CopyTarget;
 import dev.stele.server.integrity.IntegrityMonitor;
-import dev.stele.server.integrity.IntegrityMonitor.Scrubber.ScrubSettings;
 import dev.stele.server.lease.LeaseManager;
-import dev.stele.server.maintenance.AutoCompactor.CompactionPolicy;
+import dev.stele.server.maintenance.CompactionPolicy;
 import dev.stele.server.maintenance.LeaderTasks;
-import dev.stele.server.port.Alarms.StateGuard;
+import dev.stele.server.port.ChangeListener;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.PeerIdentity;
-import dev.stele.server.port.PeerQueries.PeerStateHashes;
+import dev.stele.server.port.PeerStateHashes;
 import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.StateGuard;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.port.StateStore.ChangeListener;
 import dev.stele.server.storage.RocksStateStore;
-import dev.stele.server.storage.StorageSettings;
+import dev.stele.server.watch.NamedWatchers;
 import dev.stele.server.watch.WatchFeed;
 import dev.stele.server.watch.WatchManager;
-import dev.stele.server.watch.WatchManager.NamedWatchers;
-import dev.stele.server.watch.WatchManager.WatchSettings;
+import dev.stele.server.watch.WatchSettings;
 import dev.stele.server.watch.WatcherRegistry;
 import dev.stele.server.wire.ApiServer;
 import dev.stele.server.wire.HttpListener;
-import dev.stele.server.wire.HttpListener.HttpSettings;
-import dev.stele.server.wire.call.ApiSettings;
-import dev.stele.server.wire.call.ApiSettings.RequestLimits;
 import dev.stele.server.wire.route.ServerContext;
 import dev.stele.server.wire.route.ServerContext.CheckpointSetup;
-import dev.stele.server.wire.service.WatchService.WatchEncoder;
+import dev.stele.server.wire.service.WatchEncoder;
 import java.io.IOException;
 import java.net.SocketException;
 import java.net.UnknownHostException;
 import java.nio.channels.UnresolvedAddressException;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.FileSystemException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Clock;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
 
 /**
  * Opens the parts of a node: the disk first and the listeners last, so that no call arrives before
@@ -345,199 +325,6 @@ final class NodeStarter {
         BuildVersion.text(),
         config.node().knownFeatureLevel(),
         faults);
-  }
-
-  /** Translates the node's configuration into the settings of each part. */
-  static final class PartSettings {
-    /** More would keep a machine from shutting down. */
-    private static final Duration LONGEST_HANDOVER = Duration.ofMinutes(1);
-
-    private static final int GENERATED_SECRET_BYTES = 32;
-
-    private PartSettings() {}
-
-    static StorageSettings storage(StoreConfig.Storage storage) {
-      return new StorageSettings(
-          storage.writeBufferBytes(),
-          storage.blockCacheBytes(),
-          storage.rowCacheBytes(),
-          storage.compression(),
-          storage.backgroundJobs(),
-          storage.flushCommands(),
-          storage.flushBytes(),
-          storage.flushInterval().toMillis());
-    }
-
-    static ScrubSettings scrubs(StoreConfig.Storage storage) {
-      return new ScrubSettings(storage.scrubInterval(), storage.scrubBytesPerSecond());
-    }
-
-    static ConsensusSettings consensus(StoreConfig config, DataDirectory directory, NodeTls tls) {
-      StoreConfig.Raft raft = config.raft();
-      Duration stop = config.node().stopTimeout();
-      return new ConsensusSettings(
-          config.cluster().name(),
-          config.node().id(),
-          config.cluster().nodes(),
-          place(directory.belonging()),
-          raft.listen().toString(),
-          directory.raft(),
-          raft.electionTimeoutMin(),
-          raft.electionTimeoutMax(),
-          raft.segmentBytes(),
-          raft.laggardLogBytes(),
-          raft.minFreeSpaceBytes(),
-          stop.compareTo(LONGEST_HANDOVER) < 0 ? stop : LONGEST_HANDOVER,
-          config.cluster().kinds(),
-          config.cluster().auth(),
-          config.node().knownFeatureLevel(),
-          tls);
-    }
-
-    private static ConsensusSettings.Place place(DataMarker.Belonging belonging) {
-      return switch (belonging) {
-        case FOUNDER -> ConsensusSettings.Place.FOUNDER;
-        case NEWCOMER -> ConsensusSettings.Place.NEWCOMER;
-        case ADDED -> ConsensusSettings.Place.ADDED;
-        case REMOVED -> throw new IllegalStateException("a removed node does not start");
-      };
-    }
-
-    static ApiSettings api(StoreConfig config) {
-      ApiSettings defaults =
-          ApiSettings.at(config.api().listen().host(), config.api().listen().port());
-      return new ApiSettings(
-          defaults.host(),
-          defaults.port(),
-          defaults.eventLoops(),
-          defaults.readers(),
-          defaults.maxCallsPerConnection(),
-          defaults.maxMetadataBytes(),
-          limits(config.api().maxConnections(), defaults.limits()),
-          config.node().stopTimeout());
-    }
-
-    private static RequestLimits limits(int maxConnections, RequestLimits defaults) {
-      return maxConnections == 0 ? defaults : defaults.withConnections(maxConnections);
-    }
-
-    static ReportSettings reports(StoreConfig.Members members) {
-      return new ReportSettings(
-          members.reportThresholdPercent(),
-          members.reportInterval(),
-          members.reportWritesPerSecond());
-    }
-
-    static HttpSettings http(StoreConfig config) {
-      return new HttpSettings(
-          config.http().listen().host(), config.http().listen().port(), config.http().tls());
-    }
-
-    /**
-     * A single node may have no secret. It gets a random one, so that nobody can pass for its peer.
-     */
-    static PeerIdentity identity(StoreConfig config) {
-      List<String> secrets = CredentialRefresh.secrets(config);
-      if (secrets.isEmpty()) {
-        byte[] random = new byte[GENERATED_SECRET_BYTES];
-        new SecureRandom().nextBytes(random);
-        secrets = List.of(HexFormat.of().formatHex(random));
-      }
-      PeerIdentity identity = new PeerIdentity(config.node().id(), secrets);
-      if (config.tls().mode() == NodeTls.Mode.REQUIRE) {
-        // Nodes of the first release, which expect the secret itself, know no TLS.
-        identity.neverTell();
-      }
-      return identity;
-    }
-  }
-
-  /**
-   * Why a node does not start, in one sentence for its operator, who sees no stack trace: what is
-   * wrong, where, and what to do.
-   */
-  static final class StartFailure {
-    private static final List<String> DENIED =
-        List.of("Permission denied", "Read-only file system");
-
-    private StartFailure() {}
-
-    /** Describes what was thrown while {@code node} was starting. */
-    static StartException of(String node, Path dataDir, Throwable thrown) {
-      if (thrown instanceof StartException told) {
-        return told;
-      }
-      String cannot = "node " + node + " can't start: ";
-      List<Throwable> chain = DiskFault.chain(thrown);
-      boolean damaged = chain.stream().anyMatch(DamagedLogException.class::isInstance);
-      if (!damaged && chain.stream().anyMatch(StartFailure::isDenied)) {
-        return new DataDirectoryException(cannot + denied(dataDir, thrown), thrown);
-      }
-      Optional<DiskFault> disk =
-          damaged
-              ? Optional.empty()
-              : DiskFault.of("its data can't be opened", thrown, dataDir, room(dataDir));
-      return disk.map(
-              fault ->
-                  new StartException(cannot + fault.what(), thrown, ProcessFaults.DISK_EXIT_CODE))
-          .orElseGet(() -> new StartException(cannot + words(chain), thrown));
-    }
-
-    /** Describes why the data directory can't be used. */
-    static StartException ofFolder(Path dataDir, IOException thrown) {
-      // It names only a file, which is in the way, missing, or not accessible to this process.
-      boolean isOfFile = thrown instanceof FileSystemException file && file.getReason() == null;
-      Optional<DiskFault> disk =
-          DiskFault.of("node.data-dir can't be made", thrown, dataDir, room(dataDir));
-      return disk.filter(fault -> fault.full() && !isOfFile)
-          .map(full -> new StartException(full.what(), thrown, ProcessFaults.DISK_EXIT_CODE))
-          .orElseGet(() -> new DataDirectoryException(denied(dataDir, thrown), thrown));
-    }
-
-    private static String denied(Path dataDir, Throwable thrown) {
-      return "node.data-dir %s can't be used: %s. Give this process a folder that it can write to"
-          .formatted(dataDir, words(DiskFault.chain(thrown)));
-    }
-
-    private static boolean isDenied(Throwable cause) {
-      return cause instanceof AccessDeniedException
-          || (cause instanceof IOException
-              && DENIED.stream().anyMatch(String.valueOf(cause.getMessage())::contains));
-    }
-
-    /**
-     * The messages of all causes, each once: an exception often repeats the message of its cause.
-     */
-    private static String words(List<Throwable> chain) {
-      List<String> words = new ArrayList<>();
-      for (Throwable cause : chain) {
-        String text = text(cause);
-        if (words.stream().noneMatch(said -> said.contains(text))) {
-          words.removeIf(text::contains);
-          words.add(text);
-        }
-      }
-      return words.stream().collect(Collectors.joining(": ")).replaceAll("\\s*\\R\\s*", " ");
-    }
-
-    private static String text(Throwable cause) {
-      if (cause instanceof FileSystemException file && file.getReason() == null) {
-        // Its message is only the file's name.
-        String kind = cause.getClass().getSimpleName().replace("Exception", "");
-        return file.getFile() + " (" + (isDenied(cause) ? "permission denied" : kind) + ")";
-      }
-      String message = cause.getMessage();
-      return message == null ? cause.getClass().getSimpleName() : message;
-    }
-
-    /** Free space on the disk that the folder is on, or would be created on. */
-    private static FreeSpace room(Path dataDir) {
-      Path there = dataDir.toAbsolutePath();
-      while (Files.notExists(there) && there.getParent() != null) {
-        there = there.getParent();
-      }
-      return FreeSpace.of(List.of(there));
-    }
   }
 
   /** Describes why a node can't listen at an address, and names the configuration key. */

@@ -2,7 +2,7 @@
 package dev.stele.server.boot;
 
 import dev.stele.server.boot.FaultPolicies.ProcessFaults;
-import dev.stele.server.boot.config.ConfigLoader.LoadedConfig;
+import dev.stele.server.boot.config.LoadedConfig;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;

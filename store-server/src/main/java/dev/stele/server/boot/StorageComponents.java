@@ -1,28 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
+import dev.stele.server.admission.DiskLooks;
 import dev.stele.server.admission.DiskSpaceMonitor;
-import dev.stele.server.admission.DiskSpaceMonitor.DiskLooks;
-import dev.stele.server.admission.DiskSpaceMonitor.FreeSpace;
+import dev.stele.server.admission.FreeSpace;
 import dev.stele.server.boot.DataDirectory.StartSpace;
-import dev.stele.server.boot.NodeComponents.CloseSteps;
-import dev.stele.server.boot.NodeStarter.PartSettings;
 import dev.stele.server.boot.config.StoreConfig;
-import dev.stele.server.consensus.entry.EntryCodec.UnsupportedLevelException;
+import dev.stele.server.consensus.entry.UnsupportedLevelException;
 import dev.stele.server.integrity.IntegrityMonitor;
+import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
-import dev.stele.server.port.Alarms.Alarm;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.storage.FlushScheduler;
 import dev.stele.server.storage.NativeLibrary;
 import dev.stele.server.storage.RocksStateStore;
-import dev.stele.server.storage.RocksStateStore.FlushScheduler;
 import dev.stele.server.storage.SpaceReclaimer;
 import dev.stele.server.storage.StorageSettings;
 import dev.stele.server.watch.WatchFeed;
-import dev.stele.server.watch.WatchManager.WatchSettings;
+import dev.stele.server.watch.WatchSettings;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;

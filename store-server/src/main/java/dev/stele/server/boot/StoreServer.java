@@ -2,12 +2,11 @@
 package dev.stele.server.boot;
 
 import dev.stele.server.boot.FaultPolicies.EmbeddedFaults;
-import dev.stele.server.boot.NodeComponents.ReopeningNode;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
-import dev.stele.server.core.command.FactCommands.Expect;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
@@ -378,17 +377,6 @@ public final class StoreServer implements AutoCloseable {
     }
     if (interrupted) {
       Thread.currentThread().interrupt();
-    }
-  }
-
-  /** Which build this is. */
-  static final class BuildVersion {
-    private BuildVersion() {}
-
-    /** The version in the jar's manifest; {@code dev} where there is no jar. */
-    static String text() {
-      String version = BuildVersion.class.getPackage().getImplementationVersion();
-      return version == null ? "dev" : version;
     }
   }
 }

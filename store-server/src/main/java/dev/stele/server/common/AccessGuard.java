@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.common;
 
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.CallerLimit;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
-import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Ticker;

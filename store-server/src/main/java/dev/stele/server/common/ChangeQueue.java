@@ -5,7 +5,7 @@ import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.port.StateStore.ChangeListener;
+import dev.stele.server.port.ChangeListener;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;

@@ -5,18 +5,18 @@ import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.RemoteCheckpoint.ChunkStream;
 import dev.stele.server.consensus.RemoteCheckpoint.Offer;
-import dev.stele.server.consensus.ratis.SnapshotInstallHandler.InstallRequest;
+import dev.stele.server.consensus.ratis.InstallRequest;
 import dev.stele.server.core.model.Bytes;
-import dev.stele.server.port.Checkpoints.Manifest;
-import dev.stele.server.port.Checkpoints.Receiver;
-import dev.stele.server.port.Checkpoints.Receiver.Missing;
-import dev.stele.server.port.Checkpoints.Receiver.RefusedException;
-import dev.stele.server.port.Checkpoints.Receiver.Staging;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Manifest;
 import dev.stele.server.port.Membership.Nodes;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.port.Receiver;
+import dev.stele.server.port.Receiver.Missing;
+import dev.stele.server.port.Receiver.RefusedException;
+import dev.stele.server.port.Receiver.Staging;
 import dev.stele.server.port.Ticker;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -414,23 +414,6 @@ public final class CheckpointDownloader implements AutoCloseable {
        */
       void write(LogPosition position, Bytes configuration) throws IOException;
     }
-  }
-
-  /**
-   * Receives a copy of another node's state, when the log can't bring this node up to date any
-   * more.
-   *
-   * @param whole runs when the copy is complete: the node then closes its parts and opens them
-   *     again, to use the copy. Must not block
-   */
-  public record CopyTarget(Receiver intake, Runnable whole) {
-    /** Accepts no copy. */
-    public static final CopyTarget NONE =
-        new CopyTarget(
-            manifest -> {
-              throw new Receiver.RefusedException("this node has nowhere to put it");
-            },
-            () -> {});
   }
 
   /**

@@ -4,7 +4,7 @@ package dev.stele.server.consensus;
 import dev.stele.server.core.kind.KindPolicy;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.core.view.View.Kinds;
+import dev.stele.server.core.view.Kinds;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Leadership.Role;
 import dev.stele.server.port.StateStore;

@@ -4,7 +4,7 @@ package dev.stele.server.consensus;
 import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.server.consensus.ratis.RatisNode;
 import dev.stele.server.consensus.readindex.ConfirmationChannels;
-import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership.Members;

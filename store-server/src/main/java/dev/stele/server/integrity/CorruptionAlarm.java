@@ -2,8 +2,8 @@
 package dev.stele.server.integrity;
 
 import dev.stele.server.common.DurableFiles;
+import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
-import dev.stele.server.port.Alarms.Alarm;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Leadership.Candidacy;
 import dev.stele.server.port.Leadership.Role;

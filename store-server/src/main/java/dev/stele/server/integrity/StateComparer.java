@@ -2,9 +2,9 @@
 package dev.stele.server.integrity;
 
 import dev.stele.server.port.Membership.VoterSets;
-import dev.stele.server.port.PeerQueries.PeerStateHashes;
-import dev.stele.server.port.PeerQueries.PeerStateHashes.NodeStateHash;
 import dev.stele.server.port.PeerQueries.StateHash;
+import dev.stele.server.port.PeerStateHashes;
+import dev.stele.server.port.PeerStateHashes.NodeStateHash;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;

@@ -3,8 +3,6 @@ package dev.stele.server.lease;
 
 import dev.stele.server.common.TimerQueue;
 import dev.stele.server.core.model.LeaseRef;
-import dev.stele.server.lease.LeaseRenewals.RenewalList;
-import dev.stele.server.lease.Lessor.LeaseTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -198,6 +196,48 @@ final class GrantedLeases {
     /** Confirmed renewals that wait until the outcome of a proposed end or clear is known. */
     RenewalList heldBack() {
       return heldBack;
+    }
+  }
+
+  /**
+   * Renewals that wait for the same event. The list is only searched for late ones if there is one.
+   */
+  static final class RenewalList {
+    private List<PendingRenewal> all = new ArrayList<>(0);
+    private long earliestNanos;
+
+    void add(PendingRenewal renewal) {
+      if (all.isEmpty() || renewal.deadlineNanos() - earliestNanos < 0) {
+        earliestNanos = renewal.deadlineNanos();
+      }
+      all.add(renewal);
+    }
+
+    boolean isEmpty() {
+      return all.isEmpty();
+    }
+
+    /** Takes all renewals out, in the order of their arrival. */
+    List<PendingRenewal> takeAll() {
+      List<PendingRenewal> taken = all;
+      all = new ArrayList<>(0);
+      return taken;
+    }
+
+    /** Takes out the renewals whose deadline has passed at {@code ticks}. */
+    List<PendingRenewal> takeLate(long ticks) {
+      if (all.isEmpty() || ticks - earliestNanos < 0) {
+        return List.of();
+      }
+      List<PendingRenewal> late = new ArrayList<>();
+      for (PendingRenewal renewal : takeAll()) {
+        if (ticks - renewal.deadlineNanos() >= 0) {
+          late.add(renewal);
+        } else {
+          add(renewal);
+        }
+      }
+      return late;
     }
   }
 }

@@ -1,24 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lease;
 
-import dev.stele.server.core.command.Command;
-import dev.stele.server.core.kind.LeaseRecord.Leases;
+import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.GrantedLeases.GrantedLease;
-import dev.stele.server.lease.LeaseManager.LeaseNotes;
-import dev.stele.server.lease.LeaseManager.LeaseNotes.Loss;
-import dev.stele.server.lease.LeaseManager.LeaseSource;
-import dev.stele.server.lease.LeaseRenewals.PendingRenewal;
-import dev.stele.server.lease.LeaseRequests.Renewal;
-import dev.stele.server.lease.LeaseWaitQueues.Waiter;
-import dev.stele.server.lease.Lessor.LeaseEffects;
-import dev.stele.server.lease.Lessor.LeaseTime;
-import dev.stele.server.lease.Lessor.LeaseTimings;
-import dev.stele.server.port.CommandLog.Proposal;
-import dev.stele.server.port.Leadership.Confirmer.Confirmation;
+import dev.stele.server.lease.LeaseNotes.Loss;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
@@ -26,7 +15,6 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 
 /**
  * The leases during one term in which this node is the leader. It starts with what the log contains
@@ -331,58 +319,5 @@ final class LeaderLeases {
     }
     queues.end();
     notes.ended(term);
-  }
-
-  /**
-   * The proposals and questions of one leadership. Answers that arrive after its end are dropped:
-   * the next leadership counts anew, and must not take them for answers to its own questions.
-   */
-  static final class TermEffects {
-    private final LeaseEffects effects;
-    private final Runnable look;
-    private boolean over;
-
-    /**
-     * @param look checks whether this leadership is over, and calls {@link #end} if so
-     */
-    TermEffects(LeaseEffects effects, Runnable look) {
-      this.effects = effects;
-      this.look = look;
-    }
-
-    /** Drops all answers from now on. */
-    void end() {
-      over = true;
-    }
-
-    void propose(Command command, long deadlineNanos, Consumer<Proposal> outcome) {
-      effects.propose(command, deadlineNanos, proposal -> event(() -> outcome.accept(proposal)));
-    }
-
-    void confirm(long deadlineNanos, Consumer<Confirmation> outcome) {
-      effects.confirm(deadlineNanos, confirmed -> event(() -> outcome.accept(confirmed)));
-    }
-
-    void answer(PendingRenewal renewal, Renewal answer) {
-      effects.answer(renewal, answer);
-    }
-
-    boolean answer(Waiter waiter, LeaseRequests.Turn turn) {
-      return effects.answer(waiter, turn);
-    }
-
-    void later(Runnable step) {
-      effects.later(() -> event(step));
-    }
-
-    private void event(Runnable step) {
-      if (over) {
-        return;
-      }
-      look.run();
-      if (!over) {
-        step.run();
-      }
-    }
   }
 }

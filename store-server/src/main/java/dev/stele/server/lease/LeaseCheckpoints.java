@@ -3,9 +3,6 @@ package dev.stele.server.lease;
 
 import dev.stele.server.core.command.LeaseCommands.CheckpointLease;
 import dev.stele.server.lease.GrantedLeases.GrantedLease;
-import dev.stele.server.lease.LeaderLeases.TermEffects;
-import dev.stele.server.lease.Lessor.LeaseTime;
-import dev.stele.server.lease.Lessor.LeaseTimings;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.CommandLog.Proposal.Decided;
 import java.util.Collection;

@@ -6,18 +6,13 @@ import dev.stele.server.common.WorkerThread;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.kind.LeaseRecord.Leases;
-import dev.stele.server.core.kind.Session.SessionTag;
+import dev.stele.server.core.kind.Leases;
+import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.lease.LeaseRenewals.PendingRenewal;
-import dev.stele.server.lease.LeaseRequests.Renewal;
-import dev.stele.server.lease.LeaseWaitQueues.Waiter;
-import dev.stele.server.lease.Lessor.LeaseEffects;
-import dev.stele.server.lease.Lessor.LeaseTimings;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.FaultPolicy;
@@ -335,33 +330,6 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
     }
   }
 
-  /** Where a leader finds the held leases when it starts to count. */
-  @FunctionalInterface
-  interface LeaseSource {
-    /** The leases that are held in the applied state of this node. */
-    Loaded load();
-
-    /**
-     * @param revision of the state that was read
-     */
-    record Loaded(long revision, List<Holding> holdings) {}
-
-    /**
-     * A lease that is held.
-     *
-     * @param token of the present holding
-     * @param checkpointMillis the recorded remaining time; empty if there is none
-     * @param by the caller that acquired it or handed it over; empty if it has no name
-     */
-    record Holding(
-        String name, long token, long ttlMillis, OptionalLong checkpointMillis, String by) {
-      /** Of a caller without a name. */
-      Holding(String name, long token, long ttlMillis, OptionalLong checkpointMillis) {
-        this(name, token, ttlMillis, checkpointMillis, "");
-      }
-    }
-  }
-
   /** Metrics and log lines about a node's leases. */
   static final class LeaseMetrics implements LeaseNotes {
     private static final Logger LOG = LoggerFactory.getLogger(Lessor.class);
@@ -447,30 +415,6 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
           .addKeyValue("token", lease.token())
           .addKeyValue("why", message)
           .log("the outcome of ending a lease is unknown");
-    }
-  }
-
-  /** Reports what happens to leases, for metrics and log lines. */
-  interface LeaseNotes {
-    /** This node has started to count time for {@code leases} leases. */
-    void began(long term, int leases);
-
-    /** This node has stopped counting. */
-    void ended(long term);
-
-    /** Nobody holds {@code lease} any more. */
-    void lost(LeaseRef lease, Loss loss);
-
-    /** The process or the thread was paused. All deadlines were extended by that time. */
-    void stalled(Duration stall);
-
-    /** It is unknown whether {@code lease} has ended. */
-    void endUnknown(LeaseRef lease, String message);
-
-    /** Why a lease ended. */
-    enum Loss {
-      EXPIRED,
-      RELEASED
     }
   }
 }

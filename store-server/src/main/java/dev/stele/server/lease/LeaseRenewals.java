@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lease;
 
-import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.GrantedLeases.GrantedLease;
-import dev.stele.server.lease.LeaderLeases.TermEffects;
-import dev.stele.server.lease.LeaseRequests.Renewal;
-import dev.stele.server.lease.Lessor.LeaseTime;
-import dev.stele.server.lease.Lessor.LeaseTimings;
+import dev.stele.server.lease.GrantedLeases.RenewalList;
 import dev.stele.server.port.Leadership.Confirmer.Confirmation;
 import dev.stele.server.port.Leadership.Confirmer.Leads;
 import dev.stele.server.port.Leadership.Confirmer.Unconfirmed;
@@ -15,7 +11,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 
 /**
  * Confirms this node's leadership for renewals, and for leases past their deadline. One round of
@@ -122,81 +117,5 @@ final class LeaseRenewals {
   void end(Renewal answer) {
     waiting.takeAll().forEach(renewal -> effects.answer(renewal, answer));
     inRound.takeAll().forEach(renewal -> effects.answer(renewal, answer));
-  }
-
-  /**
-   * Renewals that wait for the same event. The list is only searched for late ones if there is one.
-   */
-  static final class RenewalList {
-    private List<PendingRenewal> all = new ArrayList<>(0);
-    private long earliestNanos;
-
-    void add(PendingRenewal renewal) {
-      if (all.isEmpty() || renewal.deadlineNanos() - earliestNanos < 0) {
-        earliestNanos = renewal.deadlineNanos();
-      }
-      all.add(renewal);
-    }
-
-    boolean isEmpty() {
-      return all.isEmpty();
-    }
-
-    /** Takes all renewals out, in the order of their arrival. */
-    List<PendingRenewal> takeAll() {
-      List<PendingRenewal> taken = all;
-      all = new ArrayList<>(0);
-      return taken;
-    }
-
-    /** Takes out the renewals whose deadline has passed at {@code ticks}. */
-    List<PendingRenewal> takeLate(long ticks) {
-      if (all.isEmpty() || ticks - earliestNanos < 0) {
-        return List.of();
-      }
-      List<PendingRenewal> late = new ArrayList<>();
-      for (PendingRenewal renewal : takeAll()) {
-        if (ticks - renewal.deadlineNanos() >= 0) {
-          late.add(renewal);
-        } else {
-          add(renewal);
-        }
-      }
-      return late;
-    }
-  }
-
-  /** An unanswered renewal. It is the future that the caller has. */
-  static class PendingRenewal extends CompletableFuture<Renewal> {
-    private final LeaseRef lease;
-    private final long deadlineNanos;
-    private long from;
-
-    /**
-     * @param deadlineNanos on the node's ticker
-     */
-    PendingRenewal(LeaseRef lease, long deadlineNanos) {
-      this.lease = lease;
-      this.deadlineNanos = deadlineNanos;
-    }
-
-    LeaseRef lease() {
-      return lease;
-    }
-
-    long deadlineNanos() {
-      return deadlineNanos;
-    }
-
-    /**
-     * The moment from which the renewal counts, in {@link LeaseTime}: shortly after its arrival.
-     */
-    long from() {
-      return from;
-    }
-
-    void from(long moment) {
-      from = moment;
-    }
   }
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lease;
 
-import dev.stele.server.core.kind.Session.SessionTag;
+import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.LeaseRef;
-import dev.stele.server.core.model.Reason;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -74,21 +73,5 @@ public interface LeaseRequests {
 
     /** Another call with the same session and sequence waits in place of this one. */
     record Replaced() implements Turn {}
-  }
-
-  /** The outcome of a renewal. */
-  sealed interface Renewal {
-    /** The lease lives for this time, counted from the arrival of the renewal. */
-    record Renewed(long ttlMillis) implements Renewal {}
-
-    /** The lease is not held with that token, and never will be again. */
-    record Lost(String message) implements Renewal {}
-
-    /**
-     * The outcome is unknown.
-     *
-     * @param reason NOT_LEADER, NO_QUORUM or OVERLOADED
-     */
-    record NotConfirmed(Reason reason, String message) implements Renewal {}
   }
 }

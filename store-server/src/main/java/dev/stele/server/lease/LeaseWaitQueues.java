@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lease;
 
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.SessionTag;
-import dev.stele.server.lease.LeaderLeases.TermEffects;
 import dev.stele.server.lease.LeaseRequests.Turn;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -12,7 +9,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
@@ -232,53 +228,6 @@ final class LeaseWaitQueues {
     /** Ends the turn of {@code waiter}. Returns whether it had one. */
     boolean end(Waiter waiter) {
       return turn.remove(waiter);
-    }
-  }
-
-  /** A caller that waits for a lease. It is the future that the caller has. */
-  static class Waiter extends CompletableFuture<LeaseRequests.Turn> {
-    private final String name;
-    private final Optional<Write> write;
-    private final long placeNanos;
-    private final long deadlineNanos;
-    private long sequence;
-
-    /**
-     * @param placeNanos when it started to wait, here or at another node, on this node's ticker
-     */
-    Waiter(String name, Optional<SessionTag> tag, long placeNanos, long deadlineNanos) {
-      this.name = name;
-      this.write = tag.map(it -> new Write(it.id(), it.sequence()));
-      this.placeNanos = placeNanos;
-      this.deadlineNanos = deadlineNanos;
-    }
-
-    /** Identifies the write that will acquire the lease. All its attempts have this in common. */
-    record Write(SessionId session, long sequence) {}
-
-    String name() {
-      return name;
-    }
-
-    Optional<Write> write() {
-      return write;
-    }
-
-    long placeNanos() {
-      return placeNanos;
-    }
-
-    long deadlineNanos() {
-      return deadlineNanos;
-    }
-
-    /** Distinguishes callers that arrived at the same moment. The queue sets it. */
-    long sequence() {
-      return sequence;
-    }
-
-    void sequence(long next) {
-      sequence = next;
     }
   }
 }

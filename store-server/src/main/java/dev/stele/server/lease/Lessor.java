@@ -1,27 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lease;
 
-import dev.stele.server.core.command.Command;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.lease.LeaderLeases.TermEffects;
-import dev.stele.server.lease.LeaseManager.LeaseNotes;
-import dev.stele.server.lease.LeaseManager.LeaseSource;
-import dev.stele.server.lease.LeaseRenewals.PendingRenewal;
-import dev.stele.server.lease.LeaseRequests.Renewal;
 import dev.stele.server.lease.LeaseRequests.Turn;
-import dev.stele.server.lease.LeaseWaitQueues.Waiter;
-import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Leadership;
-import dev.stele.server.port.Leadership.Confirmer.Confirmation;
 import dev.stele.server.port.Leadership.Standing;
 import dev.stele.server.port.Ticker;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.function.Consumer;
 
 /**
  * Counts the time of leases and ends those that were not renewed. This is a state machine: it is
@@ -48,7 +37,7 @@ import java.util.function.Consumer;
  *       Once an end was proposed, nothing is acknowledged until it is certain that this end will
  *       never take effect ({@link LeaseExpirations}). So an end that was proposed before a can't
  *       take effect after the acknowledgement. Pauses of the process extend deadlines and never
- *       shorten them ({@link Lessor.LeaseTime}).
+ *       shorten them ({@link LeaseTime}).
  *   <li>The leader of an earlier term can't either. Its entries are before the first entry of T in
  *       the log, and the leader of T starts with what is held after that entry was applied.
  *   <li>The leader of a later term can't either. A confirmation that started after a found that T
@@ -211,119 +200,5 @@ public final class Lessor {
   private void endLeadership() {
     leaderLeases.ifPresent(LeaderLeases::end);
     leaderLeases = Optional.empty();
-  }
-
-  /**
-   * How a Lessor affects the rest of the node. Nothing here blocks or calls back at once. Outcomes
-   * arrive later, as events of their own on the Lessor's thread.
-   */
-  interface LeaseEffects {
-    /**
-     * Proposes {@code command} after everything that was proposed before.
-     *
-     * @param deadlineNanos on the node's ticker
-     */
-    void propose(Command command, long deadlineNanos, Consumer<Proposal> outcome);
-
-    /** Asks for a confirmation that this node is the leader. The round starts after this call. */
-    void confirm(long deadlineNanos, Consumer<Confirmation> outcome);
-
-    /** Answers {@code renewal}. Called once for each. */
-    void answer(PendingRenewal renewal, Renewal answer);
-
-    /**
-     * Ends the wait of {@code waiter}. Called once for each.
-     *
-     * @return whether the caller was still waiting
-     */
-    boolean answer(Waiter waiter, LeaseRequests.Turn turn);
-
-    /** Runs {@code event} later on the Lessor's thread. Any thread. */
-    void later(Runnable event);
-  }
-
-  /**
-   * The time in which deadlines are kept: the node's ticker without the pauses of the process.
-   * During a pause, renewals may arrive that the node would otherwise have handled in time. So a
-   * pause does not count. This time never runs faster than the ticker, so nothing expires early.
-   *
-   * <p>One thread reads the time; any thread may ask how much was subtracted.
-   */
-  static final class LeaseTime {
-    private final Ticker ticker;
-    private final LeaseTimings timings;
-    private long readNanos;
-    private volatile long givenBackNanos;
-
-    LeaseTime(Ticker ticker, LeaseTimings timings) {
-      this.ticker = ticker;
-      this.timings = timings;
-      readNanos = ticker.nanos();
-    }
-
-    /**
-     * The present time. It is read at least once in {@link LeaseTimings#scanNanos}. If the last
-     * reading is clearly longer ago, the process was paused, and the additional time is subtracted.
-     */
-    long now() {
-      long ticks = ticker.nanos();
-      long gap = ticks - readNanos;
-      readNanos = ticks;
-      if (gap > timings.stallNanos()) {
-        giveBack(gap - timings.scanNanos());
-      }
-      return ticks - givenBackNanos;
-    }
-
-    @SuppressWarnings("NonAtomicVolatileUpdate") // by one thread
-    private void giveBack(long nanos) {
-      givenBackNanos += nanos;
-    }
-
-    /** The node's ticker at the last reading. */
-    long ticks() {
-      return readNanos;
-    }
-
-    /** The total time of all pauses. */
-    long givenBackNanos() {
-      return givenBackNanos;
-    }
-
-    /** The time until {@code deadline}. Any thread. */
-    long until(long deadline) {
-      return deadline - (ticker.nanos() - givenBackNanos);
-    }
-  }
-
-  /**
-   * Intervals and timeouts of a Lessor, in nanoseconds. Tests use shorter ones.
-   *
-   * @param scanNanos the interval at which deadlines are checked
-   * @param stallNanos the gap between two readings of the clock from which on it counts as a pause;
-   *     greater than {@code scanNanos}
-   * @param longTtlNanos leases with a longer TTL get checkpoints of their remaining time
-   * @param checkpointNanos the time without a renewal after which such a lease gets a checkpoint
-   * @param confirmNanos the timeout for a confirmation of the leadership
-   * @param proposeNanos the timeout for a command
-   * @param retryNanos the delay before a command with an unknown outcome is proposed again
-   */
-  record LeaseTimings(
-      long scanNanos,
-      long stallNanos,
-      long longTtlNanos,
-      long checkpointNanos,
-      long confirmNanos,
-      long proposeNanos,
-      long retryNanos) {
-    static final LeaseTimings STANDARD =
-        new LeaseTimings(
-            Duration.ofMillis(50).toNanos(),
-            Duration.ofMillis(100).toNanos(),
-            Duration.ofSeconds(60).toNanos(),
-            Duration.ofSeconds(60).toNanos(),
-            Duration.ofSeconds(1).toNanos(),
-            Duration.ofSeconds(2).toNanos(),
-            Duration.ofSeconds(1).toNanos());
   }
 }

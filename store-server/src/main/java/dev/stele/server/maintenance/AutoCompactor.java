@@ -7,8 +7,6 @@ import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.maintenance.LeaderTasks.Task;
-import dev.stele.server.maintenance.LeaderTasks.TaskMeters;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.CommandLog.Proposal.Decided;
@@ -17,7 +15,6 @@ import io.micrometer.core.instrument.MeterRegistry;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.Locale;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -27,13 +24,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compacts history that exceeds a limit of the {@link AutoCompactor.CompactionPolicy}. Only the
- * leader proposes compactions. But every node regularly records its revision, so that a new leader
- * knows how old its history is. These records start with the process, and ages are measured by its
- * monotonic clock. So after a restart history may be kept too long, but never too short. One
- * thread.
+ * Compacts history that exceeds a limit of the {@link CompactionPolicy}. Only the leader proposes
+ * compactions. But every node regularly records its revision, so that a new leader knows how old
+ * its history is. These records start with the process, and ages are measured by its monotonic
+ * clock. So after a restart history may be kept too long, but never too short. One thread.
  */
-public final class AutoCompactor implements Task {
+public final class AutoCompactor implements LeaderTask {
   /** The shortest time between two proposals. */
   static final Duration PAUSE = Duration.ofSeconds(5);
 
@@ -213,54 +209,4 @@ public final class AutoCompactor implements Task {
   }
 
   private record Note(long nanos, long revision) {}
-
-  /**
-   * How much history a leader keeps. History is compacted when it exceeds any of the limits.
-   *
-   * @param keepAge the age up to which history stays readable, up to a year; zero for no limit by
-   *     age
-   * @param keepRevisions how many of the latest revisions stay readable; 0 for no limit by their
-   *     number
-   * @param keepBytes the most disk space for readable history; 0 for no limit by size
-   */
-  public record CompactionPolicy(Duration keepAge, long keepRevisions, long keepBytes) {
-    /** The greatest age. */
-    public static final Duration AGE_MAX = Duration.ofDays(366);
-
-    private static final Duration STANDARD_AGE = Duration.ofHours(1);
-    private static final long STANDARD_REVISIONS = 1_000_000;
-    private static final long STANDARD_BYTES = 4L << 30;
-
-    /**
-     * Checks each part.
-     *
-     * @throws IllegalArgumentException naming the part, its value, and what is allowed
-     */
-    public CompactionPolicy {
-      if (keepAge.isNegative() || keepAge.compareTo(AGE_MAX) > 0) {
-        throw new IllegalArgumentException(
-            String.format(
-                Locale.ROOT,
-                "keepAge: %d ms is not within 0 to %d ms",
-                keepAge.toMillis(),
-                AGE_MAX.toMillis()));
-      }
-      if (keepRevisions < 0) {
-        throw new IllegalArgumentException("keepRevisions: " + keepRevisions + " is negative");
-      }
-      if (keepBytes < 0) {
-        throw new IllegalArgumentException("keepBytes: " + keepBytes + " is negative");
-      }
-    }
-
-    /** Configurations turn automatic compaction off by setting the two other limits to zero. */
-    boolean limitsSize() {
-      return keepBytes > 0 && (keepRevisions > 0 || !keepAge.isZero());
-    }
-
-    /** The policy if the configuration says nothing. */
-    public static CompactionPolicy standard() {
-      return new CompactionPolicy(STANDARD_AGE, STANDARD_REVISIONS, STANDARD_BYTES);
-    }
-  }
 }

@@ -7,8 +7,8 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClaimCommands.EndDrain;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.kind.ClaimCodec;
 import dev.stele.server.core.kind.ClaimRecord;
-import dev.stele.server.core.kind.ClaimRecord.ClaimCodec;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
@@ -19,8 +19,6 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.view.View;
-import dev.stele.server.maintenance.LeaderTasks.Task;
-import dev.stele.server.maintenance.LeaderTasks.TaskMeters;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.CommandLog.Proposal.Decided;
@@ -50,7 +48,7 @@ import org.slf4j.LoggerFactory;
  * not know what the previous one measured. So a drain may take longer than its deadline, but is
  * never ended early.
  */
-final class DrainTimeouts implements Task {
+final class DrainTimeouts implements LeaderTask {
   private final ChangeQueue feed;
   private final CommandLog log;
   private final StateStore store;
@@ -172,7 +170,7 @@ final class DrainTimeouts implements Task {
      * Handles changes and outcomes, takes a step of the scan if there is one, and ends the drains
      * that are due.
      */
-    Task.Step step() {
+    LeaderTask.Step step() {
       long now = ticker.nanos();
       boolean took = takeOutcomes(now);
       if (feed.drainTo(change -> see(change.row(), now))) {
@@ -190,9 +188,9 @@ final class DrainTimeouts implements Task {
       boolean proposed = endDue(now);
       counted = drains.size();
       if (!walk.isThrough()) {
-        return Task.Step.MORE;
+        return LeaderTask.Step.MORE;
       }
-      return took || walked || proposed ? Task.Step.TAKEN : Task.Step.NONE;
+      return took || walked || proposed ? LeaderTask.Step.TAKEN : LeaderTask.Step.NONE;
     }
 
     private void walk(long now) {

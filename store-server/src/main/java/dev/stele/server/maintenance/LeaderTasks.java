@@ -6,9 +6,8 @@ import dev.stele.server.common.WorkerThread;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions.Expired;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionId;
+import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Limits;
-import dev.stele.server.maintenance.AutoCompactor.CompactionPolicy;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.CommandLog.Proposal.Decided;
@@ -18,23 +17,20 @@ import dev.stele.server.port.Leadership.Role;
 import dev.stele.server.port.Leadership.Standing;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
-import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
-import io.micrometer.core.instrument.Timer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the {@link LeaderTasks.Task}s of a node in turn, on one thread. Every node has this thread,
- * but only the leader's tasks change anything. If a task fails for one item, it continues with the
+ * Runs the {@link LeaderTask}s of a node in turn, on one thread. Every node has this thread, but
+ * only the leader's tasks change anything. If a task fails for one item, it continues with the
  * next, and no task waits for another.
  */
 public final class LeaderTasks implements AutoCloseable {
@@ -48,7 +44,7 @@ public final class LeaderTasks implements AutoCloseable {
   static final Duration BREATH = Duration.ofMillis(10);
 
   private final Setup setup;
-  private final List<Task> tasks;
+  private final List<LeaderTask> tasks;
   private final WorkerThread thread;
 
   /**
@@ -105,13 +101,13 @@ public final class LeaderTasks implements AutoCloseable {
     boolean leads = standing.role() == Role.LEADER && standing.ready();
     OptionalLong term = leads ? OptionalLong.of(standing.term()) : OptionalLong.empty();
     boolean more = false;
-    for (Task task : tasks) {
+    for (LeaderTask task : tasks) {
       long began = setup.ticker().nanos();
-      Task.Step step = task.tend(term);
-      if (step != Task.Step.NONE) {
+      LeaderTask.Step step = task.tend(term);
+      if (step != LeaderTask.Step.NONE) {
         task.meters().stepped(setup.ticker().nanos() - began);
       }
-      more |= step == Task.Step.MORE;
+      more |= step == LeaderTask.Step.MORE;
     }
     return more;
   }
@@ -131,91 +127,11 @@ public final class LeaderTasks implements AutoCloseable {
   }
 
   /**
-   * Work that the leader does for all nodes. One thread calls it. It never blocks, and everything
-   * that it stores or has in progress is limited.
-   */
-  interface Task {
-    /** Counts the steps and items of this task. */
-    TaskMeters meters();
-
-    /**
-     * Takes the next step if one is due. This is called regularly at every node, because a task may
-     * have to collect information before its node becomes the leader. Commands are only proposed if
-     * {@code term} is present.
-     *
-     * @param term in which this node is the leader and ready; empty at other nodes
-     */
-    Step tend(OptionalLong term);
-
-    /** The result of a step. */
-    enum Step {
-      /** Nothing was due. */
-      NONE,
-      /** A step was taken. */
-      TAKEN,
-      /** A step was taken, and the next one is already due. */
-      MORE
-    }
-  }
-
-  /** Metrics of one task. Any thread. */
-  static final class TaskMeters {
-    private final Timer steps;
-    private final Counter done;
-    private final Counter refused;
-    private final Counter failed;
-
-    /**
-     * @param task the name of the task
-     */
-    TaskMeters(MeterRegistry meters, String task) {
-      steps =
-          Timer.builder("stele.janitor.steps")
-              .description("Duration of background maintenance steps on the leader")
-              .tag("task", task)
-              .register(meters);
-      done = items(meters, task, "done");
-      refused = items(meters, task, "refused");
-      failed = items(meters, task, "failed");
-    }
-
-    private static Counter items(MeterRegistry meters, String task, String outcome) {
-      return Counter.builder("stele.janitor.items")
-          .description("Background maintenance commands proposed by the leader")
-          .tag("task", task)
-          .tag("outcome", outcome)
-          .register(meters);
-    }
-
-    /** Records the duration of a step, without the time that its commands take. */
-    void stepped(long nanos) {
-      steps.record(nanos, TimeUnit.NANOSECONDS);
-    }
-
-    /** Counts items that were done. */
-    void done(long items) {
-      done.increment((double) items);
-    }
-
-    /** Counts items for which the command was refused, for instance because they had changed. */
-    void refused(long items) {
-      refused.increment((double) items);
-    }
-
-    /**
-     * Counts items whose command failed or has an unknown outcome, and items that can't be read.
-     */
-    void failed(long items) {
-      failed.increment((double) items);
-    }
-  }
-
-  /**
    * Forgets client sessions without a write for the session TTL, in store time. The leader looks
    * for them in small steps in its own state, and proposes a command if it finds any. The command
    * checks each session again. One thread.
    */
-  static final class SessionExpiry implements Task {
+  static final class SessionExpiry implements LeaderTask {
     /** The time between two scans over all sessions. */
     static final Duration PAUSE = Duration.ofMinutes(1);
 

@@ -2,7 +2,7 @@
 package dev.stele.server.port;
 
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.Result;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.Reason;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

@@ -2,7 +2,6 @@
 package dev.stele.server.port;
 
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.port.StateStore.ChangeListener;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 

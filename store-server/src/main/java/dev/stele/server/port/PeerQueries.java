@@ -2,8 +2,6 @@
 package dev.stele.server.port;
 
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.port.Alarms.Alarm;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /** Answers questions of other nodes. The callers are already authenticated. */
@@ -48,26 +46,4 @@ public interface PeerQueries {
    * @param reason NO_QUORUM, NOT_LEADER or OVERLOADED
    */
   record NotConfirmed(Reason reason, String message) implements IndexAnswer {}
-
-  /** Collects the hashes of all nodes' states, to compare them. Any thread. */
-  @FunctionalInterface
-  interface PeerStateHashes {
-    /**
-     * Asks every node, including this one, for the hash of its state at the log index {@code
-     * index}. Each has about a second to answer. The future always completes, and never
-     * exceptionally.
-     *
-     * @param deadlineNanos on the node's {@link Ticker}, for this node's own answer
-     */
-    CompletableFuture<List<NodeStateHash>> at(long index, long deadlineNanos);
-
-    /**
-     * The answer of one node.
-     *
-     * @param answer {@link HashUnknown} if the node did not answer
-     * @param condemned whether the node itself has raised {@link Alarm#CORRUPT}; its hash then does
-     *     not count
-     */
-    record NodeStateHash(String node, HashAnswer answer, boolean condemned) {}
-  }
 }

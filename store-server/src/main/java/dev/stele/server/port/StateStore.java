@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.port;
 
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.model.Change;
+import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.core.view.History;
 import dev.stele.server.core.view.View;
-import dev.stele.server.core.view.View.History;
-import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 
@@ -125,60 +123,5 @@ public interface StateStore extends AutoCloseable {
 
     @Override
     void close();
-  }
-
-  /**
-   * Learns of the changes of every log entry, in order, right after the commit that made them
-   * visible.
-   */
-  @FunctionalInterface
-  interface ChangeListener {
-    /**
-     * Runs on the thread that applies entries, so it must neither block nor throw.
-     *
-     * @param changes in the order of their positions; may be empty
-     * @param meta the store's numbers after them
-     */
-    void committed(List<Change> changes, StoreMeta meta);
-  }
-
-  /**
-   * Keeps history that somebody still reads from being deleted at this node. The floor rises all
-   * the same. Any thread.
-   */
-  @FunctionalInterface
-  interface ReclaimHolds {
-    /** Holds nothing. */
-    ReclaimHolds NONE = () -> Long.MAX_VALUE;
-
-    /**
-     * The state at this revision and all later changes must stay readable. History may be reclaimed
-     * through this revision and no further. {@link Long#MAX_VALUE} if nothing is held.
-     */
-    long limit();
-  }
-
-  /** Checks the store's files for damage. */
-  @FunctionalInterface
-  interface DiskCheck {
-    /**
-     * Reads all files from the disk, past every cache if the disk allows it, and compares the
-     * content of all rows with the store's hash. {@code pace} decides how long this blocks. One
-     * thread at a time.
-     *
-     * @return a description of the damage; empty if none was found
-     * @throws StoreFault if the disk can't be read; the data may still be fine
-     */
-    Optional<String> damage(Pace pace);
-
-    /** Slows a reader down. */
-    @FunctionalInterface
-    interface Pace {
-      /**
-       * Is called after {@code bytes} were read. Returns when the reader may continue, or false if
-       * it is to stop at once. It then reports no damage.
-       */
-      boolean read(long bytes);
-    }
   }
 }

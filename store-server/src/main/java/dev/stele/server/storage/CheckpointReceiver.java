@@ -2,13 +2,12 @@
 package dev.stele.server.storage;
 
 import dev.stele.server.common.DurableFiles;
-import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
-import dev.stele.server.port.Checkpoints.Manifest;
-import dev.stele.server.port.Checkpoints.Receiver;
-import dev.stele.server.port.Checkpoints.Receiver.Missing;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Manifest;
+import dev.stele.server.port.Receiver;
+import dev.stele.server.port.Receiver.Missing;
 import dev.stele.server.storage.CheckpointWriter.CopiedState;
-import dev.stele.server.storage.CheckpointWriter.FileHash;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

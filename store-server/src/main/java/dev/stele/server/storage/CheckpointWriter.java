@@ -1,31 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage;
 
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.MalformedException;
-import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
 import dev.stele.server.port.Checkpoints;
-import dev.stele.server.port.Checkpoints.Manifest;
-import dev.stele.server.port.Ticker;
-import dev.stele.server.storage.RocksDatabase.ColumnFamily;
+import dev.stele.server.port.Manifest;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.EnumSet;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -202,59 +195,6 @@ final class CheckpointWriter implements Checkpoints {
     public void close() {
       if (closed.compareAndSet(false, true)) {
         remove(folder);
-      }
-    }
-  }
-
-  /** Computes the SHA-256 of files for checkpoints. Any thread; blocks on the disk. */
-  static final class FileHash {
-    private static final int PIECE_BYTES = 1 << 20;
-
-    private final Ticker ticker;
-    private final boolean rests;
-
-    private FileHash(Ticker ticker, boolean rests) {
-      this.ticker = ticker;
-      this.rests = rests;
-    }
-
-    /** Reads as fast as possible, for a node that can't do anything else until it is done. */
-    static FileHash quick() {
-      return new FileHash(Ticker.SYSTEM, false);
-    }
-
-    /**
-     * Rests after each part for as long as reading it took, so that at least half of a processor
-     * and of the disk's time is left to others.
-     */
-    static FileHash resting(Ticker ticker) {
-      return new FileHash(ticker, true);
-    }
-
-    /** The hash of {@code file} in lower-case hexadecimal. */
-    String sha256(Path file) throws IOException {
-      MessageDigest digest = sha256();
-      byte[] piece = new byte[PIECE_BYTES];
-      try (InputStream in = Files.newInputStream(file)) {
-        while (true) {
-          long began = ticker.nanos();
-          int length = in.readNBytes(piece, 0, PIECE_BYTES);
-          digest.update(piece, 0, length);
-          if (length < PIECE_BYTES) {
-            return HexFormat.of().formatHex(digest.digest());
-          }
-          if (rests) {
-            LockSupport.parkNanos(ticker.nanos() - began);
-          }
-        }
-      }
-    }
-
-    private static MessageDigest sha256() {
-      try {
-        return MessageDigest.getInstance("SHA-256");
-      } catch (NoSuchAlgorithmException e) {
-        throw new IllegalStateException("every Java has SHA-256", e);
       }
     }
   }

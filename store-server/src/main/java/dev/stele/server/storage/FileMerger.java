@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage;
 
-import dev.stele.server.storage.HistoryPruner.Throttle;
-import dev.stele.server.storage.RocksDatabase.ColumnFamily;
 import java.util.ArrayList;
 import java.util.List;
 import org.rocksdb.SstFileMetaData;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage;
 
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.kind.LeaseChanges;
 import dev.stele.server.core.kind.LeaseState;
-import dev.stele.server.core.kind.LeaseState.LeaseChanges;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionChange;
-import dev.stele.server.core.kind.Session.SessionId;
+import dev.stele.server.core.kind.SessionChange;
+import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.EntryProgress;

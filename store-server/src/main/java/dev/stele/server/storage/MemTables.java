@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage;
 
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Position;
@@ -11,8 +11,6 @@ import dev.stele.server.port.LogPosition;
 import dev.stele.server.storage.HistoryPruner.HistoryFiles;
 import dev.stele.server.storage.HistoryPruner.TombstonePruner;
 import dev.stele.server.storage.MemTable.VersionedRows;
-import dev.stele.server.storage.RocksDatabase.ColumnFamily;
-import dev.stele.server.storage.RocksStateStore.FlushScheduler;
 import dev.stele.server.storage.RowCodec.ChangeCodec;
 import dev.stele.server.storage.StateVersion.BaseSnapshot;
 import dev.stele.server.storage.StateVersion.OpenStates;

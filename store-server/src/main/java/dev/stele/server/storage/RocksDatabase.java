@@ -3,10 +3,7 @@ package dev.stele.server.storage;
 
 import dev.stele.server.core.model.Position;
 import dev.stele.server.port.StoreFault;
-import dev.stele.server.storage.HistoryPruner.FileRewriter;
-import dev.stele.server.storage.HistoryPruner.Throttle;
 import dev.stele.server.storage.RowCodec.ChangeCodec;
-import dev.stele.server.storage.StoreVerifier.DataFiles.DataFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -401,41 +398,6 @@ final class RocksDatabase implements AutoCloseable {
         disk ? new IOException(e.getMessage(), e) : e);
   }
 
-  /** The column families that contain rows. */
-  enum ColumnFamily {
-    /** From keys to facts or tombstones. */
-    FACTS("facts"),
-    /** From positions to changes. */
-    HISTORY("history"),
-    /** From the positions of deletes to their keys, until the tombstones are deleted. */
-    TOMBSTONES("tombstones"),
-    /** From ids to client sessions. */
-    SESSIONS("sessions"),
-    /** From names of leases to their states. */
-    LEASES("leases"),
-    /** From pairs of a lease's name and the key of a fact that is bound to it to nothing. */
-    BINDINGS("bindings"),
-    /**
-     * One row with the format, the applied position and the store's numbers; another one with the
-     * position through which history is reclaimed.
-     */
-    META("meta");
-
-    private final String label;
-
-    ColumnFamily(String label) {
-      this.label = label;
-    }
-
-    String label() {
-      return label;
-    }
-
-    byte[] nameBytes() {
-      return label.getBytes(StandardCharsets.UTF_8);
-    }
-  }
-
   /**
    * RocksDB's options with the reasons for them. The caller closes the objects that are created
    * here.
@@ -550,4 +512,11 @@ final class RocksDatabase implements AutoCloseable {
       return new BloomFilter(BLOOM_BITS_PER_KEY);
     }
   }
+
+  /**
+   * A file of RocksDB.
+   *
+   * @param family whose rows it contains
+   */
+  record DataFile(Path path, String family, long bytes) {}
 }

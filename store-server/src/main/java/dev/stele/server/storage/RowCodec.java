@@ -3,8 +3,8 @@ package dev.stele.server.storage;
 
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.StoredReply;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.kind.StoredReply;
 import dev.stele.server.core.model.BinaryReader;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
@@ -165,7 +165,7 @@ final class RowCodec {
 
     /**
      * @param before the row that {@code change} replaced, if history stores it with the change: see
-     *     {@link dev.stele.server.core.model.Change.HistoryDistance}
+     *     {@link dev.stele.server.core.model.HistoryDistance}
      */
     static void write(Change change, Optional<Row> before, BinaryWriter out) {
       int kind = change instanceof Change.Put ? PUT : DELETED;

@@ -3,10 +3,8 @@ package dev.stele.server.storage;
 
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Change;
-import dev.stele.server.core.model.Change.HistoryDistance;
+import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.Position;
-import dev.stele.server.storage.HistoryPruner.Throttle;
-import dev.stele.server.storage.RocksDatabase.ColumnFamily;
 import dev.stele.server.storage.RowCodec.ChangeCodec;
 import java.util.Optional;
 

@@ -4,7 +4,7 @@ package dev.stele.server.storage;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.LogPosition;
-import dev.stele.server.port.StateStore.ReclaimHolds;
+import dev.stele.server.port.ReclaimHolds;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
 import java.util.Optional;

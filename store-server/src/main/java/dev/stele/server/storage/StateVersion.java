@@ -4,7 +4,7 @@ package dev.stele.server.storage;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionId;
+import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Key;

@@ -10,7 +10,6 @@ import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StoreFault;
 import dev.stele.server.storage.MetaCodec.ReclaimedCodec;
-import dev.stele.server.storage.RocksDatabase.ColumnFamily;
 import dev.stele.server.storage.RowCodec.LeaseRows;
 import java.io.IOException;
 import java.nio.file.Files;

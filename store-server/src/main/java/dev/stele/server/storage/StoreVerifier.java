@@ -6,9 +6,10 @@ import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.MalformedException;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.port.StateStore.DiskCheck.Pace;
+import dev.stele.server.port.DiskCheck.Pace;
 import dev.stele.server.port.StoreFault;
 import dev.stele.server.storage.MetaCodec.MetaRows;
+import dev.stele.server.storage.RocksDatabase.DataFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
@@ -51,7 +52,7 @@ final class StoreVerifier {
     this.pace = pace;
   }
 
-  /** See {@link dev.stele.server.port.StateStore.DiskCheck#damage}. */
+  /** See {@link dev.stele.server.port.DiskCheck#damage}. */
   static Optional<String> damage(RocksDatabase database, Pace pace) {
     StoreVerifier verifier = new StoreVerifier(database, pace);
     Optional<String> files =
@@ -137,13 +138,6 @@ final class StoreVerifier {
     DataFiles(RocksDatabase database) {
       this.database = database;
     }
-
-    /**
-     * A file of RocksDB.
-     *
-     * @param family whose rows it contains
-     */
-    record DataFile(Path path, String family, long bytes) {}
 
     /** Describes the first damaged or missing file. Empty if there is none. */
     Optional<String> damage(Pace pace) {

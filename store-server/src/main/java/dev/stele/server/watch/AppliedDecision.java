@@ -1,19 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.watch;
 
-import dev.stele.server.watch.AppliedDecision.AppliedVerdict.Judged;
-import dev.stele.server.watch.AppliedDecision.AppliedVerdict.Outcome;
-import dev.stele.server.watch.AppliedDecision.AppliedVerdict.State;
-import dev.stele.server.watch.WatchSpec.WatcherName;
+import dev.stele.server.watch.AppliedVerdict.Judged;
+import dev.stele.server.watch.AppliedVerdict.Outcome;
+import dev.stele.server.watch.AppliedVerdict.State;
 import java.util.Collection;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
-import java.util.SortedSet;
 import java.util.TreeMap;
-import java.util.TreeSet;
 
 /**
  * Decides whether the required watchers have applied a revision. The result depends only on what
@@ -107,134 +102,5 @@ public final class AppliedDecision {
     return standing.refused() != 0 && standing.refused() <= revision
         ? State.REFUSED
         : State.LAGGING;
-  }
-
-  /**
-   * Asks whether a revision was applied.
-   *
-   * @param revision at least 1
-   * @param expected the names that count; empty for all known ones
-   * @param need how many of them must have applied it
-   */
-  public record AppliedQuestion(long revision, SortedSet<String> expected, RequiredWatchers need) {
-    /** The most names that may be expected. */
-    public static final int EXPECTED_MAX = 10_000;
-
-    public AppliedQuestion {
-      expected = Collections.unmodifiableSortedSet(new TreeSet<>(expected));
-    }
-  }
-
-  /**
-   * The answer to a question.
-   *
-   * @param watchers those that count, in the order of their names
-   */
-  public record AppliedVerdict(Outcome outcome, List<Judged> watchers) {
-    public AppliedVerdict {
-      watchers = List.copyOf(watchers);
-    }
-
-    /** Whether the outcome is final, as far as anybody knows: waiting would not change it. */
-    public boolean settled() {
-      return outcome == Outcome.APPLIED || outcome == Outcome.REFUSED;
-    }
-
-    /** The possible outcomes. */
-    public enum Outcome {
-      /** Enough watchers have applied the revision. */
-      APPLIED,
-      /** Not enough watchers have applied the revision yet. */
-      LAGGING,
-      /** Too many watchers have refused the revision. */
-      REFUSED,
-      /** A node was not heard, so the question can't be answered. */
-      INCOMPLETE
-    }
-
-    /** A watcher and how it was counted. */
-    public record Judged(WatcherProgress standing, State state) {}
-
-    /** How a watcher is counted. */
-    public enum State {
-      /** Its stream is open and it has applied the revision. */
-      APPLIED,
-      /** It refused this revision, or an earlier one that it has not applied since. */
-      REFUSED,
-      /** Its stream is open, but it has not reported this revision yet. */
-      LAGGING,
-      /** It has no stream, whatever it reported before. */
-      AWAY
-    }
-  }
-
-  /**
-   * How far a named watcher is, according to one node.
-   *
-   * @param node that has, or had, its stream; empty if no node knows the watcher
-   * @param incarnation 0 if no node knows the watcher
-   * @param applied the revision through which it has applied everything; 0 if it reported nothing
-   * @param refused the earliest revision that it refused and has not applied since; 0 if there is
-   *     none
-   * @param refusal why it refused that revision
-   * @param connected whether its stream is open
-   * @param lastRefused the latest revision that it refused and has not applied since; 0 unless it
-   *     is later than {@code refused}
-   * @param lastRefusal why it refused that revision
-   */
-  public record WatcherProgress(
-      String name,
-      String node,
-      long incarnation,
-      long applied,
-      long refused,
-      String refusal,
-      boolean connected,
-      long lastRefused,
-      String lastRefusal) {
-    /**
-     * If two nodes report the same name, the greater report counts: that of the newer stream. If a
-     * watcher wrongly uses an incarnation twice, the lower of its two revisions counts.
-     */
-    static final Comparator<WatcherProgress> BY_NEWNESS =
-        Comparator.comparingLong(WatcherProgress::incarnation)
-            .thenComparing(WatcherProgress::connected)
-            .thenComparing(Comparator.comparingLong(WatcherProgress::applied).reversed())
-            .thenComparing(WatcherProgress::node);
-
-    /** A watcher with at most one refusal. */
-    public WatcherProgress(
-        String name,
-        String node,
-        long incarnation,
-        long applied,
-        long refused,
-        String refusal,
-        boolean connected) {
-      this(name, node, incarnation, applied, refused, refusal, connected, 0, "");
-    }
-
-    /** A watcher that no node knows. */
-    public static WatcherProgress unheardOf(String name) {
-      return new WatcherProgress(name, "", 0, 0, 0, "", false);
-    }
-  }
-
-  /** How many watchers must have applied a revision. */
-  public sealed interface RequiredWatchers {
-    /** All expected watchers, or all known ones if none is expected. */
-    record All() implements RequiredWatchers {}
-
-    /**
-     * @param watchers at least 1
-     */
-    record Count(int watchers) implements RequiredWatchers {}
-
-    /**
-     * A share of the expected watchers, or of all known ones if none is expected.
-     *
-     * @param percent 1 to 100
-     */
-    record Percent(int percent) implements RequiredWatchers {}
   }
 }

@@ -2,19 +2,16 @@
 package dev.stele.server.watch;
 
 import dev.stele.server.common.AccessGuard;
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
-import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.watch.WatchManager.WatchContext;
-import dev.stele.server.watch.WatchSpec.WatcherName;
-import dev.stele.server.watch.WatchStream.WatchError;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;

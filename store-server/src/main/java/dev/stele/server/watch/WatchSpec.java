@@ -1,15 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.watch;
 
-import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
-import dev.stele.server.core.model.Key;
-import dev.stele.server.core.model.KeyRange;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.TreeSet;
 
 /**
  * The options of a watch. Everything that can be checked without the state of the store was
@@ -29,7 +23,7 @@ import java.util.TreeSet;
  */
 public record WatchSpec(
     long id,
-    WatchSpec.Selector selector,
+    Selector selector,
     List<String> kinds,
     Start start,
     boolean puts,
@@ -38,7 +32,7 @@ public record WatchSpec(
     boolean latestOnly,
     long progressMillis,
     boolean stayWithoutLeader,
-    Optional<WatchSpec.WatcherName> watcher,
+    Optional<WatcherName> watcher,
     boolean sharedEvents) {
   /** The most kinds of one selector. */
   public static final int KINDS_MAX = 32;
@@ -102,103 +96,5 @@ public record WatchSpec(
   /** Whether the options accept {@code change}. This does not check the selector. */
   boolean wants(Change change) {
     return change instanceof Change.Put ? puts : deletes;
-  }
-
-  /**
-   * Which keys are watched: those of some kinds, or those of a range.
-   *
-   * @param kinds sorted, without duplicates; empty if {@code range} decides
-   * @param range every key if there are {@code kinds}
-   * @param prefixes narrow the kinds; sorted, and none starts with another. Empty for whole kinds
-   */
-  public record Selector(List<String> kinds, KeyRange range, List<Bytes> prefixes) {
-    /** Every key. */
-    public static final Selector ALL = range(KeyRange.ALL);
-
-    public Selector {
-      kinds = List.copyOf(new TreeSet<>(kinds));
-      if (!kinds.isEmpty() && !range.equals(KeyRange.ALL)) {
-        throw new IllegalArgumentException("kinds go without a range");
-      }
-      prefixes = outermost(prefixes);
-    }
-
-    private static List<Bytes> outermost(List<Bytes> prefixes) {
-      List<Bytes> kept = new ArrayList<>();
-      for (Bytes prefix : new TreeSet<>(prefixes)) {
-        if (kept.isEmpty() || !prefix.startsWith(kept.get(kept.size() - 1))) {
-          kept.add(prefix);
-        }
-      }
-      return List.copyOf(kept);
-    }
-
-    public static Selector kinds(List<String> kinds) {
-      return new Selector(kinds, KeyRange.ALL, List.of());
-    }
-
-    public static Selector range(KeyRange range) {
-      return new Selector(List.of(), range, List.of());
-    }
-
-    /** The keys of this selector's kinds that start with one of {@code keyPrefixes}. */
-    public Selector narrowedTo(List<Bytes> keyPrefixes) {
-      return new Selector(kinds, range, keyPrefixes);
-    }
-
-    /**
-     * This selector without its prefixes. It identifies a named watcher on nodes of any release.
-     */
-    Selector whole() {
-      return narrowedTo(List.of());
-    }
-
-    /** The selected ranges of keys, which don't overlap. */
-    public List<KeyRange> ranges() {
-      if (!prefixes.isEmpty()) {
-        return prefixes.stream().map(KeyRange::prefix).toList();
-      }
-      return kinds.isEmpty()
-          ? List.of(range)
-          : kinds.stream().map(kind -> KeyRange.prefix(Bytes.utf8(kind + "/"))).toList();
-    }
-
-    public boolean selects(Key key) {
-      if (!prefixes.isEmpty()) {
-        // Only the last prefix that sorts before the key can match.
-        int found = Collections.binarySearch(prefixes, key.bytes());
-        return found >= 0 || (found < -1 && key.bytes().startsWith(prefixes.get(-found - 2)));
-      }
-      return kinds.isEmpty() ? range.contains(key) : kinds.contains(key.kind());
-    }
-  }
-
-  /**
-   * A watcher whose reports are stored.
-   *
-   * @param incarnation at least 1; the watcher raises it for each stream that it opens, at any node
-   */
-  public record WatcherName(String name, long incarnation) {
-    /** The most characters in a name. */
-    public static final int MAX_CHARS = 120;
-
-    /** Why {@code name} is not valid, as text that follows the name of its field. */
-    public static Optional<String> violation(String name) {
-      if (name.isEmpty()) {
-        return Optional.of("is empty");
-      }
-      if (name.length() > MAX_CHARS) {
-        return Optional.of(
-            "has " + name.length() + " characters, at most " + MAX_CHARS + " are allowed");
-      }
-      return name.chars().allMatch(WatcherName::allowed)
-          ? Optional.empty()
-          : Optional.of("holds more than letters, digits, and - _ . /");
-    }
-
-    private static boolean allowed(int c) {
-      boolean letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-      return letter || (c >= '0' && c <= '9') || "-_./".indexOf(c) >= 0;
-    }
   }
 }

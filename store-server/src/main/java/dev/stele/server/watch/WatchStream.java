@@ -3,12 +3,8 @@ package dev.stele.server.watch;
 
 import dev.stele.server.core.auth.CallerLimit;
 import dev.stele.server.core.auth.Principal;
-import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.watch.WatchFeed.EventBuffer.EventEncoder;
-import dev.stele.server.watch.WatchManager.WatchContext;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Iterator;
@@ -21,8 +17,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The watches of one stream. Requests are answered through its {@link WatchStream.WatchSink}, in
- * their order. Any thread may call the public methods, and none of them blocks.
+ * The watches of one stream. Requests are answered through its {@link WatchSink}, in their order.
+ * Any thread may call the public methods, and none of them blocks.
  */
 public final class WatchStream {
   /**
@@ -324,99 +320,5 @@ public final class WatchStream {
     waiting.remove(watcher);
     unmarked.remove(watcher);
     endIfDone();
-  }
-
-  /**
-   * Sends the messages of one stream. Any thread, even several at a time. Methods never block or
-   * throw. Messages for a closed stream are dropped.
-   */
-  public interface WatchSink {
-    /** Who gets the messages. */
-    default Principal caller() {
-      return Principal.ANONYMOUS;
-    }
-
-    /**
-     * Whether the sink accepts messages without queueing many of them. When that changes to true,
-     * {@link WatchStream#ready} is called.
-     */
-    boolean isReady();
-
-    /**
-     * Whether this node has memory for more messages to slow watchers. Watches that are behind
-     * check this. When that changes to true, {@link WatchStream#ready} is called.
-     */
-    boolean hasRoom();
-
-    /** Sends {@code message} for the watch {@code watchId}, or for none if that is 0. */
-    void send(long watchId, WatchMessage message);
-
-    /** Sends {@code events} to several watches, all of which take shared ones. */
-    default void sendToAll(List<Long> watchIds, WatchMessage.Events events) {
-      watchIds.forEach(id -> send(id, events));
-    }
-
-    /** A request was handled, and the next one may come. */
-    void taken();
-
-    /** Ends the stream normally, after the last message. */
-    void end();
-  }
-
-  /** A message to a watcher. */
-  public sealed interface WatchMessage {
-    /**
-     * The watch was created.
-     *
-     * @param nextRevision the first revision whose changes it delivers
-     * @param narrowed whether it delivers only some prefixes of its kinds
-     */
-    record Created(long nextRevision, boolean narrowed) implements WatchMessage {}
-
-    /**
-     * A page of an initial state, in the order of the keys.
-     *
-     * @param revision the same for all pages
-     * @param last whether this is the last page; changes after the revision follow
-     */
-    record Initial(long revision, List<Fact> facts, boolean last) implements WatchMessage {}
-
-    /**
-     * Events in order.
-     *
-     * @param events encoded by {@link EventEncoder} and shared with other watches
-     * @param fragment whether more events of the last revision follow
-     */
-    record Events(List<Bytes> events, boolean fragment) implements WatchMessage {}
-
-    /** All matching events up to {@code revision} were sent before this message. */
-    record Progress(long revision, boolean leaderKnown) implements WatchMessage {}
-
-    /** A request was refused. */
-    record Refused(WatchError problem) implements WatchMessage {}
-
-    /** The last message of a watch. It has no problem if the watch was cancelled. */
-    record Ended(Optional<WatchError> problem) implements WatchMessage {}
-  }
-
-  /**
-   * Why a request was refused, or why a watch ended.
-   *
-   * @param field of the request, as a Protobuf path; empty if none is at fault
-   * @param message for people
-   * @param floor with COMPACTED, the oldest revision whose state can be read; 0 otherwise
-   */
-  public record WatchError(Reason reason, String field, String message, long floor) {
-    public static WatchError of(Reason reason, String field, String message) {
-      return new WatchError(reason, field, message, 0);
-    }
-
-    static WatchError compacted(String field, long revision, long floor) {
-      return new WatchError(
-          Reason.COMPACTED,
-          field,
-          "revision " + revision + " is compacted, the changes behind " + floor + " can be read",
-          floor);
-    }
   }
 }

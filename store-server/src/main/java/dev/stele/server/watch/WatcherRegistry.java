@@ -3,10 +3,6 @@ package dev.stele.server.watch;
 
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Ticker;
-import dev.stele.server.watch.AppliedDecision.WatcherProgress;
-import dev.stele.server.watch.WatchManager.NamedWatchers;
-import dev.stele.server.watch.WatchSpec.Selector;
-import dev.stele.server.watch.WatchSpec.WatcherName;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;

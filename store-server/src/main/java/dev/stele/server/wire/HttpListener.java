@@ -3,16 +3,15 @@ package dev.stele.server.wire;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
-import dev.stele.server.core.auth.Rights.Access;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
-import dev.stele.server.port.Caller;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.wire.call.EventLoops;
 import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.ServerThreads.EventLoops;
 import dev.stele.server.wire.route.ServerContext;
 import dev.stele.tls.TlsContext;
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
@@ -278,31 +277,6 @@ public final class HttpListener implements AutoCloseable {
       Optional<ClusterIdentity> identity = context.store().meta().identity();
       identity.ifPresent(own -> json.put("clusterId", own.clusterId()).put("epoch", own.epoch()));
       return Page.of("application/json", json + "\n");
-    }
-  }
-
-  /**
-   * Who asks for a page.
-   *
-   * @param caller by its token or its certificate; anonymous without one
-   * @param isLocal whether it is on this machine
-   * @param failure why its token is not taken; empty if it is, or if there is none
-   */
-  record Visitor(Caller caller, boolean isLocal, Optional<Failure> failure) {
-    static final Visitor ANYBODY = new Visitor(Caller.ANONYMOUS, false);
-
-    /** Finds out who asks. */
-    @FunctionalInterface
-    interface Finder {
-      /**
-       * @param channel the visitor's connection
-       * @param token the value of the header {@code authorization}; null without it
-       */
-      CompletableFuture<Visitor> find(Channel channel, @Nullable String token);
-    }
-
-    Visitor(Caller caller, boolean isLocal) {
-      this(caller, isLocal, Optional.empty());
     }
   }
 

@@ -3,9 +3,8 @@ package dev.stele.server.admission;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.admission.DiskSpaceMonitor.FreeSpace;
+import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
-import dev.stele.server.port.Alarms.Alarm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

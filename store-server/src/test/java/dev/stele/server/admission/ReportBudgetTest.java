@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import dev.stele.server.admission.MemberReports.ReportBudget;
-import dev.stele.server.admission.MemberReports.ReportSettings;
 import dev.stele.server.common.RetryDelay;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;

@@ -4,7 +4,6 @@ package dev.stele.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import dev.stele.server.boot.NodeComponents.CloseSteps;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

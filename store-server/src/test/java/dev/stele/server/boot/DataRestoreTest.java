@@ -227,14 +227,14 @@ final class DataRestoreTest {
     for (String name : List.of("lock", "node.json", "raft", "store", "store/owner")) {
       assertThat(Files.getAttribute(data().resolve(name), "unix:uid")).isEqualTo(before.get("uid"));
     }
-    assertThat(data().resolve(DataRestore.STAGING)).doesNotExist();
+    assertThat(data().resolve(DataDirectory.STAGING)).doesNotExist();
   }
 
   @Test
   void dataWithoutAMarkerAreNotMistakenForAnInterruptedRestore() throws IOException {
     restore(snapshot, step -> {});
     Files.delete(data().resolve("node.json"));
-    Files.createDirectory(data().resolve(DataRestore.STAGING));
+    Files.createDirectory(data().resolve(DataDirectory.STAGING));
     assertThatThrownBy(() -> restore(snapshot, step -> {})).hasMessageContaining("is not empty");
     assertThat(data().resolve("store/owner")).exists();
   }

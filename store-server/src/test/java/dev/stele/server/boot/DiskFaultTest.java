@@ -3,7 +3,7 @@ package dev.stele.server.boot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.admission.DiskSpaceMonitor.FreeSpace;
+import dev.stele.server.admission.FreeSpace;
 import dev.stele.server.boot.FaultPolicies.DiskFault;
 import java.io.IOException;
 import java.net.BindException;

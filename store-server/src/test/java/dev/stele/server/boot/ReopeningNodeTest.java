@@ -9,7 +9,6 @@ import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.GetRequest;
 import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.ReadMode;
-import dev.stele.server.boot.NodeComponents.ReopeningNode;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Leadership.Role;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.server.boot.FaultPolicies.ProcessFaults;
 import dev.stele.server.boot.config.ConfigLoader;
-import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
+import dev.stele.server.boot.config.ConfigSources;
 import dev.stele.server.testing.FreePorts;
 import java.io.IOException;
 import java.net.URI;

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.stele.server.boot.NodeStarter.ListenFailure;
-import dev.stele.server.boot.NodeStarter.StartFailure;
 import dev.stele.server.boot.config.Endpoint;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -4,7 +4,7 @@ package dev.stele.server.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.server.admission.DiskSpaceMonitor.FreeSpace.Least;
+import dev.stele.server.admission.FreeSpace.Least;
 import dev.stele.server.boot.DataDirectory.StartSpace;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.common;
 
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.kind.ClaimCodec;
 import dev.stele.server.core.kind.ClaimRecord;
-import dev.stele.server.core.kind.ClaimRecord.ClaimCodec;
-import dev.stele.server.core.kind.LeaseState.LeaseChanges;
+import dev.stele.server.core.kind.LeaseChanges;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
@@ -13,8 +13,8 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.Row.Tombstone;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.port.ChangeListener;
 import dev.stele.server.port.LogPosition;
-import dev.stele.server.port.StateStore.ChangeListener;
 import dev.stele.server.storage.MapStateStore;
 import java.util.ArrayList;
 import java.util.List;

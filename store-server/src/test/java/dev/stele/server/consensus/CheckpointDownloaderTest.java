@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.CheckpointDownloader.Setup;
-import dev.stele.server.consensus.ratis.SnapshotInstallHandler.InstallRequest;
+import dev.stele.server.consensus.ratis.InstallRequest;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.NodeAddress;

@@ -10,7 +10,8 @@ import ch.qos.logback.core.read.ListAppender;
 import dev.stele.server.consensus.ratis.ConsensusSettings;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier;
+import dev.stele.server.core.command.EntryApplier;
+import dev.stele.server.core.kind.BodyType;
 import dev.stele.server.core.kind.KindPolicy;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.port.Leadership.Role;
@@ -33,7 +34,7 @@ import org.slf4j.LoggerFactory;
 /** What a new cluster begins with, and what the settings say of one that is there. */
 final class ClusterBootstrapTest {
   private static final KindPolicy POLICY =
-      new KindPolicy(KindPolicy.BodyType.BYTES, 9, 9, Optional.empty(), "", Optional.empty());
+      new KindPolicy(BodyType.BYTES, 9, 9, Optional.empty(), "", Optional.empty());
 
   private final Logger logger = (Logger) LoggerFactory.getLogger(ClusterBootstrap.class);
   private final ListAppender<ILoggingEvent> lines = new ListAppender<>();

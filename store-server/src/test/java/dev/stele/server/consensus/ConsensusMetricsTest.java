@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.core.model.StoreMeta.Usage;
+import dev.stele.server.core.model.Usage;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;

@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.server.consensus.ratis.LateStepDown;
 import dev.stele.server.consensus.ratis.TestCluster;
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.command.FactCommands.Put.Written;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.DelegatingStore;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
-import dev.stele.server.port.Checkpoints.Manifest;
-import dev.stele.server.port.Checkpoints.Receiver;
+import dev.stele.server.port.Manifest;
+import dev.stele.server.port.Receiver;
 import java.io.ByteArrayOutputStream;
 import java.util.HashMap;
 import java.util.Map;

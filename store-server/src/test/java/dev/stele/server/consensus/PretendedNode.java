@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
-import dev.stele.server.consensus.ratis.RatisNode;
+import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.consensus.ratis.transport.RawPeer;
 import dev.stele.server.port.PeerIdentity;
 import java.io.IOException;
@@ -51,7 +51,7 @@ final class PretendedNode implements AutoCloseable {
   PretendedNode(String clusterName, String self, String other, String raft) {
     this.self = self;
     this.other = other;
-    this.group = RatisNode.groupId(clusterName);
+    this.group = RaftDirectory.groupId(clusterName);
     this.raft = raft;
   }
 
@@ -195,7 +195,7 @@ final class PretendedNode implements AutoCloseable {
       Consumer<RequestVoteRequestProto> asked) {
     while (!socket.isClosed()) {
       try (RawPeer peer =
-          RawPeer.accept(socket.accept(), identity, RatisNode.groupId(clusterName))) {
+          RawPeer.accept(socket.accept(), identity, RaftDirectory.groupId(clusterName))) {
         while (true) {
           peer.vote(
               RequestVoteRequestProto.parser(),

@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.stele.server.consensus.PretendedNode.Leadership;
 import dev.stele.server.consensus.entry.EntryCodec;
 import dev.stele.server.consensus.ratis.TestCluster;
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.port.DelegatingStore;
 import dev.stele.server.port.LogPosition;

@@ -2,11 +2,10 @@
 package dev.stele.server.consensus;
 
 import dev.stele.server.common.DurableFiles;
-import dev.stele.server.consensus.CheckpointDownloader.CopyTarget;
 import dev.stele.server.consensus.ratis.ConsensusSettings;
 import dev.stele.server.consensus.ratis.RatisNode;
 import dev.stele.server.consensus.ratis.TestCluster;
-import dev.stele.server.core.command.FactCommands.Expect;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;

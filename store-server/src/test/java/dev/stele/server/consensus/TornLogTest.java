@@ -5,8 +5,8 @@ import static dev.stele.server.consensus.TestNode.now;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.stele.server.consensus.ratis.DamagedLogException;
 import dev.stele.server.consensus.ratis.LogFiles;
-import dev.stele.server.consensus.ratis.RaftLogChecker.DamagedLogException;
 import dev.stele.server.consensus.ratis.TestCluster;
 import dev.stele.server.port.ReadIndex.Admitted;
 import java.io.IOException;

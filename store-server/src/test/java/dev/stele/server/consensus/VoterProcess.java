@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.stele.server.common.ChildJvm;
 import dev.stele.server.common.DurableFiles;
-import dev.stele.server.consensus.CheckpointDownloader.CopyTarget;
 import dev.stele.server.consensus.ratis.ConsensusSettings;
 import dev.stele.server.consensus.ratis.RatisNode;
 import dev.stele.server.port.Network;

@@ -2,8 +2,8 @@
 package dev.stele.server.core;
 
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier;
-import dev.stele.server.core.command.Command.EntryApplier.Decided;
+import dev.stele.server.core.command.EntryApplier;
+import dev.stele.server.core.command.EntryApplier.Decided;
 import dev.stele.server.core.command.Txn;
 import dev.stele.server.core.command.Txn.Compare;
 import dev.stele.server.core.command.Txn.Operation;

@@ -16,10 +16,9 @@ import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier;
-import dev.stele.server.core.command.Command.Result;
+import dev.stele.server.core.command.EntryApplier;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Delete;
-import dev.stele.server.core.command.FactCommands.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
@@ -31,20 +30,23 @@ import dev.stele.server.core.command.MemberCommands.DeregisterMember;
 import dev.stele.server.core.command.MemberCommands.RegisterMember;
 import dev.stele.server.core.command.MemberCommands.UpdateMember;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.command.Txn;
 import dev.stele.server.core.command.Txn.Compare;
 import dev.stele.server.core.command.Txn.Operation;
+import dev.stele.server.core.kind.BodyType;
 import dev.stele.server.core.kind.KindPolicy;
+import dev.stele.server.core.kind.KindPolicyCodec;
 import dev.stele.server.core.kind.MemberRecord;
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.SessionTag;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
-import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
 import dev.stele.server.core.view.FactPage;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.storage.MapStateStore;
@@ -383,9 +385,8 @@ final class CommandRightsTest {
     Command policy =
         new Put(
             Key.of("kind/stele-auth"),
-            KindPolicy.KindPolicyCodec.encode(
-                new KindPolicy(
-                    KindPolicy.BodyType.BYTES, 9, 9, Optional.empty(), "", Optional.empty())),
+            KindPolicyCodec.encode(
+                new KindPolicy(BodyType.BYTES, 9, 9, Optional.empty(), "", Optional.empty())),
             Expect.ANYTHING,
             Optional.empty(),
             List.of());

@@ -2,7 +2,7 @@
 package dev.stele.server.core;
 
 import dev.stele.server.core.model.Key;
-import dev.stele.server.core.view.View.PoolTally;
+import dev.stele.server.core.view.PoolTally;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -5,21 +5,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.Deferred;
-import dev.stele.server.core.command.Command.EntryApplier;
-import dev.stele.server.core.command.Command.EntryApplier.Decided;
+import dev.stele.server.core.command.EntryApplier;
+import dev.stele.server.core.command.EntryApplier.Decided;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Delete;
-import dev.stele.server.core.command.FactCommands.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.command.Txn;
 import dev.stele.server.core.kind.LeaseState;
+import dev.stele.server.core.kind.MemberCodec;
 import dev.stele.server.core.kind.MemberRecord;
-import dev.stele.server.core.kind.MemberRecord.MemberCodec;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.SessionTag;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
@@ -31,6 +32,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.core.model.Usage;
 import dev.stele.server.core.view.View;
 import java.util.Collections;
 import java.util.List;
@@ -114,7 +116,7 @@ final class WorkLimitsTest {
       Optional<LeaseRef> lease = Optional.of(new LeaseRef("l", 2));
       entry[i] = new Put(Key.of("member/" + i), body, Expect.ANYTHING, lease, List.of());
     }
-    List<Command.Result> results = decide(Rows.deleted(4, 0), entry).results();
+    List<Result> results = decide(Rows.deleted(4, 0), entry).results();
     assertThat(results.get(fit)).isInstanceOf(Put.Written.class);
     assertOverBudget(results.get(fit + 1), "use another lease");
     assertThat(decide(Rows.deleted(3, 0), entry).results().get(fit + 1))
@@ -130,7 +132,7 @@ final class WorkLimitsTest {
     return EntryApplier.decide(view, new Stamp(1, 0, 0), List.of(commands));
   }
 
-  private static void assertOverBudget(Command.Result result, String cause) {
+  private static void assertOverBudget(Result result, String cause) {
     assertThat(result)
         .isInstanceOfSatisfying(
             Refusal.class,
@@ -149,7 +151,7 @@ final class WorkLimitsTest {
     private long visited;
 
     Rows(int level, int count, String padding, boolean areDeleted) {
-      this.meta = StoreMeta.EMPTY.withFeatureLevel(level).changed(1, StoreMeta.Usage.NONE, 0, 0);
+      this.meta = StoreMeta.EMPTY.withFeatureLevel(level).changed(1, Usage.NONE, 0, 0);
       this.count = count;
       this.padding = padding;
       this.areDeleted = areDeleted;

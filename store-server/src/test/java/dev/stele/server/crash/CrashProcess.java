@@ -3,7 +3,7 @@ package dev.stele.server.crash;
 
 import static dev.stele.server.crash.Lines.say;
 
-import dev.stele.server.consensus.propose.Proposer.ProposedEntry;
+import dev.stele.server.consensus.propose.ProposedEntry;
 import dev.stele.server.consensus.ratis.Replica;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.model.KeyRange;
@@ -11,11 +11,11 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.ReclaimHolds;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.port.StateStore.ReclaimHolds;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.storage.FlushScheduler;
 import dev.stele.server.storage.RocksStateStore;
-import dev.stele.server.storage.RocksStateStore.FlushScheduler;
 import dev.stele.server.storage.SpaceReclaimer;
 import dev.stele.server.storage.StorageSettings;
 import java.io.IOException;

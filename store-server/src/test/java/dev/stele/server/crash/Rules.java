@@ -14,11 +14,11 @@ final class Rules {
   static final String SHORT_SLACK =
       rule(
               "NEAR_IS_NEARER",
-              Step.At.entry("core.model.Change$HistoryDistance", "isFar"),
+              Step.At.entry("core.model.HistoryDistance", "isFar"),
               "RETURN $1.revision() - $2.revision() > 40")
           + rule(
               "LESS_IS_KEPT",
-              Step.At.entry("core.model.Change$HistoryDistance", "unneeded"),
+              Step.At.entry("core.model.HistoryDistance", "unneeded"),
               "RETURN $1 - 40")
           + rule(
               "ALWAYS_WORTHWHILE",

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.crash;
 
-import dev.stele.server.core.kind.LeaseRecord.Leases;
+import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.StoredReply;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.kind.StoredReply;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
-import dev.stele.server.core.view.KeyHistory.PastFact;
+import dev.stele.server.core.view.PastFact;
 import dev.stele.server.port.StateStore;
 import java.util.ArrayList;
 import java.util.List;

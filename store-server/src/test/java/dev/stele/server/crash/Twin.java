@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.crash;
 
-import dev.stele.server.core.command.Command.EntryApplier;
-import dev.stele.server.core.command.Command.EntryApplier.Decided;
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryApplier;
+import dev.stele.server.core.command.EntryApplier.Decided;
+import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.storage.MapStateStore;
 import java.util.ArrayList;

@@ -4,14 +4,13 @@ package dev.stele.server.integrity;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.integrity.CorruptionAlarm.AlarmNotes;
-import dev.stele.server.integrity.IntegrityMonitor.Scrubber;
-import dev.stele.server.integrity.IntegrityMonitor.Scrubber.ScrubMeters;
-import dev.stele.server.integrity.IntegrityMonitor.Scrubber.ScrubSettings;
+import dev.stele.server.integrity.Scrubber.ScrubMeters;
+import dev.stele.server.integrity.Scrubber.ScrubSettings;
+import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
-import dev.stele.server.port.Alarms.Alarm;
+import dev.stele.server.port.DiskCheck;
 import dev.stele.server.port.Leadership.Role;
 import dev.stele.server.port.Leadership.Standing;
-import dev.stele.server.port.StateStore.DiskCheck;
 import dev.stele.server.port.StoreFault;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Path;

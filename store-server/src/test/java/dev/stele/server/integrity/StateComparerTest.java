@@ -3,19 +3,19 @@ package dev.stele.server.integrity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
 import dev.stele.server.integrity.CorruptionAlarm.AlarmNotes;
+import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
-import dev.stele.server.port.Alarms.Alarm;
 import dev.stele.server.port.Leadership.Role;
 import dev.stele.server.port.Leadership.Standing;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.PeerQueries.HashAnswer;
 import dev.stele.server.port.PeerQueries.HashUnknown;
-import dev.stele.server.port.PeerQueries.PeerStateHashes.NodeStateHash;
 import dev.stele.server.port.PeerQueries.StateHash;
+import dev.stele.server.port.PeerStateHashes.NodeStateHash;
 import dev.stele.server.storage.MapStateStore;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -4,8 +4,6 @@ package dev.stele.server.lease;
 import dev.stele.server.core.command.LeaseCommands.CheckpointLease;
 import dev.stele.server.core.command.LeaseCommands.ExpireLease;
 import dev.stele.server.core.model.LeaseRef;
-import dev.stele.server.lease.LeaseRequests.Renewal;
-import dev.stele.server.lease.LeaseWaitQueues.Waiter;
 import dev.stele.server.lease.SimLog.Entry;
 import dev.stele.server.lease.SimLog.Holding;
 import java.util.ArrayList;

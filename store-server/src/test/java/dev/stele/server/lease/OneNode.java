@@ -3,10 +3,10 @@ package dev.stele.server.lease;
 
 import dev.stele.server.common.ChangeQueue;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier;
-import dev.stele.server.core.command.Command.Result;
+import dev.stele.server.core.command.EntryApplier;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease.Acquired;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Stamp;

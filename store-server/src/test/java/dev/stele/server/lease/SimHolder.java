@@ -7,8 +7,6 @@ import dev.stele.server.core.command.LeaseCommands.HandOverLease;
 import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.LeaseRef;
-import dev.stele.server.lease.LeaseRequests.Renewal;
-import dev.stele.server.lease.LeaseWaitQueues.Waiter;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.CommandLog.Proposal.Decided;
 import java.util.List;

@@ -2,7 +2,6 @@
 package dev.stele.server.lease;
 
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.CheckpointLease;
 import dev.stele.server.core.command.LeaseCommands.CheckpointLease.Checkpointed;
@@ -12,8 +11,9 @@ import dev.stele.server.core.command.LeaseCommands.HandOverLease.HandedOver;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
 import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.kind.LeaseRecord;
-import dev.stele.server.core.kind.LeaseRecord.LeaseRecordCodec;
+import dev.stele.server.core.kind.LeaseRecordCodec;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
@@ -22,7 +22,6 @@ import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Row.Tombstone;
-import dev.stele.server.lease.LeaseManager.LeaseSource;
 import dev.stele.server.port.CommandLog.Proposal;
 import java.util.ArrayList;
 import java.util.List;

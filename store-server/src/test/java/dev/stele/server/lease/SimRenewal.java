@@ -2,7 +2,6 @@
 package dev.stele.server.lease;
 
 import dev.stele.server.core.model.LeaseRef;
-import dev.stele.server.lease.LeaseRenewals.PendingRenewal;
 
 /** A renewal with its true times, which the node does not know. */
 final class SimRenewal extends PendingRenewal {

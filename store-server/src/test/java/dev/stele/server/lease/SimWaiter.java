@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lease;
 
-import dev.stele.server.lease.LeaseWaitQueues.Waiter;
 import java.util.Optional;
 
 /** A waiting caller with the true start of its wait. */

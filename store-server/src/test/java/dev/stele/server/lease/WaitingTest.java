@@ -3,11 +3,10 @@ package dev.stele.server.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.SessionTag;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.lease.LeaseRequests.Turn;
 import dev.stele.server.lease.LeaseRequests.Turn.Yours;
-import dev.stele.server.lease.LeaseWaitQueues.Waiter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

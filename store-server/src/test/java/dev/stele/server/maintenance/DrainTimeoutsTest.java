@@ -11,17 +11,16 @@ import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClaimCommands.ClaimChanged;
 import dev.stele.server.core.command.ClaimCommands.EndDrain;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.kind.ClaimRecord;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
-import dev.stele.server.core.model.Limits.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.maintenance.DrainTimeouts.ClaimWalk;
 import dev.stele.server.maintenance.DrainTimeouts.DrainCount;
 import dev.stele.server.maintenance.DrainTimeouts.Drains;
-import dev.stele.server.maintenance.LeaderTasks.Task;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.CommandLog.Proposal.Decided;
 import dev.stele.server.port.LogPosition;
@@ -286,21 +285,21 @@ final class DrainTimeoutsTest {
   @Test
   void aNewLeaderGoesOverAllClaimsInBoundedSteps() {
     claims.allDraining(0, 2 * ClaimWalk.STEP_ROWS, 1_000);
-    assertThat(tend()).isEqualTo(Task.Step.MORE);
+    assertThat(tend()).isEqualTo(LeaderTask.Step.MORE);
     assertThat(drains.counted()).isEqualTo(ClaimWalk.STEP_ROWS);
-    assertThat(tend()).isEqualTo(Task.Step.MORE);
+    assertThat(tend()).isEqualTo(LeaderTask.Step.MORE);
     assertThat(drains.counted()).isEqualTo(2 * ClaimWalk.STEP_ROWS);
-    assertThat(tend()).isEqualTo(Task.Step.TAKEN);
+    assertThat(tend()).isEqualTo(LeaderTask.Step.TAKEN);
     assertThat(drains.counted()).isEqualTo(2 * ClaimWalk.STEP_ROWS);
-    assertThat(tend()).isEqualTo(Task.Step.NONE);
+    assertThat(tend()).isEqualTo(LeaderTask.Step.NONE);
   }
 
   @Test
   void theLastStepOfAWalkMayBeShort() {
     claims.allDraining(0, ClaimWalk.STEP_ROWS - 1, 1_000);
-    assertThat(tend()).isEqualTo(Task.Step.TAKEN);
+    assertThat(tend()).isEqualTo(LeaderTask.Step.TAKEN);
     assertThat(drains.counted()).isEqualTo(ClaimWalk.STEP_ROWS - 1);
-    assertThat(tend()).isEqualTo(Task.Step.NONE);
+    assertThat(tend()).isEqualTo(LeaderTask.Step.NONE);
   }
 
   @Test
@@ -352,7 +351,7 @@ final class DrainTimeoutsTest {
   @Test
   void drainsBeyondThoseThatAreCountedBeginWhenThereIsRoom() {
     claims.allDraining(0, Drains.MAX + 1, 1_000);
-    while (tend() == Task.Step.MORE) {
+    while (tend() == LeaderTask.Step.MORE) {
       assertThat(drains.counted()).isLessThanOrEqualTo(Drains.MAX);
     }
     assertThat(drains.counted()).isEqualTo(Drains.MAX);
@@ -360,7 +359,7 @@ final class DrainTimeoutsTest {
     tend();
     assertThat(drains.counted()).isEqualTo(Drains.MAX - 1);
     ticker.advanceMillis(DrainCount.CROWDED_PAUSE.toMillis());
-    while (tend() == Task.Step.MORE) {
+    while (tend() == LeaderTask.Step.MORE) {
       assertThat(drains.counted()).isLessThanOrEqualTo(Drains.MAX);
     }
     assertThat(drains.counted()).isEqualTo(Drains.MAX);
@@ -397,7 +396,7 @@ final class DrainTimeoutsTest {
     assertThat(meters.get("stele.janitor.drains").gauge().value()).isEqualTo(1);
   }
 
-  private Task.Step tend() {
+  private LeaderTask.Step tend() {
     return drains.tend(LEADS);
   }
 

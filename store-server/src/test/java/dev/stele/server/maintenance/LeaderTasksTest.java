@@ -11,7 +11,6 @@ import dev.stele.server.core.command.ClaimCommands.ClaimChanged;
 import dev.stele.server.core.command.ClaimCommands.EndDrain;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.maintenance.AutoCompactor.CompactionPolicy;
 import dev.stele.server.maintenance.DrainTimeouts.ClaimWalk;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.CommandLog.Proposal;

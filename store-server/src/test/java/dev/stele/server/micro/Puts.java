@@ -2,11 +2,11 @@
 package dev.stele.server.micro;
 
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.FactCommands.Expect;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.IdempotentWrite;
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.SessionTag;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.port;
 
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.View;

@@ -3,9 +3,8 @@ package dev.stele.server.port;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.core.model.Limits.FeatureLevels;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.port.PeerIdentity.Hmac;
-import dev.stele.server.port.PeerIdentity.Introduction;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.List;

@@ -2,7 +2,7 @@
 package dev.stele.server.restore;
 
 import dev.stele.proto.v1.LeaseHolding;
-import dev.stele.server.core.model.Limits.FeatureLevels;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
 import dev.stele.snapshot.SnapshotLease;

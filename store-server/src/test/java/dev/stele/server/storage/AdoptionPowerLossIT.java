@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.server.LoopDisk;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.crash.StateDigest;
-import dev.stele.server.port.Checkpoints.Receiver.Staging;
+import dev.stele.server.port.Receiver.Staging;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;

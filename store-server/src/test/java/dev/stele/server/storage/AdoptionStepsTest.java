@@ -5,8 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.crash.StateDigest;
-import dev.stele.server.port.Checkpoints.Receiver.Staging;
-import dev.stele.server.storage.CheckpointWriter.FileHash;
+import dev.stele.server.port.Receiver.Staging;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -8,12 +8,11 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.server.crash.StateDigest;
-import dev.stele.server.port.Checkpoints.Manifest;
-import dev.stele.server.port.Checkpoints.Receiver.Missing;
-import dev.stele.server.port.Checkpoints.Receiver.RefusedException;
-import dev.stele.server.port.Checkpoints.Receiver.Staging;
 import dev.stele.server.port.LogPosition;
-import dev.stele.server.storage.CheckpointWriter.FileHash;
+import dev.stele.server.port.Manifest;
+import dev.stele.server.port.Receiver.Missing;
+import dev.stele.server.port.Receiver.RefusedException;
+import dev.stele.server.port.Receiver.Staging;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

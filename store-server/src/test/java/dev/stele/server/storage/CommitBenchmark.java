@@ -2,14 +2,13 @@
 package dev.stele.server.storage;
 
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier;
-import dev.stele.server.core.command.Command.EntryApplier.Decided;
+import dev.stele.server.core.command.EntryApplier;
+import dev.stele.server.core.command.EntryApplier.Decided;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.micro.Microbenchmark;
 import dev.stele.server.micro.Puts;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Ticker;
-import dev.stele.server.storage.RocksStateStore.FlushScheduler;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -7,11 +7,10 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.model.Change.HistoryDistance;
+import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.storage.HistoryPruner.HistoryFiles;
-import dev.stele.server.storage.RocksDatabase.ColumnFamily;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

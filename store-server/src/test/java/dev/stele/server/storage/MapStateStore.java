@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.storage;
 
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.kind.LeaseChanges;
 import dev.stele.server.core.kind.LeaseState;
-import dev.stele.server.core.kind.LeaseState.LeaseChanges;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionChange;
-import dev.stele.server.core.kind.Session.SessionId;
+import dev.stele.server.core.kind.SessionChange;
+import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
-import dev.stele.server.core.model.Change.HistoryDistance;
 import dev.stele.server.core.model.EntryProgress;
+import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;

@@ -3,13 +3,13 @@ package dev.stele.server.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.kind.LeaseChanges;
 import dev.stele.server.core.kind.LeaseState;
-import dev.stele.server.core.kind.LeaseState.LeaseChanges;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionChange;
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.StoredReply;
+import dev.stele.server.core.kind.SessionChange;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.kind.StoredReply;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
@@ -19,7 +19,6 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row.Tombstone;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.LogPosition;
-import dev.stele.server.storage.RocksDatabase.ColumnFamily;
 import dev.stele.server.storage.RowCodec.ChangeCodec;
 import dev.stele.server.storage.RowCodec.LeaseRows;
 import dev.stele.server.storage.RowCodec.SessionCodec;

@@ -12,8 +12,8 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
-import dev.stele.server.core.model.Change.HistoryDistance;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;

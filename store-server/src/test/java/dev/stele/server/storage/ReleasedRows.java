@@ -2,13 +2,12 @@
 package dev.stele.server.storage;
 
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.StoredReply;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.kind.StoredReply;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.MalformedException;
 import dev.stele.server.storage.MetaCodec.MetaRows;
-import dev.stele.server.storage.RocksDatabase.ColumnFamily;
 import dev.stele.server.storage.RowCodec.SessionCodec;
 import java.nio.file.Path;
 import java.util.HashSet;

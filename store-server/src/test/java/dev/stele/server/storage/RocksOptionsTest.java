@@ -3,7 +3,6 @@ package dev.stele.server.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.storage.RocksDatabase.ColumnFamily;
 import dev.stele.server.storage.RocksDatabase.RocksOptions;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -18,7 +18,6 @@ import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.StoreFault;
-import dev.stele.server.storage.RocksDatabase.ColumnFamily;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

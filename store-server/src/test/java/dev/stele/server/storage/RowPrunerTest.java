@@ -10,11 +10,11 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.model.Change.HistoryDistance;
+import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
+import dev.stele.server.port.ReclaimHolds;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.port.StateStore.ReclaimHolds;
 import dev.stele.server.port.Ticker;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -10,8 +10,8 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.port.ReclaimHolds;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.port.StateStore.ReclaimHolds;
 import dev.stele.server.port.Ticker;
 import java.nio.file.Path;
 import java.util.concurrent.CountDownLatch;

@@ -8,21 +8,23 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Principal;
-import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
-import dev.stele.server.core.command.FactCommands.Expect;
+import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
+import dev.stele.server.core.kind.BodyType;
 import dev.stele.server.core.kind.KindPolicy;
-import dev.stele.server.core.kind.KindPolicy.KindPolicyCodec;
+import dev.stele.server.core.kind.KindPolicyCodec;
+import dev.stele.server.core.kind.LeaseChanges;
 import dev.stele.server.core.kind.LeaseState;
-import dev.stele.server.core.kind.LeaseState.LeaseChanges;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
@@ -32,11 +34,10 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.Row.Tombstone;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
 import dev.stele.server.core.view.FactPage;
+import dev.stele.server.core.view.History;
 import dev.stele.server.core.view.KeyHistory;
 import dev.stele.server.core.view.View;
-import dev.stele.server.core.view.View.History;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
 import java.util.ArrayList;
@@ -115,7 +116,7 @@ abstract class StateStoreContract {
     Principal node = new Principal("n1", Principal.Kind.NODE, "");
     Principal alice = new Principal("alice", Principal.Kind.CLIENT, "");
     KindPolicy policy =
-        new KindPolicy(KindPolicy.BodyType.BYTES, 9, 9, Optional.empty(), "", Optional.empty());
+        new KindPolicy(BodyType.BYTES, 9, 9, Optional.empty(), "", Optional.empty());
     writer.apply(new FormCluster(new ClusterIdentity("c", 0), 2, new TreeMap<>()));
     writer.apply(
         new Put(

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
-import dev.stele.server.core.view.KeyHistory.PastFact;
+import dev.stele.server.core.view.PastFact;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
 import java.io.BufferedReader;

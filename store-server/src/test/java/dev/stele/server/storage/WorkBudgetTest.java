@@ -7,11 +7,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.Deferred;
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
-import dev.stele.server.core.command.Command.Result;
+import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.command.EntryRun;
 import dev.stele.server.core.command.IdempotentWrite.Answered;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.command.Weight;
 import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Limits;

@@ -2,10 +2,10 @@
 package dev.stele.server.storage;
 
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier;
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryApplier;
+import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Delete;
-import dev.stele.server.core.command.FactCommands.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;

@@ -3,14 +3,9 @@ package dev.stele.server.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.watch.AppliedDecision.AppliedQuestion;
-import dev.stele.server.watch.AppliedDecision.AppliedVerdict;
-import dev.stele.server.watch.AppliedDecision.AppliedVerdict.Judged;
-import dev.stele.server.watch.AppliedDecision.AppliedVerdict.Outcome;
-import dev.stele.server.watch.AppliedDecision.AppliedVerdict.State;
-import dev.stele.server.watch.AppliedDecision.RequiredWatchers;
-import dev.stele.server.watch.AppliedDecision.WatcherProgress;
-import dev.stele.server.watch.WatchSpec.WatcherName;
+import dev.stele.server.watch.AppliedVerdict.Judged;
+import dev.stele.server.watch.AppliedVerdict.Outcome;
+import dev.stele.server.watch.AppliedVerdict.State;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -4,7 +4,6 @@ package dev.stele.server.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.port.Leadership;
-import dev.stele.server.watch.WatchManager.LeaderMonitor;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;

@@ -6,7 +6,6 @@ import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.micro.Microbenchmark;
 import dev.stele.server.micro.Puts;
-import dev.stele.server.watch.WatchSpec.Selector;
 import java.util.ArrayList;
 import java.util.List;
 import org.openjdk.jmh.annotations.Benchmark;

@@ -4,7 +4,6 @@ package dev.stele.server.watch;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
-import dev.stele.server.watch.WatchFeed.EventBuffer.EventEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Optional;

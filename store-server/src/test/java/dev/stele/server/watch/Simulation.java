@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.watch;
 
-import dev.stele.server.watch.WatchManager.WatchSettings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.watch;
 
-import dev.stele.server.watch.AppliedDecision.WatcherProgress;
-import dev.stele.server.watch.WatchSpec.Selector;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

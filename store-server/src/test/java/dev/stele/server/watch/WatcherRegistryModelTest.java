@@ -5,10 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.KeyRange;
-import dev.stele.server.watch.WatchManager.NamedWatchers.Opening;
-import dev.stele.server.watch.WatchManager.NamedWatchers.Seat;
-import dev.stele.server.watch.WatchSpec.Selector;
-import dev.stele.server.watch.WatchSpec.WatcherName;
+import dev.stele.server.watch.NamedWatchers.Opening;
+import dev.stele.server.watch.NamedWatchers.Seat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

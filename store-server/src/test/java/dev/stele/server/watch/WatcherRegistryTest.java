@@ -4,12 +4,9 @@ package dev.stele.server.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.watch.AppliedDecision.WatcherProgress;
-import dev.stele.server.watch.WatchManager.NamedWatchers.Opening;
-import dev.stele.server.watch.WatchManager.NamedWatchers.Seat;
-import dev.stele.server.watch.WatchManager.NamedWatchers.Turned;
-import dev.stele.server.watch.WatchSpec.Selector;
-import dev.stele.server.watch.WatchSpec.WatcherName;
+import dev.stele.server.watch.NamedWatchers.Opening;
+import dev.stele.server.watch.NamedWatchers.Seat;
+import dev.stele.server.watch.NamedWatchers.Turned;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;

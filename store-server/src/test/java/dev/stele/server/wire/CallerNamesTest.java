@@ -14,7 +14,7 @@ import dev.stele.proto.v1.PutRequest;
 import dev.stele.proto.v1.WatchEvent;
 import dev.stele.proto.v1.WatchResponse.ResponseCase;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
-import dev.stele.server.core.model.Limits.FeatureLevels;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.port.Caller;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;

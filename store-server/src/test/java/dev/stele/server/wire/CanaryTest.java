@@ -31,20 +31,21 @@ import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier;
-import dev.stele.server.core.command.FactCommands.Expect;
+import dev.stele.server.core.command.EntryApplier;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Proposal;
-import dev.stele.server.watch.WatchManager.NamedWatchers.Seat;
-import dev.stele.server.watch.WatchSpec.Selector;
-import dev.stele.server.watch.WatchSpec.WatcherName;
+import dev.stele.server.watch.NamedWatchers.Seat;
+import dev.stele.server.watch.Selector;
+import dev.stele.server.watch.WatcherName;
 import dev.stele.server.wire.RawCall.Heard;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
@@ -182,7 +183,7 @@ final class CanaryTest {
   /** Decides writes and changes nothing, so that what is secret stays there. */
   private static CompletableFuture<Proposal> decideOnly(Command command, long deadlineNanos) {
     Stamp stamp = new Stamp(7, node.store.meta().storeTimeMillis() + 1, 0);
-    Command.Result result =
+    Result result =
         EntryApplier.decide(node.store.latest(), stamp, List.of(command)).results().get(0);
     return CompletableFuture.completedFuture(new Proposal.Decided(result));
   }

@@ -12,7 +12,7 @@ import dev.stele.proto.v1.HelloRequest;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.proto.v1.StatusRequest;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.port.Alarms.Alarm;
+import dev.stele.server.port.Alarm;
 import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;

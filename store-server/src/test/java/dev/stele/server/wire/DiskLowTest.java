@@ -29,7 +29,7 @@ import dev.stele.proto.v1.ReleaseClaimRequest;
 import dev.stele.proto.v1.ReleaseLeaseRequest;
 import dev.stele.proto.v1.RenewLeaseRequest;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.port.Alarms.Alarm;
+import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Membership;
 import java.io.IOException;
 import java.util.Optional;

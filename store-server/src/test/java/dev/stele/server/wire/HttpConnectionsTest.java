@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.server.wire.HttpListener.HttpConnections;
 import dev.stele.server.wire.HttpListener.Page;
 import dev.stele.server.wire.HttpListener.Routes;
-import dev.stele.server.wire.HttpListener.Visitor;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.embedded.EmbeddedChannel;

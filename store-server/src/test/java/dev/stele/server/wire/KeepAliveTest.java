@@ -10,7 +10,7 @@ import dev.stele.proto.v1.KeepAliveResponse;
 import dev.stele.proto.v1.Renewal.OutcomeCase;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.lease.LeaseRequests.Renewal;
+import dev.stele.server.lease.Renewal;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.testing.FreePorts;
 import dev.stele.server.wire.parse.LeaseParser;

@@ -26,7 +26,7 @@ import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.SessionTag;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.lease.LeaseRequests.Renewal;
+import dev.stele.server.lease.Renewal;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.OptionalLong;

@@ -23,7 +23,7 @@ import dev.stele.proto.v1.ReportMembersRequest;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.wire.parse.MemberParser;
-import dev.stele.server.wire.parse.MemberParser.ReportParser;
+import dev.stele.server.wire.parse.ReportParser;
 import java.io.IOException;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;

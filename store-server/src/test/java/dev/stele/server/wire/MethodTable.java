@@ -62,9 +62,9 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.port.Checkpoints.Checkpoint;
-import dev.stele.server.port.Checkpoints.Manifest;
-import dev.stele.server.watch.WatchManager.NamedWatchers.Seat;
-import dev.stele.server.watch.WatchSpec.Selector;
+import dev.stele.server.port.Manifest;
+import dev.stele.server.watch.NamedWatchers.Seat;
+import dev.stele.server.watch.Selector;
 import dev.stele.server.wire.SecuredNode.Identity;
 import io.grpc.MethodDescriptor;
 import io.grpc.health.v1.HealthCheckRequest;
@@ -492,8 +492,7 @@ final class MethodTable {
                     .build());
     Seat seat =
         (Seat)
-            secured.node.named.open(
-                new dev.stele.server.watch.WatchSpec.WatcherName("w", 1), Selector.ALL);
+            secured.node.named.open(new dev.stele.server.watch.WatcherName("w", 1), Selector.ALL);
     seat.report(1, "");
     secured.node.checkpoints = SmallCheckpoint::new;
   }

@@ -18,7 +18,7 @@ import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.ReadIndex;
-import dev.stele.server.wire.service.PipelineService;
+import dev.stele.server.wire.service.PipelineStream;
 import io.grpc.Status;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -245,7 +245,7 @@ final class PipelineTest {
 
   @Test
   void aBatchHoldsSoManyCallsAndNotOneMore() {
-    int most = PipelineService.BATCH_MAX_CALLS;
+    int most = PipelineStream.BATCH_MAX_CALLS;
     stream.send(batch(id -> get(id, Requests.get("desired/a").setRead(Requests.local())), most));
     answers(most);
     stream.send(
@@ -258,7 +258,7 @@ final class PipelineTest {
   @Test
   void noMoreIsReadWhileSoManyCallsAreUnderWay() {
     holdWrites();
-    int most = PipelineService.STREAM_MAX_CALLS;
+    int most = PipelineStream.STREAM_MAX_CALLS;
     stream.send(batch(id -> put(id, Requests.put("desired/a")), most - 1));
     stream.send(put(most, Requests.put("desired/a")));
     awaitProposals(most);

@@ -27,7 +27,7 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.ReadIndex;
-import dev.stele.server.wire.parse.ReadParser.PageToken;
+import dev.stele.server.wire.parse.PageToken;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

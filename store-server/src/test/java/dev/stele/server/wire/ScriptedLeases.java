@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire;
 
-import dev.stele.server.core.kind.Session.SessionTag;
+import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.lease.LeaseRequests;
-import dev.stele.server.lease.LeaseRequests.Renewal;
+import dev.stele.server.lease.Renewal;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;

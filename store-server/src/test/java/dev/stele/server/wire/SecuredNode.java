@@ -12,15 +12,16 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Delete;
-import dev.stele.server.core.command.FactCommands.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.port.PeerIdentity;
-import dev.stele.server.wire.call.AuthInterceptor.Credentials;
+import dev.stele.server.wire.call.Credentials;
 import dev.stele.tls.AccessToken;
 import dev.stele.tls.TlsContext;
 import dev.stele.tls.TlsFiles;
@@ -200,9 +201,9 @@ final class SecuredNode implements AutoCloseable {
   }
 
   /** Decides {@code command} as one of this node, and requires that it is not refused. */
-  Command.Result decide(Command command) {
+  Result decide(Command command) {
     Principal self = new Principal(node.id, Principal.Kind.NODE, "");
-    Command.Result result = node.decide(new CallerCommand(self, command));
+    Result result = node.decide(new CallerCommand(self, command));
     assertThat(result).isNotInstanceOf(Refusal.class);
     return result;
   }

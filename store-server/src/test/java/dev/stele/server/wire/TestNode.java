@@ -2,19 +2,19 @@
 package dev.stele.server.wire;
 
 import dev.stele.proto.v1.FactsGrpc;
-import dev.stele.server.admission.MemberReports.ReportSettings;
+import dev.stele.server.admission.ReportSettings;
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier;
+import dev.stele.server.core.command.EntryApplier;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.CommandLog;
@@ -28,13 +28,13 @@ import dev.stele.server.port.ReadIndex;
 import dev.stele.server.storage.MapStateStore;
 import dev.stele.server.watch.WatchFeed;
 import dev.stele.server.watch.WatchManager;
-import dev.stele.server.watch.WatchManager.WatchSettings;
+import dev.stele.server.watch.WatchSettings;
 import dev.stele.server.watch.WatcherRegistry;
 import dev.stele.server.wire.call.ApiSettings;
-import dev.stele.server.wire.call.ApiSettings.RequestLimits;
+import dev.stele.server.wire.call.RequestLimits;
 import dev.stele.server.wire.route.ServerContext;
 import dev.stele.server.wire.route.ServerContext.CheckpointSetup;
-import dev.stele.server.wire.service.WatchService.WatchEncoder;
+import dev.stele.server.wire.service.WatchEncoder;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -242,7 +242,7 @@ final class TestNode implements AutoCloseable {
   }
 
   /** Decides one command as an entry of its own, as the state machine would. */
-  synchronized dev.stele.server.core.command.Command.Result decide(Command command) {
+  synchronized dev.stele.server.core.command.Result decide(Command command) {
     LogPosition entry = new LogPosition(7, store.applied().index() + 1);
     StoreMeta meta = store.meta();
     Stamp stamp = new Stamp(7, meta.storeTimeMillis() + 1, 0);

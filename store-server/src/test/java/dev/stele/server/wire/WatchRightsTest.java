@@ -12,7 +12,7 @@ import dev.stele.proto.v1.WatcherName;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
-import dev.stele.server.core.command.FactCommands.Expect;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;

@@ -28,7 +28,7 @@ import dev.stele.proto.v1.WatchRequest;
 import dev.stele.proto.v1.WatchResponse;
 import dev.stele.proto.v1.WatchSelector;
 import dev.stele.proto.v1.WatcherName;
-import dev.stele.server.watch.WatchManager.WatchSettings;
+import dev.stele.server.watch.WatchSettings;
 import io.grpc.Status;
 import java.io.IOException;
 import java.time.Duration;

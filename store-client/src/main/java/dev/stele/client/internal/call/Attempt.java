@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.call;
 
-import dev.stele.client.internal.call.RpcMethod.RpcCall;
 import dev.stele.client.internal.call.SessionPool.SessionSequence;
 import dev.stele.client.internal.transport.CallFailure;
 import dev.stele.client.internal.transport.EndpointConnection;

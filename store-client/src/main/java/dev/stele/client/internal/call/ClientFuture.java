@@ -7,10 +7,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The future that users of the client get. When it fails, the exception that {@code join} and
@@ -86,64 +82,5 @@ public class ClientFuture<T> extends CompletableFuture<T> {
       return cancelled;
     }
     return thrown.getCause() == null ? thrown : new CompletionException(thrown.getCause());
-  }
-
-  /**
-   * A request that is made only once, by whoever asks first; everybody who asks gets its answer.
-   * Thread-safe. It holds no lock while it makes the request, because that may run callbacks of
-   * users.
-   */
-  public static final class SharedCall<T> {
-    private final AtomicReference<@Nullable CompletableFuture<T>> made = new AtomicReference<>();
-
-    /** Returns the answer to {@code request}, or to the request that was made before. */
-    @SuppressWarnings("FutureReturnValueIgnored") // what comes of it goes into what is given
-    public CompletableFuture<T> ask(Supplier<CompletableFuture<T>> request) {
-      CompletableFuture<T> mine = new ClientFuture<>();
-      CompletableFuture<T> before = made.compareAndExchange(null, mine);
-      if (before != null) {
-        return before.copy();
-      }
-      try {
-        request
-            .get()
-            .whenComplete(
-                (answer, failure) -> {
-                  if (failure == null) {
-                    mine.complete(answer);
-                  } else {
-                    mine.completeExceptionally(failure);
-                  }
-                });
-      } catch (RuntimeException | Error e) {
-        mine.completeExceptionally(e);
-      }
-      return mine.copy();
-    }
-  }
-
-  /** Requests whose caller may stop waiting. */
-  public static final class CallerInterest {
-    private CallerInterest() {}
-
-    /**
-     * Returns a future with the result of {@code request}. If the caller ends that future first, by
-     * cancelling it or by a timeout, the request continues, since otherwise nobody would know what
-     * became of it. If something is granted after that, it is given back at once.
-     */
-    @SuppressWarnings("FutureReturnValueIgnored") // what comes of it goes into what is given
-    public static <T> CompletableFuture<T> orGivenBack(
-        CompletableFuture<T> request, Consumer<? super T> giveBack) {
-      CompletableFuture<T> wanted = new ClientFuture<>();
-      request.whenComplete(
-          (granted, failure) -> {
-            if (failure != null) {
-              wanted.completeExceptionally(failure);
-            } else if (!wanted.complete(granted)) {
-              giveBack.accept(granted);
-            }
-          });
-      return wanted;
-    }
   }
 }

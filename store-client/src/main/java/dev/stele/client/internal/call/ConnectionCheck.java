@@ -6,7 +6,7 @@ import dev.stele.client.ConnectionStatus.State;
 import dev.stele.client.error.OutcomeUnknownException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.transport.EndpointConnection;
-import dev.stele.client.internal.transport.Endpoints.Route;
+import dev.stele.client.internal.transport.Route;
 import dev.stele.proto.v1.ResponseHeader;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;

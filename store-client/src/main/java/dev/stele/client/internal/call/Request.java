@@ -15,7 +15,6 @@ import dev.stele.client.error.SteleException;
 import dev.stele.client.error.TlsException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.error.WrongEpochException;
-import dev.stele.client.internal.call.RpcMethod.RpcCall;
 import dev.stele.client.internal.call.SessionPool.SessionSequence;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.internal.transport.CallFailure;

@@ -2,19 +2,14 @@
 package dev.stele.client.internal.call;
 
 import dev.stele.client.error.SteleException;
-import dev.stele.client.internal.DefaultStoreClient.ClientSettings;
-import dev.stele.client.internal.call.RpcMethod.RpcCall;
+import dev.stele.client.internal.ClientSettings;
 import dev.stele.client.internal.call.SessionPool.SessionIds;
 import dev.stele.client.internal.concurrent.CallbackExecutor;
 import dev.stele.client.internal.concurrent.Part;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.transport.Endpoints;
-import dev.stele.client.internal.transport.Endpoints.DiscoveredNodes;
-import dev.stele.client.internal.transport.Endpoints.Route;
 import dev.stele.client.internal.transport.EpochTracker;
-import dev.stele.client.internal.transport.RetryPolicy.TokenBucket;
-import dev.stele.proto.v1.HelloRequest;
-import dev.stele.proto.v1.HelloResponse;
+import dev.stele.client.internal.transport.TokenBucket;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationRegistry;
 import java.time.Duration;
@@ -24,8 +19,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,9 +31,6 @@ public final class RpcClient implements AutoCloseable {
    * allow.
    */
   public static final int MAX_ATTEMPTS = 256;
-
-  /** How many writes may wait for a place in a session. Further ones are refused. */
-  public static final int MAX_WAITING_WRITES = 8_192;
 
   private static final int ATTEMPTS_IN_TIME = 3;
 
@@ -222,55 +212,6 @@ public final class RpcClient implements AutoCloseable {
       return failure instanceof SteleException stele
           ? stele.reason().name().toLowerCase(Locale.ROOT)
           : "cancelled";
-    }
-  }
-
-  /**
-   * Asks for the addresses of the nodes when an answer shows that they have changed. It asks one
-   * question at a time, and with a delay: a client that makes a single request does not need the
-   * answer.
-   */
-  public static final class NodeDiscovery {
-    private static final long ASK_AFTER_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-    private static final RpcCall<HelloRequest, HelloResponse, HelloResponse> HELLO =
-        RpcMethod.hello(Route.ANY);
-
-    private final RpcClient rpcClient;
-    private final DiscoveredNodes nodes;
-    private final AtomicBoolean asking = new AtomicBoolean();
-
-    private NodeDiscovery(RpcClient rpcClient, DiscoveredNodes nodes) {
-      this.rpcClient = rpcClient;
-      this.nodes = nodes;
-    }
-
-    /** Updates {@code nodes} from now on, until the client is closed. */
-    public static void start(RpcClient rpcClient, DiscoveredNodes nodes) {
-      NodeDiscovery discovery = new NodeDiscovery(rpcClient, nodes);
-      rpcClient.epochs().onOtherNodes(hash -> discovery.changed());
-    }
-
-    private void changed() {
-      if (!asking.get() && asking.compareAndSet(false, true)) {
-        rpcClient.scheduler().schedule(ASK_AFTER_NANOS, this::ask);
-      }
-    }
-
-    private void ask() {
-      CompletableFuture<Void> unused =
-          rpcClient
-              .call(HELLO)
-              .handle(
-                  (hello, failure) -> {
-                    if (failure == null) {
-                      nodes.learn(hello.getEndpointsList());
-                      rpcClient.epochs().nodesAre(hello.getHeader().getNodesHash());
-                    }
-                    // After a failure, the next answer of any request starts this again.
-                    asking.set(false);
-                    return null;
-                  });
     }
   }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.call;
 
-import dev.stele.client.internal.transport.Endpoints.Route;
 import dev.stele.client.internal.transport.OutgoingCall.PipelineCodec;
+import dev.stele.client.internal.transport.Route;
 import dev.stele.proto.v1.AcquireLeaseRequest;
 import dev.stele.proto.v1.AcquireLeaseResponse;
 import dev.stele.proto.v1.AddNodeRequest;
@@ -64,7 +64,6 @@ import dev.stele.proto.v1.ReportBackupRequest;
 import dev.stele.proto.v1.ReportBackupResponse;
 import dev.stele.proto.v1.ReportMembersRequest;
 import dev.stele.proto.v1.ReportMembersResponse;
-import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.StatusResponse;
@@ -75,7 +74,6 @@ import dev.stele.proto.v1.TxnRequest;
 import dev.stele.proto.v1.TxnResponse;
 import dev.stele.proto.v1.WatchGrpc;
 import io.grpc.MethodDescriptor;
-import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -132,23 +130,6 @@ public record RpcMethod<Q, A>(
   public String name() {
     return String.valueOf(descriptor.getBareMethodName());
   }
-
-  /**
-   * One call of a method: the message, and what the caller gets from the answer.
-   *
-   * @param method of the protocol
-   * @param route which endpoint is preferred
-   * @param monotonic whether an answer must not be older than what this client has seen before
-   * @param message makes the message for a header; called for each attempt
-   * @param answer makes the result from the header and the answer. The header may have been sent
-   *     apart from the answer. Throws IllegalArgumentException if the answer cannot be read
-   */
-  public record RpcCall<Q, A, R>(
-      RpcMethod<Q, A> method,
-      Route route,
-      boolean monotonic,
-      Function<RequestHeader, Q> message,
-      BiFunction<ResponseHeader, A, R> answer) {}
 
   /** Methods that read facts. */
   public static final class ReadMethods {

@@ -5,10 +5,9 @@ import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
-import dev.stele.client.internal.call.RpcMethod.RpcCall;
 import dev.stele.client.internal.call.SessionPool.SessionSequence;
-import dev.stele.client.internal.transport.Endpoints.Route;
 import dev.stele.client.internal.transport.EpochTracker;
+import dev.stele.client.internal.transport.Route;
 import dev.stele.proto.v1.HelloRequest;
 import dev.stele.proto.v1.HelloResponse;
 import java.util.ArrayDeque;
@@ -29,7 +28,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Each write waits at most until its own time is over. An exception that one write causes ends
  * only that write.
  */
-final class WriteQueue {
+public final class WriteQueue {
+  /** How many writes may wait for a place in a session. Further ones are refused. */
+  public static final int MAX_WAITING_WRITES = 8_192;
+
   /** The time between two hellos if the answer does not help. */
   private static final long HELLO_AGAIN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
@@ -77,10 +79,9 @@ final class WriteQueue {
         return place;
       }
     }
-    if (waitingCount.incrementAndGet() > RpcClient.MAX_WAITING_WRITES) {
+    if (waitingCount.incrementAndGet() > MAX_WAITING_WRITES) {
       waitingCount.decrementAndGet();
-      write.refused(
-          full(RpcClient.MAX_WAITING_WRITES + " writes of this client wait for room already"));
+      write.refused(full(MAX_WAITING_WRITES + " writes of this client wait for room already"));
       return null;
     }
     arrived.add(write);

@@ -13,7 +13,7 @@ import dev.stele.client.WatchStatus;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
-import dev.stele.client.internal.transport.RetryPolicy.Backoff;
+import dev.stele.client.internal.transport.Backoff;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.kind.Claim;
 import dev.stele.client.kind.Kinds;

@@ -12,7 +12,7 @@ import dev.stele.client.PageToken;
 import dev.stele.client.PutOptions;
 import dev.stele.client.ReadMode;
 import dev.stele.client.Selector;
-import dev.stele.client.internal.transport.Endpoints.Route;
+import dev.stele.client.internal.transport.Route;
 import dev.stele.proto.v1.DeleteRequest;
 import dev.stele.proto.v1.GetRequest;
 import dev.stele.proto.v1.HistoryRequest;

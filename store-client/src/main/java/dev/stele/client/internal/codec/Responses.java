@@ -2,8 +2,6 @@
 package dev.stele.client.internal.codec;
 
 import com.google.protobuf.ByteString;
-import dev.stele.client.AppliedQuery;
-import dev.stele.client.AppliedReport;
 import dev.stele.client.ClusterNode;
 import dev.stele.client.ClusterStatus;
 import dev.stele.client.Deleted;
@@ -20,13 +18,10 @@ import dev.stele.client.OperationResult;
 import dev.stele.client.Page;
 import dev.stele.client.PageToken;
 import dev.stele.client.ResponseInfo;
-import dev.stele.client.Selector;
 import dev.stele.client.StateComparison;
 import dev.stele.client.TxnResult;
 import dev.stele.client.Written;
 import dev.stele.client.kind.FactKind;
-import dev.stele.proto.v1.AwaitAppliedRequest;
-import dev.stele.proto.v1.AwaitAppliedResponse;
 import dev.stele.proto.v1.Change;
 import dev.stele.proto.v1.ChangeResponse;
 import dev.stele.proto.v1.DeleteResponse;
@@ -35,12 +30,9 @@ import dev.stele.proto.v1.HashResponse;
 import dev.stele.proto.v1.HistoryResponse;
 import dev.stele.proto.v1.ListResponse;
 import dev.stele.proto.v1.PutResponse;
-import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.StatusResponse;
 import dev.stele.proto.v1.TxnResponse;
-import dev.stele.proto.v1.WatchSelector;
-import dev.stele.proto.v1.WatcherStanding;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -266,63 +258,5 @@ public final class Responses {
         header.getRevision(),
         header.getStoreTimeMillis(),
         Duration.ofMillis(header.getLeaderContactAgeMillis()));
-  }
-
-  /** Translates {@link AppliedQuery} and {@link AppliedReport}. */
-  public static final class AppliedMessages {
-    private AppliedMessages() {}
-
-    /** The message of a query. */
-    public static AwaitAppliedRequest request(RequestHeader header, AppliedQuery query) {
-      AwaitAppliedRequest.Builder request =
-          AwaitAppliedRequest.newBuilder()
-              .setHeader(header)
-              .setRevision(query.revision())
-              .addAllExpected(query.expected());
-      if (query.need() instanceof AppliedQuery.Count count) {
-        request.setCount(count.watchers());
-      } else if (query.need() instanceof AppliedQuery.Percent percent) {
-        request.setPercent(percent.percent());
-      }
-      query.selector().ifPresent(selector -> request.setSelector(selector(selector)));
-      return request.build();
-    }
-
-    private static WatchSelector selector(Selector selector) {
-      WatchSelector.Builder message = WatchSelector.newBuilder();
-      if (selector instanceof Selector.Range range) {
-        message.setRange(Requests.range(range));
-      } else if (selector instanceof Selector.Prefix) {
-        message.setPrefix(Requests.prefix(selector));
-      }
-      return message.build();
-    }
-
-    /**
-     * Reads the report. Throws an IllegalArgumentException if it has values that this client does
-     * not know.
-     */
-    public static AppliedReport report(ResponseHeader header, AwaitAppliedResponse message) {
-      return new AppliedReport(
-          AppliedReport.Outcome.valueOf(message.getOutcome().name()),
-          message.getWatchersList().stream().map(AppliedMessages::watcher).toList(),
-          message.getUnheardNodesList(),
-          Responses.info(header));
-    }
-
-    private static AppliedReport.Watcher watcher(WatcherStanding message) {
-      boolean several = message.getLastRefused() != 0;
-      return new AppliedReport.Watcher(
-          message.getName(),
-          AppliedReport.State.valueOf(message.getState().name()),
-          message.getNode(),
-          message.getIncarnation(),
-          message.getApplied(),
-          message.getRefused(),
-          message.getRefusal(),
-          message.getConnected(),
-          several ? message.getLastRefused() : message.getRefused(),
-          several ? message.getLastRefusal() : message.getRefusal());
-    }
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.concurrent;
 
-import dev.stele.client.internal.watch.Watches;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -25,8 +24,11 @@ import org.jspecify.annotations.Nullable;
  * hands over one at a time. Thread-safe.
  */
 public final class ListenerExecutor implements Executor {
+  /** How many watches a client can have. A node carries as many on one stream. */
+  public static final int MAX_WATCHES = 10_000;
+
   /** Enough for all listeners of a client to block at once. */
-  static final int MAX_THREADS = Watches.MAX_WATCHES;
+  static final int MAX_THREADS = MAX_WATCHES;
 
   static final long LOOK_MILLIS = 2;
   private static final long IDLE_SECONDS = 1;

@@ -6,7 +6,7 @@ import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.concurrent.Scheduler.SystemScheduler;
+import dev.stele.client.internal.concurrent.SystemScheduler;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;

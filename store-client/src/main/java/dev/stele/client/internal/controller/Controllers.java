@@ -25,7 +25,7 @@ import dev.stele.client.internal.controller.ControllerContext.Sweep;
 import dev.stele.client.internal.controller.DefaultController.Elected;
 import dev.stele.client.internal.controller.DefaultController.Everywhere;
 import dev.stele.client.internal.controller.DefaultController.RunsFactory;
-import dev.stele.client.internal.controller.WorkThreads.SystemThreads;
+import dev.stele.client.internal.controller.PoolItem.Setting;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
@@ -187,7 +187,7 @@ public final class Controllers implements AutoCloseable {
       Campaign.Seat seat = new Campaign.Seat(owner, "", ttl);
       PoolWorkers workers =
           new PoolWorkers(
-              new PoolWorkers.Setting(
+              new Setting(
                   pool,
                   concurrency,
                   attempts,

@@ -2,24 +2,28 @@
 package dev.stele.client.internal.controller;
 
 import dev.stele.client.ClaimHandle;
+import dev.stele.client.Claims;
 import dev.stele.client.Compare;
 import dev.stele.client.FactKey;
 import dev.stele.client.Facts;
 import dev.stele.client.controller.Job;
 import dev.stele.client.controller.Term;
+import dev.stele.client.controller.Worker;
 import dev.stele.client.controller.WorkersBuilder;
 import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.error.InvalidRequestException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.internal.background.ApplicationCode;
+import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
-import dev.stele.client.internal.controller.PoolWorkers.Setting;
+import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
 import dev.stele.client.kind.Claim;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -259,4 +263,22 @@ final class PoolItem implements Job {
   public Compare stillOwned() {
     return claim.stillOwned();
   }
+
+  /**
+   * What the application has said, and what the workers are put together from.
+   *
+   * @param facts without a guard
+   * @param givenUp counts the items that were given up
+   */
+  record Setting(
+      String pool,
+      int concurrency,
+      int attempts,
+      Worker worker,
+      Claims claims,
+      Facts facts,
+      Scheduler time,
+      WorkThreads threads,
+      BackgroundSteps steps,
+      AtomicLong givenUp) {}
 }

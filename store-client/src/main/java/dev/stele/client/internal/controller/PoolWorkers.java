@@ -2,15 +2,12 @@
 package dev.stele.client.internal.controller;
 
 import dev.stele.client.ClaimHandle;
-import dev.stele.client.Claims;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;
-import dev.stele.client.Facts;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.LeaseState;
 import dev.stele.client.controller.Problem;
 import dev.stele.client.controller.Term;
-import dev.stele.client.controller.Worker;
 import dev.stele.client.controller.Workers;
 import dev.stele.client.error.FencedException;
 import dev.stele.client.error.PoolExhaustedException;
@@ -18,9 +15,8 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.informer.Change;
 import dev.stele.client.informer.Informer;
-import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.call.ClientFuture;
-import dev.stele.client.internal.concurrent.Scheduler;
+import dev.stele.client.internal.controller.PoolItem.Setting;
 import dev.stele.client.kind.Claim;
 import dev.stele.client.kind.Kinds;
 import java.util.ArrayList;
@@ -31,7 +27,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,24 +48,6 @@ final class PoolWorkers implements Workers, Campaign.Office {
   private final Campaign campaign;
   private volatile @Nullable Shift shift;
   private volatile boolean closed;
-
-  /**
-   * What the application has said, and what the workers are put together from.
-   *
-   * @param facts without a guard
-   * @param givenUp counts the items that were given up
-   */
-  record Setting(
-      String pool,
-      int concurrency,
-      int attempts,
-      Worker worker,
-      Claims claims,
-      Facts facts,
-      Scheduler time,
-      WorkThreads threads,
-      BackgroundSteps steps,
-      AtomicLong givenUp) {}
 
   /** Makes the campaign for the leases of these workers. */
   interface CampaignFactory {

@@ -8,7 +8,7 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.background.ApplicationCode;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.concurrent.Scheduler.SystemScheduler;
+import dev.stele.client.internal.concurrent.SystemScheduler;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;

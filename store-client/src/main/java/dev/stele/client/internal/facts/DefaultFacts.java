@@ -13,8 +13,6 @@ import dev.stele.client.HistoryPage;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseRef;
-import dev.stele.client.LeaseState;
-import dev.stele.client.LeaseStatus;
 import dev.stele.client.ListOptions;
 import dev.stele.client.Operation;
 import dev.stele.client.Page;
@@ -26,16 +24,15 @@ import dev.stele.client.Txn;
 import dev.stele.client.TxnResult;
 import dev.stele.client.Walked;
 import dev.stele.client.Written;
-import dev.stele.client.error.FencedException;
 import dev.stele.client.internal.call.ClientFuture;
+import dev.stele.client.internal.call.RpcCall;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.call.RpcMethod.ReadMethods;
-import dev.stele.client.internal.call.RpcMethod.RpcCall;
 import dev.stele.client.internal.call.RpcMethod.WriteMethods;
 import dev.stele.client.internal.codec.Requests;
 import dev.stele.client.internal.codec.Requests.Reads;
 import dev.stele.client.internal.codec.Responses;
-import dev.stele.client.internal.transport.Endpoints.Route;
+import dev.stele.client.internal.transport.Route;
 import dev.stele.client.kind.FactKind;
 import dev.stele.client.kind.Kinds;
 import dev.stele.proto.v1.DeleteRequest;
@@ -43,9 +40,7 @@ import dev.stele.proto.v1.PutResponse;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.TxnRequest;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
@@ -353,72 +348,6 @@ public final class DefaultFacts implements Facts {
         message.setPrefix(Requests.prefix(list.selector()));
       }
       return message.build();
-    }
-  }
-
-  /**
-   * The leases that guard writes. Immutable.
-   *
-   * @param refs all of them; they are sent with each write
-   * @param handles those that this process holds or has held
-   */
-  public record LeaseGuards(List<LeaseRef> refs, List<LeaseHandle> handles) {
-    private static final LeaseGuards NONE = new LeaseGuards(List.of(), List.of());
-
-    static LeaseGuards none() {
-      return NONE;
-    }
-
-    LeaseGuards and(List<LeaseRef> more) {
-      return more.isEmpty() ? this : new LeaseGuards(joined(refs, more), handles);
-    }
-
-    LeaseGuards and(LeaseHandle lease) {
-      return new LeaseGuards(joined(refs, List.of(lease.ref())), joined(handles, List.of(lease)));
-    }
-
-    /** Sends a write, or refuses it at once if the lease of a handle is lost. */
-    <Q, A, R> CompletableFuture<R> call(RpcClient rpcClient, RpcCall<Q, A, R> write) {
-      for (LeaseHandle handle : handles) {
-        Optional<FencedException> refusal = refusal(handle, "guards");
-        if (refusal.isPresent()) {
-          return ClientFuture.failed(refusal.get());
-        }
-      }
-      return rpcClient.call(write);
-    }
-
-    /**
-     * Returns the refusal of a write if its lease is lost here; the store would say the same.
-     *
-     * @param field of the request that names the lease
-     */
-    public static Optional<FencedException> refusal(LeaseHandle handle, String field) {
-      LeaseStatus status = handle.status();
-      if (status.state() != LeaseState.LOST) {
-        return Optional.empty();
-      }
-      String why =
-          status.loss().map(Enum::name).orElse("")
-              + Optional.of(status.detail())
-                  .filter(detail -> !detail.isEmpty())
-                  .map(detail -> ": " + detail)
-                  .orElse("");
-      return Optional.of(
-          new FencedException(
-              "the lease "
-                  + handle.name()
-                  + " with token "
-                  + handle.token()
-                  + " is lost here, "
-                  + why,
-              field));
-    }
-
-    private static <T> List<T> joined(List<T> some, List<T> more) {
-      List<T> all = new ArrayList<>(some);
-      all.addAll(more);
-      return List.copyOf(all);
     }
   }
 

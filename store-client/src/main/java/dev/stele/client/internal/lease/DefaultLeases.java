@@ -12,13 +12,10 @@ import dev.stele.client.LeaseRef;
 import dev.stele.client.Leases;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
+import dev.stele.client.internal.call.CallerInterest;
 import dev.stele.client.internal.call.ClientFuture;
-import dev.stele.client.internal.call.ClientFuture.CallerInterest;
 import dev.stele.client.internal.call.RpcClient;
-import dev.stele.client.internal.concurrent.ListenerExecutor;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.lease.LeaseAcquisition.Grant;
-import dev.stele.client.internal.lease.LeaseAcquisition.SendTimes;
 import dev.stele.client.internal.lease.LeaseAcquisition.WaitingAcquire;
 import dev.stele.client.internal.transport.Endpoints;
 import java.net.InetAddress;
@@ -30,11 +27,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -260,62 +252,6 @@ public final class DefaultLeases implements Leases, AutoCloseable {
         return InetAddress.getLocalHost().getHostName();
       } catch (UnknownHostException nameless) {
         return "localhost";
-      }
-    }
-  }
-
-  /**
-   * The threads of listeners and tasks. They are daemons, start when they are needed, and end by
-   * themselves.
-   */
-  static final class TaskThreads {
-    /** How many tasks run at a time. */
-    static final int MAX_TASKS = 1_000;
-
-    private static final long IDLE_SECONDS = 1;
-
-    private final Executor listeners;
-    private final Executor tasks;
-
-    TaskThreads() {
-      this.listeners = new ListenerExecutor("stele-client-lease-");
-      this.tasks =
-          new ThreadPoolExecutor(
-              0,
-              MAX_TASKS,
-              IDLE_SECONDS,
-              TimeUnit.SECONDS,
-              new SynchronousQueue<>(),
-              new Named("stele-client-lease-task-"));
-    }
-
-    TaskThreads(Executor listeners, Executor tasks) {
-      this.listeners = listeners;
-      this.tasks = tasks;
-    }
-
-    Executor listeners() {
-      return listeners;
-    }
-
-    /** Runs tasks; refuses more than {@link #MAX_TASKS}. */
-    Executor tasks() {
-      return tasks;
-    }
-
-    private static final class Named implements java.util.concurrent.ThreadFactory {
-      private final String prefix;
-      private final AtomicInteger number = new AtomicInteger();
-
-      Named(String prefix) {
-        this.prefix = prefix;
-      }
-
-      @Override
-      public Thread newThread(Runnable task) {
-        Thread thread = new Thread(task, prefix + number.incrementAndGet());
-        thread.setDaemon(true);
-        return thread;
       }
     }
   }

@@ -15,8 +15,7 @@ import dev.stele.client.error.UnavailableException;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.transport.RetryPolicy.Backoff;
-import java.util.concurrent.CancellationException;
+import dev.stele.client.internal.transport.Backoff;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -310,73 +309,6 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
         leave();
       }
       return cancelled;
-    }
-  }
-
-  /**
-   * A lease that was acquired, by an acquisition or another request.
-   *
-   * @param lease its name and token
-   * @param ttlMillis how long it lives without a renewal
-   * @param duplicate whether an earlier attempt acquired it
-   * @param sinceNanos a moment before it was acquired
-   */
-  public record Grant(LeaseRef lease, long ttlMillis, boolean duplicate, long sinceNanos) {}
-
-  /**
-   * Notes when the attempts of one request were sent. Thread-safe; there is one attempt at a time.
-   */
-  public static final class SendTimes {
-    private final Scheduler scheduler;
-    private final BooleanSupplier unwanted;
-    private boolean any;
-    private long firstNanos;
-    private long lastNanos;
-
-    SendTimes(Scheduler scheduler) {
-      this(scheduler, () -> false);
-    }
-
-    /**
-     * Nothing was sent yet.
-     *
-     * @param unwanted whether nobody waits for the result of the request any more
-     */
-    SendTimes(Scheduler scheduler, BooleanSupplier unwanted) {
-      this.scheduler = scheduler;
-      this.unwanted = unwanted;
-    }
-
-    /**
-     * Notes that an attempt is about to be sent.
-     *
-     * @throws CancellationException if it is the first attempt and nobody wants the result any
-     *     more. Later attempts are sent all the same, to find out what became of the first
-     */
-    public synchronized long note() {
-      if (!any && unwanted.getAsBoolean()) {
-        throw new CancellationException("nobody waits for it any more");
-      }
-      lastNanos = scheduler.nanoTime();
-      firstNanos = any ? firstNanos : lastNanos;
-      any = true;
-      return lastNanos;
-    }
-
-    /**
-     * Returns a moment before the lease was acquired. If the answer is a stored one, any attempt
-     * may have acquired it, so the first one counts. Otherwise it was the last one.
-     */
-    public synchronized long sinceNanos(boolean duplicate) {
-      return duplicate ? firstNanos : lastNanos;
-    }
-
-    synchronized long firstNanos() {
-      return firstNanos;
-    }
-
-    synchronized long lastNanos() {
-      return lastNanos;
     }
   }
 }

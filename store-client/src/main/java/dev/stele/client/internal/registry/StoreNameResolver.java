@@ -7,7 +7,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.concurrent.ListenerExecutor;
 import dev.stele.client.internal.log.Log;
-import dev.stele.client.internal.transport.Endpoints.HostPort;
+import dev.stele.client.internal.transport.HostPort;
 import dev.stele.client.kind.Endpoint;
 import io.grpc.Attributes;
 import io.grpc.EquivalentAddressGroup;

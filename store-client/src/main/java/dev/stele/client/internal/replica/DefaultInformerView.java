@@ -19,6 +19,9 @@ import java.util.Optional;
 
 /** A state of a replica with what a {@link ViewIndexer} has found in it. Thread-safe. */
 final class DefaultInformerView implements InformerView {
+  /** Between a value and the key that it leads to. */
+  static final char SEPARATOR = '\0';
+
   private final DefaultReplicaView state;
   private final FactTable broken;
   private final Map<Index<?>, IndexEntries> indexes;
@@ -118,7 +121,7 @@ final class DefaultInformerView implements InformerView {
     List<Fact<T>> found = new ArrayList<>();
     // Nothing is found where the value itself has a separator, and another one begins with it.
     entries.forEach(
-        utf8(value + ViewIndexer.SEPARATOR),
+        utf8(value + SEPARATOR),
         key -> state.facts().get(key).ifPresent(raw -> found.add(Fact.decode(raw, index.kind()))));
     return found;
   }

@@ -3,8 +3,7 @@ package dev.stele.client.internal.replica;
 
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
-import dev.stele.client.internal.replica.DefaultReplica.ReplicaProblems;
-import dev.stele.client.internal.replica.DefaultReplica.ReplicaProblems.About;
+import dev.stele.client.internal.replica.ReplicaProblems.About;
 import dev.stele.client.replica.ReplicaSource;
 import dev.stele.snapshot.WholeFile;
 import java.io.IOException;

@@ -2,29 +2,23 @@
 package dev.stele.client.internal.replica;
 
 import dev.stele.client.Selector;
-import dev.stele.client.error.LimitExceededException;
-import dev.stele.client.error.Reason;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.concurrent.SerialExecutor;
-import dev.stele.client.internal.replica.DefaultReplica.ReplicaProblems;
-import dev.stele.client.internal.replica.DefaultReplica.ReplicaProblems.About;
 import dev.stele.client.internal.replica.DiskCopy.CopyWriter;
 import dev.stele.client.internal.replica.FactTable.Interner;
+import dev.stele.client.internal.replica.ReplicaProblems.About;
 import dev.stele.client.internal.replica.SnapshotFiles.PublishedSnapshots;
 import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.replica.Replica;
 import dev.stele.client.replica.ReplicaBuilder;
-import dev.stele.client.replica.ReplicaSource;
 import dev.stele.client.replica.ReplicaView;
 import dev.stele.client.replica.Verdict;
-import dev.stele.proto.v1.RequestHeader;
 import dev.stele.snapshot.place.SnapshotPlace;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -202,65 +196,6 @@ public final class Replicas implements AutoCloseable {
         Watches watches, ReplicaProblems problems, About about) {
       return new SerialExecutor(
           watches.executor(), failure -> problems.begin(about, "a bug in this client: " + failure));
-    }
-  }
-
-  /**
-   * What the parts of a replica share.
-   *
-   * @param epochs the replica's own, because it recovers from a restore by itself
-   */
-  record ReplicaContext(
-      Selection selection,
-      MemoryLimit limit,
-      Interner slim,
-      Scheduler time,
-      EpochTracker epochs,
-      ViewPublisher publisher,
-      ReplicaProblems problems,
-      boolean isPrompt) {
-    /** A state with all facts, as a node listed them from {@code sinceNanos} on. */
-    DefaultReplicaView listed(long revision, FactTable facts, long sinceNanos) {
-      RequestHeader here = epochs.known().header();
-      return new DefaultReplicaView(
-          selection,
-          time,
-          new DefaultReplicaView.Origin(here.getClusterId(), here.getEpoch()),
-          revision,
-          storeTimeMillis(),
-          facts,
-          ReplicaSource.LIST,
-          sinceNanos);
-    }
-
-    long storeTimeMillis() {
-      return epochs.known().storeTimeMillis();
-    }
-  }
-
-  /**
-   * How much memory the facts of one state may take.
-   *
-   * @param maxBytes as {@link FactTable#bytes()} counts them
-   */
-  record MemoryLimit(long maxBytes) {
-    /**
-     * Checks a size.
-     *
-     * @throws LimitExceededException if it is too large
-     */
-    void check(long bytes) {
-      if (bytes > maxBytes) {
-        throw new LimitExceededException(
-            Reason.LIMIT_REACHED,
-            String.format(
-                Locale.ROOT,
-                "the selected facts take more memory than the %d bytes that maxBytes allows: select"
-                    + " less, or raise it or the heap, of which it is a quarter if it is not set",
-                maxBytes),
-            null,
-            null);
-      }
     }
   }
 }

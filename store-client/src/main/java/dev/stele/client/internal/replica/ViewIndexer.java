@@ -26,8 +26,6 @@ import org.jspecify.annotations.Nullable;
  * that of the state before. Thread-safe.
  */
 final class ViewIndexer {
-  /** Between a value and the key that it leads to. */
-  static final char SEPARATOR = '\0';
 
   private static final FactKind<byte[]> ENTRY = Kinds.raw("index");
 
@@ -86,7 +84,7 @@ final class ViewIndexer {
   }
 
   private static byte[] entry(String value, String key) {
-    return (value + SEPARATOR + key).getBytes(StandardCharsets.UTF_8);
+    return (value + DefaultInformerView.SEPARATOR + key).getBytes(StandardCharsets.UTF_8);
   }
 
   /** Why a fact can't be used; empty when it can. */

@@ -13,7 +13,6 @@ import dev.stele.client.error.InvalidRequestException;
 import dev.stele.client.internal.rollout.RolloutRecords.RingState;
 import dev.stele.client.internal.rollout.RolloutRecords.StoredPlan;
 import dev.stele.client.internal.rollout.RolloutRecords.StoredRing;
-import dev.stele.client.internal.rollout.RolloutSteps.Waits;
 import dev.stele.client.kind.Rollout;
 import dev.stele.client.kind.Rollout.Phase;
 import dev.stele.client.rollout.Plan;
@@ -23,6 +22,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * The steps that a pass can take. Each is one transaction, which takes effect only if the rollout
@@ -273,5 +273,11 @@ final class RolloutPass {
         phase,
         100L * done / all,
         reason);
+  }
+
+  /** Waits for an answer as {@link dev.stele.client.Calls#await} does. */
+  @FunctionalInterface
+  public interface Waits {
+    <A> A await(CompletableFuture<A> answer) throws InterruptedException;
   }
 }

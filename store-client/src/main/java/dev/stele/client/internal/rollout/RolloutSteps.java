@@ -36,7 +36,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -76,12 +75,6 @@ public final class RolloutSteps implements Reconciler<Rollout> {
       this.clock = clock;
       this.steps = steps;
     }
-  }
-
-  /** Waits for an answer as {@link dev.stele.client.Calls#await} does. */
-  @FunctionalInterface
-  public interface Waits {
-    <A> A await(CompletableFuture<A> answer) throws InterruptedException;
   }
 
   /** Steps that ask {@code cluster} what watchers have applied. */

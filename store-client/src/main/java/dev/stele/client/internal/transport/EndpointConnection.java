@@ -311,42 +311,4 @@ public final class EndpointConnection {
       }
     }
   }
-
-  /** Makes connections. */
-  @FunctionalInterface
-  public interface ChannelFactory {
-    /**
-     * Makes a connection to one endpoint. It connects at its first call.
-     *
-     * @param endpoint {@code host:port}
-     */
-    BoundChannel open(String endpoint);
-
-    /**
-     * Another number than before if the client has other credentials by now. Then it needs new
-     * connections, because a stream belongs to whoever opened it.
-     */
-    default int identity() {
-      return 0;
-    }
-
-    /** Reads the files with the certificates now. */
-    default void reloadCredentials() {}
-
-    /**
-     * Whether calls can go together, over one stream of such a connection. Once this is so, all
-     * connections are made anew.
-     */
-    default boolean isPipelined() {
-      return true;
-    }
-  }
-
-  /**
-   * A connection to one endpoint.
-   *
-   * @param channel runs callbacks on its transport thread and never retries by itself
-   * @param loop the transport thread; null if calls can't go together
-   */
-  public record BoundChannel(ManagedChannel channel, @Nullable TransportThread loop) {}
 }

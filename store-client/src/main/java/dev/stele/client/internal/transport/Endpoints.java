@@ -3,16 +3,12 @@ package dev.stele.client.internal.transport;
 
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
-import dev.stele.client.internal.transport.EndpointConnection.ChannelFactory;
 import dev.stele.proto.v1.ResponseHeader;
-import java.net.URI;
-import java.net.URISyntaxException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,8 +19,6 @@ import org.jspecify.annotations.Nullable;
  * be reachable from this side of a proxy.
  */
 public final class Endpoints {
-  /** How many endpoints are remembered beyond the configured ones. */
-  public static final int MAX_LEARNED = 16;
 
   private static final long CLOSE_NANOS = TimeUnit.SECONDS.toNanos(5);
   private static final Log LOG = Log.of(Endpoints.class);
@@ -195,7 +189,10 @@ public final class Endpoints {
     if (endpoint == null) {
       throw new IllegalArgumentException(
           HostPort.isEndpoint(address)
-              ? "more than " + MAX_LEARNED + " endpoints beyond the configured ones: " + address
+              ? "more than "
+                  + DiscoveredNodes.MAX_LEARNED
+                  + " endpoints beyond the configured ones: "
+                  + address
               : "endpoint is not host:port: '" + address + "'");
     }
     return endpoint;
@@ -240,10 +237,10 @@ public final class Endpoints {
 
   private synchronized @Nullable EndpointConnection learn(
       String address, List<EndpointConnection> left) {
-    if (byAddress.size() >= configured.size() + MAX_LEARNED) {
+    if (byAddress.size() >= configured.size() + DiscoveredNodes.MAX_LEARNED) {
       forgetThoseThatLeft(left);
     }
-    if (closed || byAddress.size() >= configured.size() + MAX_LEARNED) {
+    if (closed || byAddress.size() >= configured.size() + DiscoveredNodes.MAX_LEARNED) {
       return byAddress.get(address);
     }
     return byAddress.computeIfAbsent(
@@ -286,152 +283,6 @@ public final class Endpoints {
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-    }
-  }
-
-  /**
-   * The addresses of the cluster's nodes, as one of them said last. A client may outlive all nodes
-   * that it was configured with. Thread-safe.
-   */
-  public static final class DiscoveredNodes {
-    private final boolean discovery;
-    private volatile List<String> addresses = List.of();
-    private volatile @Nullable Leads leads;
-
-    /** The address that leads in {@code term}, as far as any answer says. */
-    record Leads(String address, long term) {}
-
-    /** Knows no nodes yet. Without {@code discovery} it never will. */
-    public DiscoveredNodes(boolean discovery) {
-      this.discovery = discovery;
-    }
-
-    /** Whether endpoints beyond the configured ones may be used, and the leader is preferred. */
-    boolean discovery() {
-      return discovery;
-    }
-
-    /**
-     * The addresses, {@code host:port} each; empty until a node has named them. The list is a new
-     * object whenever they change.
-     */
-    List<String> addresses() {
-      return addresses;
-    }
-
-    /** The leader; null before the first answer. */
-    @Nullable Leads leads() {
-      return leads;
-    }
-
-    /** Remembers the leader for other {@link Endpoints} that have not heard of it yet. */
-    void leads(String address, long term) {
-      Leads known = leads;
-      if (known == null || term >= known.term) {
-        leads = new Leads(address, term);
-      }
-    }
-
-    /** Remembers the addresses that a node named. Invalid ones are left out. */
-    public void learn(List<String> told) {
-      List<String> usable =
-          told.stream()
-              .filter(HostPort::isEndpoint)
-              .distinct()
-              .limit(Endpoints.MAX_LEARNED)
-              .toList();
-      if (discovery && !usable.isEmpty() && !usable.equals(addresses)) {
-        addresses = usable;
-      }
-    }
-  }
-
-  /** Which endpoint a request prefers. */
-  public enum Route {
-    /** The leader, if it is known: for writes and linearizable reads. */
-    LEADER,
-    /** The endpoint that this client uses anyway. */
-    ANY
-  }
-
-  /** The syntax of {@code host:port}. */
-  public static final class HostPort {
-    private static final int MAX_PORT = 65_535;
-
-    /** Tools of other stores expect this prefix, so people type it here too. */
-    private static final String HTTP = "http://";
-
-    private static final String HTTPS = "https://";
-
-    /** Labels of letters, digits, - and _. With digits alone it would be a wrong IP address. */
-    private static final Pattern NAME =
-        Pattern.compile("(?=.*[A-Za-z_])\\w[\\w-]*+(?:\\.\\w[\\w-]*+)*+\\.?");
-
-    private HostPort() {}
-
-    /** Whether {@code text} is {@code host:port}, with a port from 1 to 65,535. */
-    public static boolean isAddress(String text) {
-      int colon = text.lastIndexOf(':');
-      if (colon < 1 || text.indexOf('/') >= 0 || hasSpace(text)) {
-        return false;
-      }
-      try {
-        int port = Integer.parseInt(text.substring(colon + 1));
-        return port >= 1 && port <= MAX_PORT;
-      } catch (NumberFormatException e) {
-        return false;
-      }
-    }
-
-    private static boolean hasSpace(String text) {
-      for (int i = 0; i < text.length(); i++) {
-        if (Character.isWhitespace(text.charAt(i))) {
-          return true;
-        }
-      }
-      return false;
-    }
-
-    /** Whether {@code text} is an address whose host is an IP address or may be a name. */
-    static boolean isEndpoint(String text) {
-      return isAddress(text)
-          && (fitsIntoUri(text)
-              || NAME.matcher(text.substring(0, text.lastIndexOf(':'))).matches());
-    }
-
-    /** Whether gRPC's own resolver accepts {@code address}, which {@link #isAddress} accepts. */
-    static boolean fitsIntoUri(String address) {
-      int colon = address.lastIndexOf(':');
-      int port = Integer.parseInt(address.substring(colon + 1));
-      try {
-        return new URI(null, null, address.substring(0, colon), port, null, null, null).getHost()
-            != null;
-      } catch (URISyntaxException noHost) {
-        return false;
-      }
-    }
-
-    /**
-     * Reads an endpoint as people write it, with spaces around it or as a URL.
-     *
-     * @return {@code host:port}
-     * @throws IllegalArgumentException if it is not an endpoint
-     */
-    public static String endpoint(String written) {
-      String text = written.strip();
-      if (text.regionMatches(true, 0, HTTP, 0, HTTP.length())) {
-        text = text.substring(HTTP.length());
-        text = text.endsWith("/") ? text.substring(0, text.length() - 1) : text;
-      }
-      if (!isEndpoint(text)) {
-        boolean tls = text.regionMatches(true, 0, HTTPS, 0, HTTPS.length());
-        String why =
-            tls
-                ? "; write host:port alone, and give the client the cluster's authority for TLS"
-                : isAddress(text) ? "; that is no host's name" : "";
-        throw new IllegalArgumentException("endpoint is not host:port: '" + written + "'" + why);
-      }
-      return text;
     }
   }
 }

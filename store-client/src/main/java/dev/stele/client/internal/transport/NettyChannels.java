@@ -3,9 +3,6 @@ package dev.stele.client.internal.transport;
 
 import dev.stele.client.internal.concurrent.Part;
 import dev.stele.client.internal.transport.CallPipeline.TransportThread;
-import dev.stele.client.internal.transport.EndpointConnection.BoundChannel;
-import dev.stele.client.internal.transport.EndpointConnection.ChannelFactory;
-import dev.stele.client.internal.transport.Endpoints.HostPort;
 import dev.stele.tls.TlsContext;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;

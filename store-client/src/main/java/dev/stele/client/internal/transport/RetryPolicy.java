@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.transport;
 
-import dev.stele.client.RetryBudget;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.TlsException;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.transport.Endpoints.Route;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -151,70 +149,5 @@ public final class RetryPolicy {
     return refusal instanceof LimitExceededException limit
         ? limit.retryAfter().map(Duration::toNanos).orElse(0L)
         : 0;
-  }
-
-  /**
-   * Exponential back-off with full jitter (M. Brooker, "Exponential Backoff And Jitter", 2015): a
-   * random part of a ceiling that doubles each time.
-   */
-  public static final class Backoff {
-    /** The first ceiling. */
-    public static final long BASE_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
-
-    /** The last ceiling: a new leader is found within a second of its election. */
-    public static final long CAP_NANOS = TimeUnit.MILLISECONDS.toNanos(800);
-
-    /** The shortest delay. */
-    public static final long FLOOR_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
-
-    private static final int MAX_DOUBLINGS = 5;
-
-    private Backoff() {}
-
-    /**
-     * How long to wait.
-     *
-     * @param backoffs how many there were before this one
-     * @param random uniform in [0, 1)
-     */
-    public static long delayNanos(int backoffs, double random) {
-      long ceiling = Math.min(CAP_NANOS, BASE_NANOS << Math.min(backoffs, MAX_DOUBLINGS));
-      return Math.max(FLOOR_NANOS, (long) (ceiling * random));
-    }
-  }
-
-  /**
-   * The retries that all requests of a client share. Thread-safe. It takes a lock, since only
-   * requests that failed come here.
-   */
-  public static final class TokenBucket {
-    private final double capacity;
-    private final double perNano;
-    private double tokens;
-    private long filledAtNanos;
-
-    public TokenBucket(RetryBudget budget, long nowNanos) {
-      this.capacity = budget.burst();
-      this.perNano = (double) budget.perSecond() / TimeUnit.SECONDS.toNanos(1);
-      this.tokens = capacity;
-      this.filledAtNanos = nowNanos;
-    }
-
-    /** Whether an empty bucket will have a token again. */
-    public boolean refills() {
-      return capacity >= 1 && perNano > 0;
-    }
-
-    /** Takes a token, if there is one. */
-    public synchronized boolean take(long nowNanos) {
-      long passed = Math.max(0, nowNanos - filledAtNanos);
-      tokens = Math.min(capacity, tokens + passed * perNano);
-      filledAtNanos += passed;
-      if (tokens < 1) {
-        return false;
-      }
-      tokens -= 1;
-      return true;
-    }
   }
 }

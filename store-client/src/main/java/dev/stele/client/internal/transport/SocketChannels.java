@@ -2,8 +2,6 @@
 package dev.stele.client.internal.transport;
 
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.transport.EndpointConnection.BoundChannel;
-import dev.stele.client.internal.transport.EndpointConnection.ChannelFactory;
 import dev.stele.tls.TlsContext;
 import io.grpc.CallOptions;
 import io.grpc.Channel;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.transport;
 
-import dev.stele.client.internal.transport.EndpointConnection.BoundChannel;
-import dev.stele.client.internal.transport.EndpointConnection.ChannelFactory;
 import dev.stele.proto.v1.AnswerBatch;
 import dev.stele.proto.v1.CallBatch;
 import dev.stele.proto.v1.PipelineGrpc;

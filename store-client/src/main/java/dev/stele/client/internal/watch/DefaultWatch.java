@@ -2,16 +2,14 @@
 package dev.stele.client.internal.watch;
 
 import dev.stele.client.Watch;
-import dev.stele.client.WatchBatch;
-import dev.stele.client.WatchInitial;
 import dev.stele.client.WatchListener;
-import dev.stele.client.WatchProgress;
 import dev.stele.client.WatchState;
 import dev.stele.client.WatchStatus;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.SerialExecutor;
 import dev.stele.client.internal.log.Log;
+import dev.stele.client.internal.watch.EventSequence.Delivery;
 import dev.stele.client.internal.watch.Subscription.FreshnessListener;
 import dev.stele.proto.v1.ReportApplied;
 import java.util.ArrayList;
@@ -187,56 +185,6 @@ final class DefaultWatch implements Watch {
   @Override
   public void close() {
     connection.execute(watch::closeNow);
-  }
-
-  /** Something that the listener is given. */
-  sealed interface Delivery {
-    /** Gives it to the listener. */
-    void to(WatchListener listener);
-
-    /**
-     * The listener has now been given everything up to this revision; 0 if that is not true yet.
-     */
-    long through();
-
-    /** A page of the first facts. */
-    record Page(WatchInitial page) implements Delivery {
-      @Override
-      public void to(WatchListener listener) {
-        listener.onInitial(page);
-      }
-
-      @Override
-      public long through() {
-        return page.last() ? page.revision() : 0;
-      }
-    }
-
-    /** The events of a revision, or a part of them. */
-    record Batch(WatchBatch batch) implements Delivery {
-      @Override
-      public void to(WatchListener listener) {
-        listener.onBatch(batch);
-      }
-
-      @Override
-      public long through() {
-        return batch.partial() ? batch.revision() - 1 : batch.revision();
-      }
-    }
-
-    /** A progress mark. */
-    record Mark(WatchProgress mark) implements Delivery {
-      @Override
-      public void to(WatchListener listener) {
-        listener.onProgress(mark);
-      }
-
-      @Override
-      public long through() {
-        return mark.revision();
-      }
-    }
   }
 
   /**

@@ -8,11 +8,11 @@ import dev.stele.client.Keys;
 import dev.stele.client.WatchBatch;
 import dev.stele.client.WatchEvent;
 import dev.stele.client.WatchInitial;
+import dev.stele.client.WatchListener;
 import dev.stele.client.WatchProgress;
 import dev.stele.client.error.CorruptException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.internal.codec.Responses;
-import dev.stele.client.internal.watch.DefaultWatch.Delivery;
 import dev.stele.client.internal.watch.WatchSpec.Start;
 import dev.stele.proto.v1.InitialFacts;
 import dev.stele.proto.v1.WatchEvents;
@@ -253,5 +253,55 @@ final class EventSequence {
   private static CorruptException broken(String what) {
     return new CorruptException(
         Reason.CORRUPT, "the watch breaks its promise: " + what, null, null);
+  }
+
+  /** Something that the listener is given. */
+  sealed interface Delivery {
+    /** Gives it to the listener. */
+    void to(WatchListener listener);
+
+    /**
+     * The listener has now been given everything up to this revision; 0 if that is not true yet.
+     */
+    long through();
+
+    /** A page of the first facts. */
+    record Page(WatchInitial page) implements Delivery {
+      @Override
+      public void to(WatchListener listener) {
+        listener.onInitial(page);
+      }
+
+      @Override
+      public long through() {
+        return page.last() ? page.revision() : 0;
+      }
+    }
+
+    /** The events of a revision, or a part of them. */
+    record Batch(WatchBatch batch) implements Delivery {
+      @Override
+      public void to(WatchListener listener) {
+        listener.onBatch(batch);
+      }
+
+      @Override
+      public long through() {
+        return batch.partial() ? batch.revision() - 1 : batch.revision();
+      }
+    }
+
+    /** A progress mark. */
+    record Mark(WatchProgress mark) implements Delivery {
+      @Override
+      public void to(WatchListener listener) {
+        listener.onProgress(mark);
+      }
+
+      @Override
+      public long through() {
+        return mark.revision();
+      }
+    }
   }
 }

@@ -16,7 +16,6 @@ import dev.stele.client.internal.transport.Endpoints;
 import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.transport.RetryPolicy;
 import dev.stele.client.internal.transport.RetryPolicy.Rules;
-import dev.stele.client.internal.watch.WatchSpec.DefaultWatchBuilder;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -29,8 +28,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The watches of a client. Thread-safe. Connects at the first watch. */
 public final class Watches implements AutoCloseable {
-  /** How many watches a client can have. A node carries as many on one stream. */
-  public static final int MAX_WATCHES = 10_000;
 
   /** How often a progress mark comes unless a watch sets another interval. */
   public static final Duration DEFAULT_PROGRESS = Duration.ofSeconds(10);
@@ -128,14 +125,14 @@ public final class Watches implements AutoCloseable {
     Subscription watch =
         new Subscription(
             connection, spec, listener, incarnations, executor, count::decrementAndGet);
-    boolean tooMany = count.incrementAndGet() > MAX_WATCHES;
+    boolean tooMany = count.incrementAndGet() > ListenerExecutor.MAX_WATCHES;
     connection.execute(
         () -> {
           if (tooMany) {
             watch.fail(
                 new LimitExceededException(
                     Reason.LIMIT_REACHED,
-                    "more than " + MAX_WATCHES + " watches of one client",
+                    "more than " + ListenerExecutor.MAX_WATCHES + " watches of one client",
                     null,
                     null));
           } else {

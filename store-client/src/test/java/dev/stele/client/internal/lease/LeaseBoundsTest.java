@@ -10,11 +10,10 @@ import dev.stele.client.Leases;
 import dev.stele.client.error.LimitExceededException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.internal.concurrent.Scheduler;
-import dev.stele.client.internal.lease.DefaultLeases.TaskThreads;
 import dev.stele.client.internal.transport.CallPipeline.TransportThread;
-import dev.stele.client.internal.transport.EndpointConnection.ChannelFactory;
+import dev.stele.client.internal.transport.ChannelFactory;
+import dev.stele.client.internal.transport.DiscoveredNodes;
 import dev.stele.client.internal.transport.Endpoints;
-import dev.stele.client.internal.transport.Endpoints.DiscoveredNodes;
 import dev.stele.client.internal.transport.EpochTracker;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import java.util.List;
@@ -35,7 +34,7 @@ final class LeaseBoundsTest {
   private Endpoints nobody() {
     ChannelFactory nowhere =
         endpoint ->
-            new dev.stele.client.internal.transport.EndpointConnection.BoundChannel(
+            new dev.stele.client.internal.transport.BoundChannel(
                 InProcessChannelBuilder.forName(endpoint).directExecutor().build(), untimed);
     return new Endpoints(List.of("nobody:1"), new DiscoveredNodes(false), nowhere, untimed);
   }

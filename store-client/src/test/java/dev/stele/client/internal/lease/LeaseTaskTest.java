@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.stele.client.LeaseLoss;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.internal.lease.DefaultLeaseHandle.LeaseTask;
-import dev.stele.client.internal.lease.DefaultLeases.TaskThreads;
 import dev.stele.client.internal.transport.EpochTracker;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -4,7 +4,6 @@ package dev.stele.client.internal.lease;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.client.LeaseRef;
-import dev.stele.client.internal.lease.DefaultLeases.TaskThreads;
 import dev.stele.client.internal.lease.LeaseRenewer.TimerQueue;
 import dev.stele.client.internal.transport.EpochTracker;
 import org.junit.jupiter.api.Test;

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import dev.stele.client.WatchBatch;
 import dev.stele.client.error.CorruptException;
-import dev.stele.client.internal.watch.DefaultWatch.Delivery;
+import dev.stele.client.internal.watch.EventSequence.Delivery;
 import dev.stele.client.internal.watch.WatchSpec.Start;
 import dev.stele.proto.v1.Fact;
 import dev.stele.proto.v1.InitialFacts;

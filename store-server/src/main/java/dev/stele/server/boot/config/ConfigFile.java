@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot.config;
 
-import dev.stele.server.boot.config.ConfigLoader.Assigned;
 import dev.stele.server.port.NodeAddress;
 import java.io.IOException;
 import java.io.StringReader;
@@ -122,7 +121,7 @@ final class ConfigFile {
       } else if (section.isEmpty() && value instanceof MappingNode deeper) {
         section(key, deeper);
       } else if (!(section.isEmpty() && Settings.SECTIONS.containsKey(key) && isEmpty(value))) {
-        problems.add(ConfigLoader.unknownKey(key, where(entry.getKeyNode())));
+        problems.add(SpellingHint.unknownKey(key, where(entry.getKeyNode())));
       }
     }
   }
@@ -273,4 +272,7 @@ final class ConfigFile {
       text.append(line).append('\n');
     }
   }
+
+  /** A text that a source gave to a key. */
+  record Assigned(String text, String origin) {}
 }

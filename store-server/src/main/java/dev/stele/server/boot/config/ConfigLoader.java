@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot.config;
 
-import dev.stele.server.boot.config.Setting.BadValue;
+import dev.stele.server.boot.config.ConfigFile.Assigned;
 import dev.stele.server.core.kind.KindPolicy;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -16,7 +16,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /** Reads all sources, checks all keys, and reports everything that is wrong at once. */
 public final class ConfigLoader {
@@ -39,9 +38,6 @@ public final class ConfigLoader {
   private final Map<String, Assigned> assigned = new HashMap<>();
 
   private ConfigLoader() {}
-
-  /** A text that a source gave to a key. */
-  record Assigned(String text, String origin) {}
 
   /**
    * The configuration that {@code sources} make.
@@ -103,16 +99,10 @@ public final class ConfigLoader {
     }
     String key = keyValue.substring(0, equals).strip();
     if (Settings.names().noneMatch(key::equals)) {
-      problems.add(unknownKey(key, "--set"));
+      problems.add(SpellingHint.unknownKey(key, "--set"));
       return;
     }
     assigned.put(key, new Assigned(keyValue.substring(equals + 1).strip(), "--set"));
-  }
-
-  static ConfigProblem unknownKey(String key, String origin) {
-    String near = SpellingHint.of(key, Settings.names()).orElseThrow().candidate();
-    return new ConfigProblem(
-        List.of(key), "(" + origin + ") is an unknown key; did you mean " + near + "?");
   }
 
   private LoadedConfig finish(Optional<Path> file) {
@@ -185,76 +175,6 @@ public final class ConfigLoader {
           .filter(problem -> problem.keys().stream().noneMatch(faulty::contains))
           .forEach(problems::add);
       return Optional.empty();
-    }
-  }
-
-  /**
-   * Where values come from; each one wins over those before it, and over the defaults.
-   *
-   * @param file YAML, when there is one
-   * @param environment variables by name
-   * @param overrides {@code key=value}; the last one of a key wins
-   */
-  public record ConfigSources(
-      Optional<Path> file, Map<String, String> environment, List<String> overrides) {
-    public ConfigSources {
-      environment = Map.copyOf(environment);
-      overrides = List.copyOf(overrides);
-    }
-
-    /** The defaults alone. */
-    public static ConfigSources none() {
-      return new ConfigSources(Optional.empty(), Map.of(), List.of());
-    }
-
-    public ConfigSources withFile(Path yaml) {
-      return new ConfigSources(Optional.of(yaml), environment, overrides);
-    }
-
-    /** Takes the {@code STELE_} variables of {@code variables}. */
-    public ConfigSources withEnvironment(Map<String, String> variables) {
-      return new ConfigSources(file, variables, overrides);
-    }
-
-    public ConfigSources withOverrides(List<String> keyValues) {
-      return new ConfigSources(file, environment, keyValues);
-    }
-
-    @Override
-    public String toString() {
-      return "ConfigSources[file=" + file + "]";
-    }
-  }
-
-  /**
-   * A configuration, and how it came about.
-   *
-   * @param values every key, in the table's order
-   * @param warnings about settings that are allowed but risky
-   */
-  public record LoadedConfig(StoreConfig config, List<Effective> values, List<String> warnings) {
-    public LoadedConfig {
-      values = List.copyOf(values);
-      warnings = List.copyOf(warnings);
-    }
-
-    /**
-     * A key's value and where it is from.
-     *
-     * @param value its text; secrets are masked
-     * @param origin {@code default}, {@code FILE line N}, {@code environment VARIABLE} or {@code
-     *     --set}
-     */
-    public record Effective(String key, String value, String origin) {}
-
-    /** A line a key, for people: {@code key = value (origin)}. */
-    public String print() {
-      StringBuilder text = new StringBuilder();
-      for (Effective value : values) {
-        text.append(value.key()).append(" = ").append(value.value());
-        text.append("  (").append(value.origin()).append(")\n");
-      }
-      return text.toString();
     }
   }
 
@@ -337,44 +257,5 @@ public final class ConfigLoader {
 
   private static String beside(Path file, String path) {
     return path.isEmpty() ? path : file.resolveSibling(path).toString();
-  }
-
-  /** Finds what somebody probably meant. */
-  static final class SpellingHint {
-    private SpellingHint() {}
-
-    /** A candidate and its distance from what was written. */
-    record Match(String candidate, int distance) {}
-
-    /** The candidate that the fewest edits lead to; the first one of equals. */
-    static Optional<Match> of(String written, Stream<String> candidates) {
-      return candidates
-          .map(candidate -> new Match(candidate, distance(written, candidate)))
-          .reduce((best, next) -> next.distance() < best.distance() ? next : best);
-    }
-
-    /**
-     * Inserted, deleted and replaced characters (Levenshtein; two rows, Wagner and Fischer 1974).
-     */
-    static int distance(String from, String to) {
-      int[] previous = new int[to.length() + 1];
-      int[] current = new int[to.length() + 1];
-      for (int column = 0; column <= to.length(); column++) {
-        previous[column] = column;
-      }
-      for (int row = 1; row <= from.length(); row++) {
-        current[0] = row;
-        for (int column = 1; column <= to.length(); column++) {
-          int replaced =
-              previous[column - 1] + (from.charAt(row - 1) == to.charAt(column - 1) ? 0 : 1);
-          int oneMore = Math.min(previous[column], current[column - 1]) + 1;
-          current[column] = Math.min(replaced, oneMore);
-        }
-        int[] swap = previous;
-        previous = current;
-        current = swap;
-      }
-      return previous[to.length()];
-    }
   }
 }

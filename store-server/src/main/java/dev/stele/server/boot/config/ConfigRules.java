@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot.config;
 
-import dev.stele.server.boot.config.ConfigLoader.SpellingHint;
 import dev.stele.server.boot.config.Setting.Quantities;
 import dev.stele.server.common.NodeTls.Mode;
-import dev.stele.server.core.model.Limits.FeatureLevels;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.port.NodeAddress;
 import java.util.ArrayList;
 import java.util.HashSet;

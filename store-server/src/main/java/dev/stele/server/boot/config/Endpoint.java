@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot.config;
 
-import dev.stele.server.boot.config.Setting.BadValue;
-
 /**
  * Where something listens or is reached.
  *

@@ -3,14 +3,12 @@ package dev.stele.server.boot.config;
 
 import dev.stele.server.admission.JsonSchemaValidator;
 import dev.stele.server.admission.JsonSchemaValidator.BadJsonException;
-import dev.stele.server.boot.config.ConfigLoader.SpellingHint;
-import dev.stele.server.boot.config.Setting.BadValue;
 import dev.stele.server.boot.config.Setting.Quantities;
+import dev.stele.server.core.kind.BodyType;
 import dev.stele.server.core.kind.KindPolicy;
-import dev.stele.server.core.kind.KindPolicy.BodyType;
-import dev.stele.server.core.kind.KindPolicy.KindPolicyCodec;
-import dev.stele.server.core.kind.KindPolicy.LeaseLoss;
-import dev.stele.server.core.kind.KindPolicy.WriteBudget;
+import dev.stele.server.core.kind.KindPolicyCodec;
+import dev.stele.server.core.kind.LeaseLoss;
+import dev.stele.server.core.kind.WriteBudget;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Limits;
 import java.io.IOException;

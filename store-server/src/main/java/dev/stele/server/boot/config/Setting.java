@@ -410,13 +410,4 @@ public final class Setting<T> {
       }
     }
   }
-
-  /** A text that is no value of its type. The message says what would be right. */
-  static final class BadValue extends Exception {
-    private static final long serialVersionUID = 1L;
-
-    BadValue(String whatWouldBeRight) {
-      super(whatWouldBeRight);
-    }
-  }
 }

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot.config;
 
-import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.kind.KindPolicy;
 import dev.stele.server.core.model.Limits;
-import dev.stele.server.maintenance.AutoCompactor.CompactionPolicy;
+import dev.stele.server.maintenance.CompactionPolicy;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.storage.StorageSettings.Compression;
 import dev.stele.tls.TlsFiles;

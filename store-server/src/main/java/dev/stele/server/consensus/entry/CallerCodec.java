@@ -8,8 +8,6 @@ import static com.google.protobuf.WireFormat.WIRETYPE_VARINT;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
-import dev.stele.server.consensus.entry.EntryCodec.CorruptEntryException;
-import dev.stele.server.consensus.entry.EntryCodec.DecodedEntry;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Principal.Kind;
 import dev.stele.server.core.command.CallerCommand;

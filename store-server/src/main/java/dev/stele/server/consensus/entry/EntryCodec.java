@@ -34,18 +34,16 @@ import dev.stele.server.core.command.Txn;
 import dev.stele.server.core.command.Txn.Compare;
 import dev.stele.server.core.command.Txn.Operation;
 import dev.stele.server.core.kind.KindPolicy;
-import dev.stele.server.core.kind.KindPolicy.KindPolicyCodec;
-import dev.stele.server.core.kind.MemberRecord.MemberCodec;
-import dev.stele.server.core.kind.Session.SessionId;
+import dev.stele.server.core.kind.KindPolicyCodec;
+import dev.stele.server.core.kind.MemberCodec;
+import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Stamp;
-import dev.stele.server.core.model.StoreMeta;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -170,38 +168,6 @@ public final class EntryCodec {
   private static Stamp stamp(dev.stele.proto.log.v1.Stamp message) {
     CommandCodec.known(message, "a field of the stamp");
     return new Stamp(message.getTerm(), message.getStoreTimeMillis(), message.getWallClockMillis());
-  }
-
-  /** What a log entry says. */
-  public record DecodedEntry(Stamp stamp, List<Command> commands) {
-    public DecodedEntry {
-      commands = List.copyOf(commands);
-    }
-  }
-
-  /** The bytes are no log entry of any release: damaged on the way, or never one. */
-  public static final class CorruptEntryException extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-
-    CorruptEntryException(String what, Throwable cause) {
-      super("the log entry is damaged: " + what, cause);
-    }
-
-    CorruptEntryException(String what) {
-      super("the log entry is damaged: " + what);
-    }
-  }
-
-  /**
-   * An entry has something that this release does not know. The node must not guess what it means,
-   * so it stops. It can continue once it runs the newer release.
-   */
-  public static final class NewerEntryException extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-
-    NewerEntryException(String what) {
-      super("the log entry comes from a newer release, which this node needs to go on: " + what);
-    }
   }
 
   /**
@@ -417,36 +383,6 @@ public final class EntryCodec {
 
     private static int field(Bytes bytes) {
       return DELIMITED + bytes.length();
-    }
-  }
-
-  /**
-   * The store follows the rules of a feature level that this node does not support. The node must
-   * not decide any command: its state would differ from the others'.
-   */
-  public static final class UnsupportedLevelException extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-
-    private UnsupportedLevelException(int level, int known) {
-      super(
-          String.format(
-                  Locale.ROOT,
-                  "the cluster runs by feature level %d, and this node knows levels up to %d.",
-                  level,
-                  known)
-              + " Run the version that the other nodes run: a raised level never goes down again");
-    }
-
-    /**
-     * Checks that this node supports the store's feature level.
-     *
-     * @param known the highest level that this node supports
-     * @throws UnsupportedLevelException if it does not
-     */
-    public static void check(StoreMeta meta, int known) {
-      if (meta.featureLevel() > known) {
-        throw new UnsupportedLevelException(meta.featureLevel(), known);
-      }
     }
   }
 }

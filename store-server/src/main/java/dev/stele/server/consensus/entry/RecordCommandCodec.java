@@ -7,8 +7,6 @@ import static dev.stele.server.consensus.entry.CommandCodec.known;
 import static dev.stele.server.consensus.entry.CommandCodec.lease;
 
 import com.google.protobuf.ByteString;
-import dev.stele.server.consensus.entry.EntryCodec.CorruptEntryException;
-import dev.stele.server.consensus.entry.EntryCodec.NewerEntryException;
 import dev.stele.server.core.command.ClaimCommands.DrainClaim;
 import dev.stele.server.core.command.ClaimCommands.EndDrain;
 import dev.stele.server.core.command.ClaimCommands.NextClaim;
@@ -23,8 +21,8 @@ import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
 import dev.stele.server.core.command.MemberCommands.DeregisterMember;
 import dev.stele.server.core.command.MemberCommands.RegisterMember;
 import dev.stele.server.core.command.MemberCommands.UpdateMember;
+import dev.stele.server.core.kind.MemberCodec;
 import dev.stele.server.core.kind.MemberRecord;
-import dev.stele.server.core.kind.MemberRecord.MemberCodec;
 import dev.stele.server.core.model.MalformedException;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,10 +2,9 @@
 package dev.stele.server.consensus.propose;
 
 import dev.stele.server.consensus.entry.EntryCodec;
-import dev.stele.server.consensus.propose.Proposer.ProposedEntry;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.Deferred;
-import dev.stele.server.core.command.Command.Result;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.command.Weight;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;

@@ -3,8 +3,8 @@ package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.Checkpoints.Checkpoint;
-import dev.stele.server.port.Checkpoints.Manifest;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Manifest;
 import dev.stele.server.port.Ticker;
 import java.io.IOException;
 import java.io.UncheckedIOException;

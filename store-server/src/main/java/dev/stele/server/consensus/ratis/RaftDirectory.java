@@ -3,7 +3,7 @@ package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.port.LogPosition;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -17,11 +17,6 @@ import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.apache.ratis.server.RaftServerConfigKeys.Log.CorruptionPolicy;
-import org.apache.ratis.server.storage.RaftStorage;
-import org.apache.ratis.server.storage.RaftStorageMetadata;
-import org.apache.ratis.server.storage.StorageImplUtils;
-import org.apache.ratis.util.SizeInBytes;
 
 /**
  * Tells which Raft group a node belongs to. Nodes of different groups neither vote for each other
@@ -60,7 +55,7 @@ public final class RaftDirectory {
       // A damaged file would name a group that no other node belongs to.
       return UUID.fromString(noted).toString();
     } catch (NoSuchFileException byName) {
-      return RatisNode.groupId(settings.clusterName());
+      return groupId(settings.clusterName());
     } catch (IllegalArgumentException e) {
       throw new IOException(settings.raftDirectory().resolve(FILE) + " names no Raft group", e);
     }
@@ -161,32 +156,8 @@ public final class RaftDirectory {
     }
   }
 
-  /** What Raft finds at a node whose state was restored: an empty log, and where it begins. */
-  public static final class RestoredLog {
-    private RestoredLog() {}
-
-    /**
-     * Creates these files, as if the node had copied another one's state and had no log yet. Blocks
-     * on the disk.
-     *
-     * @param raft folder for all of Ratis's files; it is created
-     * @param group see {@link RaftDirectory#restored}
-     * @param position the last entry that the state includes. The node begins in that entry's term,
-     *     so that the first leader has a later one
-     */
-    public static void create(Path raft, String group, LogPosition position) throws IOException {
-      Files.createDirectories(raft);
-      try (RaftStorage storage =
-          StorageImplUtils.newRaftStorage(
-              raft.resolve(group).toFile(),
-              SizeInBytes.valueOf(0),
-              RaftStorage.StartupOption.RECOVER,
-              CorruptionPolicy.EXCEPTION)) {
-        storage.initialize();
-        storage.getMetadataFile().persist(RaftStorageMetadata.valueOf(position.term(), null));
-      }
-      Installed.write(raft, position, Bytes.EMPTY);
-      RaftDirectory.note(raft, group);
-    }
+  /** The id of the Raft group of the cluster with this name, if it was never restored. */
+  public static String groupId(String clusterName) {
+    return UUID.nameUUIDFromBytes(clusterName.getBytes(StandardCharsets.UTF_8)).toString();
   }
 }

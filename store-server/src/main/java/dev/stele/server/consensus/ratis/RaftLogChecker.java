@@ -324,32 +324,4 @@ public final class RaftLogChecker {
           "it ends with entry " + last + ", and the store has applied entry " + durable.index());
     }
   }
-
-  /**
-   * The Raft log may lack something that this node has acknowledged. The message says where, and
-   * what to do. Nothing was changed. The node does not start, because with such a log it could help
-   * to elect a leader that lacks acknowledged writes.
-   */
-  public static final class DamagedLogException extends IOException {
-    private static final long serialVersionUID = 1L;
-
-    private static final String ADVICE =
-        ". A node must not go on with less than it acknowledged. Put its data back as they were at"
-            + " its last stop, or remove them and let the node join under a new node.id.";
-
-    private DamagedLogException(String message) {
-      super(message + ADVICE);
-    }
-
-    /** The bytes at {@code offset} of {@code file} are not what was written. */
-    static DamagedLogException at(Path file, long offset, String problem) {
-      return new DamagedLogException(
-          "the Raft log is damaged in " + file + " at offset " + offset + ": " + problem);
-    }
-
-    /** Each file of {@code directory} is whole, but they don't fit together, or to the store. */
-    static DamagedLogException in(Path directory, String problem) {
-      return new DamagedLogException("the Raft log in " + directory + " is not whole: " + problem);
-    }
-  }
 }

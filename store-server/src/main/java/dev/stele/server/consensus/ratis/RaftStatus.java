@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView;
+import dev.stele.server.consensus.readindex.RaftView;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Ticker;
 import java.util.Collection;

@@ -2,20 +2,18 @@
 package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.common.DurableFiles;
-import dev.stele.server.consensus.propose.Proposer.EntryLog;
-import dev.stele.server.consensus.propose.Proposer.ProposedEntry;
+import dev.stele.server.consensus.propose.EntryLog;
+import dev.stele.server.consensus.propose.ProposedEntry;
 import dev.stele.server.consensus.ratis.LogPurger.CopyHolds;
 import dev.stele.server.consensus.ratis.RaftDirectory.Installed;
-import dev.stele.server.consensus.ratis.RaftLogChecker.DamagedLogException;
 import dev.stele.server.consensus.ratis.RaftStatus.LeaderLog;
 import dev.stele.server.consensus.ratis.RaftStatus.StateAge;
-import dev.stele.server.consensus.ratis.SnapshotInstallHandler.InstallRequest;
 import dev.stele.server.consensus.ratis.StoreStateMachine.BatchMessage;
 import dev.stele.server.consensus.ratis.transport.LearnerVotes;
 import dev.stele.server.consensus.ratis.transport.TransportSettings;
 import dev.stele.server.consensus.ratis.transport.TransportType;
-import dev.stele.server.consensus.readindex.AppliedIndex.StateHashes.AfterCommit;
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView;
+import dev.stele.server.consensus.readindex.RaftView;
+import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.Checkpoints;
@@ -33,7 +31,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -185,11 +182,6 @@ public final class RatisNode implements EntryLog {
     Thread.UncaughtExceptionHandler before = Thread.getDefaultUncaughtExceptionHandler();
     ExitUtils.disableSystemExit();
     Thread.setDefaultUncaughtExceptionHandler(before);
-  }
-
-  /** The id of the Raft group of the cluster with this name, if it was never restored. */
-  public static String groupId(String clusterName) {
-    return UUID.nameUUIDFromBytes(clusterName.getBytes(StandardCharsets.UTF_8)).toString();
   }
 
   private RaftServer build(Hooks hooks, TransportSettings transport) throws IOException {

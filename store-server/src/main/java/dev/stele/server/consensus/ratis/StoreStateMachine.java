@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.consensus.entry.DecodedEntry;
 import dev.stele.server.consensus.entry.EntryCodec;
-import dev.stele.server.consensus.entry.EntryCodec.DecodedEntry;
-import dev.stele.server.consensus.entry.EntryCodec.UnsupportedLevelException;
-import dev.stele.server.consensus.propose.Proposer.ProposedEntry;
-import dev.stele.server.consensus.readindex.AppliedIndex.StateHashes.AfterCommit;
+import dev.stele.server.consensus.entry.UnsupportedLevelException;
+import dev.stele.server.consensus.propose.ProposedEntry;
+import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
-import dev.stele.server.core.command.Command.Result;
+import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.command.EntryRun;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.FaultPolicy;

@@ -2,7 +2,6 @@
 package dev.stele.server.consensus.ratis;
 
 import dev.stele.server.common.DurableFiles;
-import dev.stele.server.consensus.ratis.RaftLogChecker.DamagedLogException;
 import dev.stele.server.port.LogPosition;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

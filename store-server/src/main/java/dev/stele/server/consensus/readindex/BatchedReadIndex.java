@@ -2,10 +2,7 @@
 package dev.stele.server.consensus.readindex;
 
 import dev.stele.server.common.DeadlineSweeper;
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.port.Leadership.Confirmer;
-import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerQueries.ConfirmedIndex;
 import dev.stele.server.port.PeerQueries.IndexAnswer;
 import dev.stele.server.port.PeerQueries.NotConfirmed;
@@ -16,7 +13,6 @@ import dev.stele.server.port.Ticker;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiFunction;
 
 /**
  * Confirms linearizable reads at any node. All reads that wait share one question to the leader,
@@ -179,81 +175,5 @@ public final class BatchedReadIndex implements ReadIndex {
      * @param deadlineNanos on the node's ticker
      */
     CompletableFuture<IndexAnswer> confirmedIndex(String leader, long deadlineNanos);
-  }
-
-  /** Confirms this node's leadership by the rounds that confirm reads. Any thread. */
-  public static final class LeaderConfirmations implements Confirmer {
-    private final LeadershipConfirmer rounds;
-    private final AppliedIndex applied;
-
-    public LeaderConfirmations(LeadershipConfirmer rounds, AppliedIndex applied) {
-      this.rounds = rounds;
-      this.applied = applied;
-    }
-
-    @Override
-    public CompletableFuture<Confirmation> confirm(long deadlineNanos) {
-      return rounds
-          .confirm(deadlineNanos)
-          .thenCompose(answer -> onceApplied(answer, deadlineNanos));
-    }
-
-    private CompletableFuture<Confirmation> onceApplied(IndexAnswer answer, long deadlineNanos) {
-      if (answer instanceof ConfirmedIndex confirmed) {
-        return applied
-            .awaitIndex(confirmed.index(), deadlineNanos)
-            .thenApply(admission -> confirmation(confirmed.term(), admission));
-      }
-      NotConfirmed why = (NotConfirmed) answer;
-      return CompletableFuture.completedFuture(new Unconfirmed(why.reason(), why.message()));
-    }
-
-    private static Confirmation confirmation(long term, Admission admission) {
-      return admission instanceof Denied denied
-          ? new Unconfirmed(denied.reason(), denied.message())
-          : new Leads(term);
-    }
-  }
-
-  /** What this node answers its peers. Any thread. */
-  public static final class RaftPeerAnswers implements PeerQueries {
-    private final String groupId;
-    private final RaftView raft;
-    private final LeadershipConfirmer rounds;
-    private final BiFunction<Long, Long, CompletableFuture<HashAnswer>> stateHash;
-
-    /**
-     * @param stateHash of an index, by a deadline
-     */
-    public RaftPeerAnswers(
-        String groupId,
-        RaftView raft,
-        LeadershipConfirmer rounds,
-        BiFunction<Long, Long, CompletableFuture<HashAnswer>> stateHash) {
-      this.stateHash = stateHash;
-      this.groupId = groupId;
-      this.raft = raft;
-      this.rounds = rounds;
-    }
-
-    @Override
-    public String groupId() {
-      return groupId;
-    }
-
-    @Override
-    public long currentTerm() {
-      return raft.term();
-    }
-
-    @Override
-    public CompletableFuture<IndexAnswer> confirmedIndex(long deadlineNanos) {
-      return rounds.confirm(deadlineNanos);
-    }
-
-    @Override
-    public CompletableFuture<HashAnswer> stateHash(long index, long deadlineNanos) {
-      return stateHash.apply(index, deadlineNanos);
-    }
   }
 }

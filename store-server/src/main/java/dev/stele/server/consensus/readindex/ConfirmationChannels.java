@@ -11,35 +11,22 @@ import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.proto.peer.v1.PeerGrpc.PeerStub;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.readindex.BatchedReadIndex.LeaderQuestions;
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.TermQuestions;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Introduction;
 import dev.stele.server.port.Membership.Nodes;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
-import dev.stele.server.port.PeerIdentity.Introduction;
 import dev.stele.server.port.PeerQueries.ConfirmedIndex;
 import dev.stele.server.port.PeerQueries.IndexAnswer;
 import dev.stele.server.port.PeerQueries.NotConfirmed;
 import dev.stele.server.port.Ticker;
-import dev.stele.tls.TlsContext;
-import io.grpc.CallOptions;
-import io.grpc.Channel;
-import io.grpc.ChannelCredentials;
-import io.grpc.ClientCall;
 import io.grpc.ClientInterceptor;
 import io.grpc.ConnectivityState;
 import io.grpc.Context;
-import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
-import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
-import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
-import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
-import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
 import io.grpc.stub.StreamObserver;
 import java.util.Collection;
 import java.util.HashMap;
@@ -49,8 +36,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Supplier;
-import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -357,68 +342,6 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
             Status.INTERNAL
                 .withDescription("the peer ended the call without an answer")
                 .asException());
-      }
-    }
-  }
-
-  /** Encrypts connections to other nodes. */
-  public static final class PeerCredentials {
-    private PeerCredentials() {}
-
-    /** For one connection to {@code node}, which must then have that node's certificate. */
-    public static ChannelCredentials of(NodeTls tls, NodeAddress node) {
-      return tls.to(node.api())
-          .map(own -> encrypted(own, node.id()))
-          .orElseGet(InsecureChannelCredentials::create);
-    }
-
-    /** With the JDK's TLS: gRPC would prefer BoringSSL, which cannot use Ed25519 keys here. */
-    private static ChannelCredentials encrypted(TlsContext own, String id) {
-      try {
-        SslContextBuilder builder =
-            SslContextBuilder.forClient().keyManager(own.keys()).trustManager(own.node(id));
-        return NettySslContextChannelCredentials.create(
-            GrpcSslContexts.configure(builder, SslProvider.JDK).build());
-      } catch (SSLException e) {
-        throw new IllegalStateException("the JDK has no TLS for gRPC", e);
-      }
-    }
-  }
-
-  /** Proves to other nodes who calls. */
-  public static final class PeerHeaders {
-    private PeerHeaders() {}
-
-    /** Adds headers to each call that prove {@code identity} to the node {@code called}. */
-    public static ClientInterceptor of(PeerIdentity identity, String called) {
-      return new Adding(() -> identity.shownTo(called));
-    }
-
-    /**
-     * Tells nothing about this node, and asks the called one to prove itself if it waits to be
-     * added.
-     */
-    static ClientInterceptor challenge(String challenge) {
-      return new Adding(() -> Map.of(Introduction.CHALLENGE_HEADER, challenge));
-    }
-
-    /** The headers may change while the interceptor is in use. */
-    private record Adding(Supplier<Map<String, String>> shown) implements ClientInterceptor {
-      @Override
-      public <Q, R> ClientCall<Q, R> interceptCall(
-          MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
-        return new SimpleForwardingClientCall<>(next.newCall(method, options)) {
-          @Override
-          public void start(Listener<R> listener, Metadata headers) {
-            shown
-                .get()
-                .forEach(
-                    (name, value) ->
-                        headers.put(
-                            Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
-            super.start(listener, headers);
-          }
-        };
       }
     }
   }

@@ -2,8 +2,8 @@
 package dev.stele.server.consensus.readindex;
 
 import dev.stele.server.common.DeadlineSweeper;
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView.Voters;
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.TermQuestions.TermAnswer;
+import dev.stele.server.consensus.readindex.RaftView.Voters;
+import dev.stele.server.consensus.readindex.TermQuestions.TermAnswer;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.PeerQueries.ConfirmedIndex;
 import dev.stele.server.port.PeerQueries.IndexAnswer;
@@ -13,7 +13,6 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -304,53 +303,6 @@ public final class LeadershipConfirmer {
         count += yes.contains(voter) ? 1 : 0;
       }
       return 2 * count > voters.size();
-    }
-  }
-
-  /** Asks other nodes the question of a confirm round. */
-  @FunctionalInterface
-  public interface TermQuestions {
-    /**
-     * Asks {@code member} for its term; never blocks. The future completes exceptionally when there
-     * is no answer by {@code deadlineNanos} (on the node's ticker), and may never complete at all.
-     *
-     * @param term this node's own, which the other node is hoped to have too
-     */
-    CompletableFuture<TermAnswer> ask(String member, long term, long deadlineNanos);
-
-    /** What a node said of itself. */
-    record TermAnswer(String groupId, String member, long term) {}
-  }
-
-  /**
-   * What a confirm round needs to know of Raft at this node. Every call tells the present; any
-   * thread.
-   */
-  public interface RaftView {
-    /** This node's current term. */
-    long term();
-
-    /** Whether this node leads and has applied an entry of its own term. */
-    boolean leaderReady();
-
-    /** Index of the last entry that this node knows to be committed. */
-    long committedIndex();
-
-    Voters voters();
-
-    /** Id of the node that leads, as far as this node knows. */
-    Optional<String> leader();
-
-    /**
-     * Ids of those whose word counts.
-     *
-     * @param previous of the configuration before, while a change is under way; empty otherwise
-     */
-    record Voters(Set<String> current, Set<String> previous) {
-      public Voters {
-        current = Set.copyOf(current);
-        previous = Set.copyOf(previous);
-      }
     }
   }
 }

@@ -17,6 +17,7 @@ import java.util.Map;
  * body, for instance {@code has in line 2 …}.
  */
 sealed interface AuthRecord {
+
   /**
    * {@code role/R}: what callers with the role {@code R} may do. Each line is a {@link Rule}.
    *

@@ -2,7 +2,6 @@
 package dev.stele.server.core.auth;
 
 import dev.stele.server.core.auth.AuthRecord.Role;
-import dev.stele.server.core.auth.Rights.Access;
 import java.util.List;
 
 /** A role in a form that answers quickly. */

@@ -5,10 +5,10 @@ import static dev.stele.server.core.auth.CompiledRole.BACKUP;
 
 import dev.stele.server.core.auth.AuthRecord.Mode;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
-import dev.stele.server.core.model.Limits.FeatureLevels;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -217,23 +217,6 @@ public final class Rights {
       }
     }
     return farthest;
-  }
-
-  /** What a caller wants to do. Neither right includes the other. */
-  public enum Access {
-    READ("read "),
-    WRITE("write ");
-
-    private final String verb;
-
-    Access(String verb) {
-      this.verb = verb;
-    }
-
-    /** How rules that allow this begin. */
-    public String verb() {
-      return verb;
-    }
   }
 
   /** What happens to a call. */

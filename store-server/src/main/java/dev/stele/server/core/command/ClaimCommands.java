@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
-import dev.stele.server.core.command.Command.Decision;
-import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
 import dev.stele.server.core.command.LeaseCommands.OwnTerm;
 import dev.stele.server.core.command.WriteRules.ClaimRule;
+import dev.stele.server.core.kind.ClaimCodec;
 import dev.stele.server.core.kind.ClaimRecord;
-import dev.stele.server.core.kind.ClaimRecord.ClaimCodec;
-import dev.stele.server.core.kind.LeaseRecord.Leases;
+import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.kind.MemberRecord;
 import dev.stele.server.core.kind.PoolRecord;
 import dev.stele.server.core.model.Bytes;
@@ -18,10 +16,10 @@ import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
-import dev.stele.server.core.view.RecordLookup.Members;
-import dev.stele.server.core.view.RecordLookup.Pools;
+import dev.stele.server.core.view.Members;
+import dev.stele.server.core.view.PoolTally;
+import dev.stele.server.core.view.Pools;
 import dev.stele.server.core.view.View;
-import dev.stele.server.core.view.View.PoolTally;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SortedMap;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
-import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.command.ClaimCommands.DrainClaim;
 import dev.stele.server.core.command.ClaimCommands.EndDrain;
@@ -12,7 +12,6 @@ import dev.stele.server.core.command.ClaimCommands.ReleaseClaim;
 import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
-import dev.stele.server.core.command.Command.Decision;
 import dev.stele.server.core.command.FactCommands.Delete;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
@@ -25,7 +24,7 @@ import dev.stele.server.core.command.MemberCommands.RegisterMember;
 import dev.stele.server.core.command.MemberCommands.UpdateMember;
 import dev.stele.server.core.command.Txn.Compare;
 import dev.stele.server.core.command.Txn.Operation;
-import dev.stele.server.core.kind.LeaseRecord.Leases;
+import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;

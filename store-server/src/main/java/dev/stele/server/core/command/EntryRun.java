@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
-import dev.stele.server.core.command.Command.Decision;
 import dev.stele.server.core.command.Command.Deferred;
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
-import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.EntryProgress;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Limits;
-import dev.stele.server.core.model.Limits.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;

@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
-import dev.stele.server.core.command.Command.Decision;
-import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
+import dev.stele.server.core.kind.ClaimCodec;
 import dev.stele.server.core.kind.ClaimRecord;
-import dev.stele.server.core.kind.ClaimRecord.ClaimCodec;
-import dev.stele.server.core.kind.KindPolicy.LeaseLoss;
+import dev.stele.server.core.kind.LeaseLoss;
 import dev.stele.server.core.kind.LeaseRecord;
-import dev.stele.server.core.kind.LeaseRecord.LeaseRecordCodec;
-import dev.stele.server.core.kind.LeaseRecord.Leases;
+import dev.stele.server.core.kind.LeaseRecordCodec;
 import dev.stele.server.core.kind.LeaseState;
-import dev.stele.server.core.kind.MemberRecord.MemberCodec;
+import dev.stele.server.core.kind.Leases;
+import dev.stele.server.core.kind.MemberCodec;
 import dev.stele.server.core.kind.PoolRecord;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
@@ -21,10 +19,10 @@ import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
-import dev.stele.server.core.view.RecordLookup.Members;
-import dev.stele.server.core.view.RecordLookup.Pools;
+import dev.stele.server.core.view.Kinds;
+import dev.stele.server.core.view.Members;
+import dev.stele.server.core.view.Pools;
 import dev.stele.server.core.view.View;
-import dev.stele.server.core.view.View.Kinds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
-import dev.stele.server.core.command.Command.Decision;
-import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnd;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
 import dev.stele.server.core.kind.LeaseRecord;
-import dev.stele.server.core.kind.LeaseRecord.LeaseRecordCodec;
-import dev.stele.server.core.kind.LeaseRecord.Leases;
+import dev.stele.server.core.kind.LeaseRecordCodec;
 import dev.stele.server.core.kind.LeaseState;
+import dev.stele.server.core.kind.Leases;
+import dev.stele.server.core.kind.MemberCodec;
 import dev.stele.server.core.kind.MemberRecord;
-import dev.stele.server.core.kind.MemberRecord.MemberCodec;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
@@ -21,7 +19,7 @@ import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
-import dev.stele.server.core.view.RecordLookup.Members;
+import dev.stele.server.core.view.Members;
 import dev.stele.server.core.view.View;
 import java.util.Collections;
 import java.util.List;

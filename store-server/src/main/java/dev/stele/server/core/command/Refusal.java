@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
-import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.model.Reason;
 import java.util.Collections;
 import java.util.SortedMap;

@@ -4,7 +4,6 @@ package dev.stele.server.core.command;
 import dev.stele.server.core.command.ClaimCommands.ClaimChanged;
 import dev.stele.server.core.command.ClaimCommands.ClaimOwned;
 import dev.stele.server.core.command.ClusterCommands.Compact;
-import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.FactCommands.Delete;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;

@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
-import dev.stele.server.core.command.Command.Decision;
-import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.FactCommands.DeleteReach;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
 import dev.stele.server.core.command.Txn.Operation.Answer;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
-import dev.stele.server.core.model.Limits.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.view.FactPage;

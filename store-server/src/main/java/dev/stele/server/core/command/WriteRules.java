@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.kind.BodyType;
+import dev.stele.server.core.kind.ClaimCodec;
 import dev.stele.server.core.kind.ClaimRecord;
-import dev.stele.server.core.kind.ClaimRecord.ClaimCodec;
 import dev.stele.server.core.kind.KindPolicy;
-import dev.stele.server.core.kind.KindPolicy.BodyType;
-import dev.stele.server.core.kind.KindPolicy.KindPolicyCodec;
-import dev.stele.server.core.kind.LeaseRecord.Leases;
-import dev.stele.server.core.kind.MemberRecord.MemberCodec;
+import dev.stele.server.core.kind.KindPolicyCodec;
+import dev.stele.server.core.kind.Leases;
+import dev.stele.server.core.kind.MemberCodec;
+import dev.stele.server.core.kind.PoolCodec;
 import dev.stele.server.core.kind.PoolRange;
 import dev.stele.server.core.kind.PoolRange.ListedItems;
 import dev.stele.server.core.kind.PoolRecord;
-import dev.stele.server.core.kind.PoolRecord.PoolCodec;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
@@ -22,10 +22,10 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.Row.Tombstone;
-import dev.stele.server.core.model.StoreMeta.Usage;
-import dev.stele.server.core.view.RecordLookup.Pools;
+import dev.stele.server.core.model.Usage;
+import dev.stele.server.core.view.Kinds;
+import dev.stele.server.core.view.Pools;
 import dev.stele.server.core.view.View;
-import dev.stele.server.core.view.View.Kinds;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;

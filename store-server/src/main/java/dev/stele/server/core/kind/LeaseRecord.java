@@ -1,15 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.kind;
 
-import dev.stele.server.core.model.BinaryReader;
-import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
-import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Limits;
-import dev.stele.server.core.model.MalformedException;
 import java.util.Optional;
 
 /**
@@ -82,58 +77,4 @@ public record LeaseRecord(String holder, long ttlMillis, Bytes metadata) {
    * @param message text that follows the field's name
    */
   public record Violation(String field, String message) {}
-
-  /** Encodes leases as the bodies of their facts: a version byte, then the fields in order. */
-  public static final class LeaseRecordCodec {
-    private static final int VERSION = 1;
-
-    private LeaseRecordCodec() {}
-
-    /** Encodes {@code lease}. */
-    public static Bytes encode(LeaseRecord lease) {
-      BinaryWriter out = new BinaryWriter(64 + lease.metadata().length());
-      out.putByte(VERSION);
-      out.putText(lease.holder());
-      out.putVarint(lease.ttlMillis());
-      out.putBytes(lease.metadata().unsafeArray());
-      return Bytes.wrap(out.toBytes());
-    }
-
-    /**
-     * Decodes {@code body}.
-     *
-     * @throws MalformedException if {@link #encode} did not write it
-     */
-    public static LeaseRecord decode(Bytes body) throws MalformedException {
-      BinaryReader in = new BinaryReader(body.unsafeArray());
-      int version = in.readByte();
-      if (version != VERSION) {
-        throw new MalformedException(
-            "its version is " + version + ", only " + VERSION + " is known");
-      }
-      return new LeaseRecord(in.readText(), in.readVarint(), in.readRest());
-    }
-  }
-
-  /** The facts that represent leases. */
-  public static final class Leases {
-    /** The keys of all leases. */
-    public static final KeyRange ALL = KeyRange.prefix(Bytes.utf8(KindNames.LEASE + "/"));
-
-    private Leases() {}
-
-    /** The key of the lease {@code name}. */
-    public static Key key(String name) {
-      return Key.trusted(Bytes.utf8(KindNames.LEASE + "/" + name));
-    }
-
-    /** Decodes the body of {@code lease}, which is the fact of a lease. */
-    public static LeaseRecord record(Fact lease) {
-      try {
-        return LeaseRecordCodec.decode(lease.body());
-      } catch (MalformedException e) {
-        throw new IllegalStateException("the lease " + lease.key() + " can't be read", e);
-      }
-    }
-  }
 }

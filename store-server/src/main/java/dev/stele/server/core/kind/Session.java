@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.kind;
 
-import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.Limits;
 import java.util.AbstractList;
-import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.RandomAccess;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What the store remembers of a client session, so that a write that is sent again takes effect
@@ -26,10 +22,10 @@ import org.jspecify.annotations.Nullable;
  *     replies. Empty until a caller with a name does
  */
 public record Session(
-    Session.SessionId id,
+    SessionId id,
     long acknowledgedBelow,
     long lastUsedMillis,
-    List<Session.StoredReply> replies,
+    List<StoredReply> replies,
     String owner) {
   private static final int HASH_TYPE = 2;
 
@@ -148,195 +144,6 @@ public record Session(
       }
     }
     return -1;
-  }
-
-  /**
-   * The id of a session: 128 random bits that the client drew. Ordered like its bytes, unsigned.
-   */
-  public record SessionId(long high, long low) implements Comparable<SessionId> {
-    /** The number of bytes in an id. */
-    public static final int BYTES = 16;
-
-    @Override
-    public int compareTo(SessionId other) {
-      int byHigh = Long.compareUnsigned(high, other.high);
-      return byHigh != 0 ? byHigh : Long.compareUnsigned(low, other.low);
-    }
-
-    /** 32 hexadecimal digits. */
-    @Override
-    public String toString() {
-      return HexFormat.of().toHexDigits(high) + HexFormat.of().toHexDigits(low);
-    }
-  }
-
-  /**
-   * Identifies one write of a client session. A retry has the same tag as the first attempt, except
-   * that the mark may be higher.
-   *
-   * @param sequence from 1
-   * @param acknowledgedBelow the client knows the outcome of every write with a lower sequence; 1
-   *     to {@code sequence}
-   * @param storeTimeMillis the latest store time that the client had seen before the first attempt
-   */
-  public record SessionTag(
-      SessionId id, long sequence, long acknowledgedBelow, long storeTimeMillis) {}
-
-  /**
-   * What an entry changes in a session.
-   *
-   * @param after empty if the session is forgotten
-   * @param apart changes of the replies that are stored apart, in order
-   */
-  public record SessionChange(SessionId id, Optional<Session> after, List<Apart> apart) {
-    /** A change of a session that has, and had, no replies stored apart. */
-    public SessionChange(SessionId id, Optional<Session> after) {
-      this(id, after, List.of());
-    }
-
-    /**
-     * A change of a reply that is stored apart.
-     *
-     * @param reply empty if the reply is deleted, because nobody will ask for it again
-     */
-    public record Apart(long sequence, Optional<Bytes> reply) {}
-
-    /** The change from {@code before} to {@code after} by the write that got {@code reply}. */
-    public static SessionChange decided(Session before, Session after, StoredReply reply) {
-      if (!before.hasRepliesApart() && !after.hasRepliesApart()) {
-        return new SessionChange(after.id(), Optional.of(after));
-      }
-      List<Apart> apart = gone(before, after.acknowledgedBelow());
-      boolean isApart = after.reply(reply.sequence()).filter(StoredReply::isApart).isPresent();
-      if (isApart) {
-        apart.add(new Apart(reply.sequence(), reply.reply()));
-      }
-      return new SessionChange(after.id(), Optional.of(after), apart);
-    }
-
-    /** The change by which {@code before} is forgotten. */
-    public static SessionChange forgotten(Session before) {
-      return new SessionChange(before.id(), Optional.empty(), gone(before, Long.MAX_VALUE));
-    }
-
-    private static List<Apart> gone(Session before, long mark) {
-      List<Apart> gone = new ArrayList<>();
-      for (long sequence : before.apartBelow(mark)) {
-        gone.add(new Apart(sequence, Optional.empty()));
-      }
-      return gone;
-    }
-
-    /** This change followed by {@code next}. */
-    public SessionChange then(SessionChange next) {
-      if (apart.isEmpty()) {
-        return next;
-      }
-      List<Apart> both = new ArrayList<>(apart);
-      both.addAll(next.apart);
-      return new SessionChange(id, next.after, both);
-    }
-
-    /** The reply to {@code sequence}, if this change stored it apart. */
-    public Optional<Bytes> reply(long sequence) {
-      Optional<Bytes> found = Optional.empty();
-      for (Apart one : apart) {
-        found = one.sequence() == sequence ? one.reply() : found;
-      }
-      return found;
-    }
-  }
-
-  /**
-   * The reply to a write, kept for a retry. The bytes of a long reply are stored apart: this object
-   * then has everything that the rules need, and {@link dev.stele.server.core.view.View#reply}
-   * loads the bytes. It equals the same reply with its bytes in memory.
-   *
-   * @param fingerprint of the write, to tell a retry from a different write with the same sequence
-   * @param length of the encoded result
-   * @param hash what the reply adds to the hash of the state
-   * @param atHand the encoded result; null if it is stored apart
-   */
-  public record StoredReply(
-      long sequence, long fingerprint, int length, long hash, @Nullable Bytes atHand) {
-    private static final int HASH_TYPE = 3;
-
-    /** Approximate bytes of a reply without its result. */
-    private static final int OVERHEAD_BYTES = 24;
-
-    /** Heap bytes of this object. */
-    private static final int HEAP_BYTES = 48;
-
-    /** Heap bytes of the objects around the result. */
-    private static final int HEAP_BYTES_AT_HAND = 32;
-
-    /**
-     * A reply with its bytes in memory.
-     *
-     * @param reply the encoded result
-     */
-    public static StoredReply of(long sequence, long fingerprint, Bytes reply) {
-      long hash =
-          Fingerprint.of(HASH_TYPE).add(sequence).add(fingerprint).add(reply.unsafeArray()).value();
-      return new StoredReply(sequence, fingerprint, reply.length(), hash, reply);
-    }
-
-    /** The encoded result. Empty if it is stored apart. */
-    public Optional<Bytes> reply() {
-      return Optional.ofNullable(atHand);
-    }
-
-    /** The same reply without its bytes. */
-    StoredReply apart() {
-      return new StoredReply(sequence, fingerprint, length, hash, null);
-    }
-
-    /** Whether {@code reply} is the encoded result of this reply. */
-    public boolean is(Bytes reply) {
-      return equals(of(sequence, fingerprint, reply));
-    }
-
-    /** Whether the bytes have to be loaded. */
-    public boolean isApart() {
-      return atHand == null;
-    }
-
-    /** The heap that the reply takes, including its bytes if they are in memory. */
-    long heapBytes() {
-      return atHand == null ? HEAP_BYTES : HEAP_BYTES + HEAP_BYTES_AT_HAND + (length + 7L) / 8 * 8;
-    }
-
-    /** What the reply counts against the limit for all sessions. */
-    public long sizeBytes() {
-      return (long) OVERHEAD_BYTES + length;
-    }
-
-    @Override
-    public boolean equals(Object other) {
-      return other instanceof StoredReply reply
-          && sequence == reply.sequence
-          && fingerprint == reply.fingerprint
-          && length == reply.length
-          && hash == reply.hash;
-    }
-
-    @Override
-    public int hashCode() {
-      return Long.hashCode(hash);
-    }
-
-    @Override
-    public String toString() {
-      return "StoredReply[sequence="
-          + sequence
-          + ", fingerprint="
-          + Long.toHexString(fingerprint)
-          + ", length="
-          + length
-          + ", hash="
-          + Long.toHexString(hash)
-          + "]";
-    }
   }
 
   /**

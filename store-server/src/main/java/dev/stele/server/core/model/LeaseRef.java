@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.model;
 
-import dev.stele.server.core.kind.LeaseRecord.Leases;
+import dev.stele.server.core.kind.Leases;
 
 /**
  * One holding of a lease: from an acquisition until the lease ends or is handed over.

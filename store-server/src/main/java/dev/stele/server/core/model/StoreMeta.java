@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.model;
 
-import dev.stele.server.core.model.Limits.FeatureLevels;
-import java.util.Collections;
 import java.util.Map;
 import java.util.Optional;
-import java.util.SortedMap;
-import java.util.TreeMap;
 
 /**
  * The replicated numbers that describe the whole store. They are equal at all replicas that have
@@ -24,14 +20,14 @@ import java.util.TreeMap;
  * @param authRevision of the last change to what callers may do; 0 before the first
  */
 public record StoreMeta(
-    Optional<StoreMeta.ClusterIdentity> identity,
+    Optional<ClusterIdentity> identity,
     int featureLevel,
     long revision,
     long floor,
     long storeTimeMillis,
-    StoreMeta.Usage usage,
+    Usage usage,
     long kindsRevision,
-    StoreMeta.SessionUsage sessions,
+    SessionUsage sessions,
     long contentHash,
     long authRevision) {
   public static final StoreMeta EMPTY =
@@ -41,14 +37,14 @@ public record StoreMeta(
 
   /** The numbers of a store in which nobody has changed what callers may do. */
   public StoreMeta(
-      Optional<StoreMeta.ClusterIdentity> identity,
+      Optional<ClusterIdentity> identity,
       int featureLevel,
       long revision,
       long floor,
       long storeTimeMillis,
-      StoreMeta.Usage usage,
+      Usage usage,
       long kindsRevision,
-      StoreMeta.SessionUsage sessions,
+      SessionUsage sessions,
       long contentHash) {
     this(
         identity,
@@ -204,64 +200,4 @@ public record StoreMeta(
     }
     return print.value();
   }
-
-  /**
-   * The number of facts of each kind, and the bytes of all of them. A kind without facts has no
-   * entry.
-   *
-   * @param byKind unmodifiable
-   * @param bytes of all keys and bodies
-   */
-  public record Usage(SortedMap<String, Long> byKind, long bytes) {
-    public static final Usage NONE = new Usage(Collections.emptySortedMap(), 0);
-
-    /** Uses {@code byKind} without a copy. Nobody may write to it afterwards. */
-    public Usage {
-      byKind = Collections.unmodifiableSortedMap(byKind);
-    }
-
-    /** The number of facts of {@code kind}. */
-    public long facts(String kind) {
-      return byKind.getOrDefault(kind, 0L);
-    }
-
-    /**
-     * The usage after adding facts of {@code kind} and their bytes. Both numbers may be negative.
-     */
-    public Usage plus(String kind, long facts, long moreBytes) {
-      if (facts == 0) {
-        return moreBytes == 0 ? this : new Usage(byKind, bytes + moreBytes);
-      }
-      SortedMap<String, Long> next = new TreeMap<>(byKind);
-      long count = facts(kind) + facts;
-      if (count == 0) {
-        next.remove(kind);
-      } else {
-        next.put(kind, count);
-      }
-      return new Usage(next, bytes + moreBytes);
-    }
-  }
-
-  /**
-   * The number and size of the client sessions that the store remembers.
-   *
-   * @param bytes approximate
-   */
-  public record SessionUsage(long count, long bytes) {
-    public static final SessionUsage NONE = new SessionUsage(0, 0);
-
-    /** The usage after adding sessions and bytes. Both numbers may be negative. */
-    public SessionUsage plus(long moreSessions, long moreBytes) {
-      return new SessionUsage(count + moreSessions, bytes + moreBytes);
-    }
-  }
-
-  /**
-   * Identifies the history that a revision belongs to.
-   *
-   * @param clusterId drawn once, when the cluster is formed
-   * @param epoch starts at 0; a restore from a snapshot raises it
-   */
-  public record ClusterIdentity(String clusterId, long epoch) {}
 }

@@ -7,8 +7,6 @@ import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Row;
-import dev.stele.server.core.view.KeyHistory.PastFact;
-import dev.stele.server.core.view.View.History;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -7,7 +7,6 @@ import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row;
-import dev.stele.server.core.view.View.History;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -61,28 +60,6 @@ public record KeyHistory(List<Change> changes, boolean more) {
   private static long sizeBytes(Change change) {
     Bytes body = change instanceof Change.Put put ? put.fact().body() : Bytes.EMPTY;
     return (long) change.key().bytes().length() + body.length();
-  }
-
-  /** Reads a key as it was at an earlier revision. */
-  public static final class PastFact {
-    private PastFact() {}
-
-    /**
-     * The fact at {@code revision}, which must not be compacted.
-     *
-     * @param row of the key, at {@code revision} or later
-     * @param floor what lies below it may already be deleted
-     */
-    public static Optional<Fact> at(Row row, History history, long revision, long floor) {
-      if (row.modified().revision() <= revision) {
-        return fact(row);
-      }
-      return Trail.newest(row, history, revision, floor).flatMap(change -> fact(change.row()));
-    }
-
-    private static Optional<Fact> fact(Row row) {
-      return row instanceof Fact fact ? Optional.of(fact) : Optional.empty();
-    }
   }
 
   /**

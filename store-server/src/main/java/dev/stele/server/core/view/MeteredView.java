@@ -6,15 +6,13 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionId;
+import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.core.view.PoolIndex.KeptTally;
-import dev.stele.server.core.view.RecordLookup.Pools;
 import java.util.Optional;
 import java.util.function.Consumer;
 

@@ -75,27 +75,4 @@ public record Failure(
   public Failure afterDeadline() {
     return new Failure(reason, field, message, details, retryAfter, true);
   }
-
-  /**
-   * Brings a failure from a parser to the code that answers the call. It is thrown for wrong
-   * requests, so it has no stack trace.
-   */
-  public static final class RefusedException extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-
-    private final transient Failure failure;
-
-    public RefusedException(Failure failure) {
-      super(failure.message(), null, false, false);
-      this.failure = failure;
-    }
-
-    public RefusedException(Reason reason, String field, String message) {
-      this(Failure.of(reason, field, message));
-    }
-
-    public Failure failure() {
-      return failure;
-    }
-  }
 }

@@ -21,9 +21,6 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
-import dev.stele.server.wire.call.TokenCallers.Bad;
-import dev.stele.server.wire.call.TokenCallers.Good;
-import dev.stele.server.wire.call.TokenCallers.Verdict;
 import dev.stele.tls.AccessToken;
 import java.text.ParseException;
 import java.time.Duration;
@@ -283,5 +280,26 @@ public final class JwtVerifier {
   private static String shown(Object text) {
     String line = String.valueOf(text).replaceAll("\\p{Cntrl}", "?");
     return line.length() <= SHOWN_MAX_CHARS ? line : line.substring(0, SHOWN_MAX_CHARS) + "…";
+  }
+
+  /** What a token is worth. */
+  sealed interface Verdict {}
+
+  /**
+   * @param expiresAtMillis since 1970; {@link Long#MAX_VALUE} for never
+   * @param iss how the issuer of a JWT calls itself; empty for other tokens
+   * @param issuer by whose keys a JWT was verified
+   */
+  record Good(Caller caller, long expiresAtMillis, String iss, Optional<JwtIssuer> issuer)
+      implements Verdict {}
+
+  /**
+   * @param why for the node's log
+   * @param whose the caller or issuer that the token belongs to; empty if that is not known
+   */
+  record Bad(String why, String whose) implements Verdict {
+    Bad(String why) {
+      this(why, "");
+    }
   }
 }

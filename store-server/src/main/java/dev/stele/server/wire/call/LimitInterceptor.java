@@ -3,10 +3,6 @@ package dev.stele.server.wire.call;
 
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Ticker;
-import dev.stele.server.wire.call.ApiSettings.RequestLimits;
-import dev.stele.server.wire.call.Call.Source;
-import dev.stele.server.wire.call.ConnectionLimiter.Connection;
-import dev.stele.server.wire.call.RequestQuota.StreamQuota;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;

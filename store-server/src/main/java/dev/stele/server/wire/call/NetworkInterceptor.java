@@ -3,7 +3,6 @@ package dev.stele.server.wire.call;
 
 import dev.stele.server.port.Network;
 import dev.stele.server.port.Network.Delivery;
-import dev.stele.server.wire.call.AuthInterceptor.Credentials;
 import io.grpc.Context;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
 import io.grpc.Metadata;

@@ -2,25 +2,15 @@
 package dev.stele.server.wire.call;
 
 import com.google.protobuf.Message;
-import dev.stele.server.core.model.Reason;
-import dev.stele.server.wire.call.Call.UnaryCall;
-import dev.stele.server.wire.call.Call.UnaryCall.Access;
-import dev.stele.server.wire.call.Call.UnaryCall.CallRuntime;
-import dev.stele.server.wire.call.Call.UnaryCall.Handler;
 import dev.stele.server.wire.call.MessageBytes.RequestBytes;
 import dev.stele.server.wire.call.MessageBytes.ResponseBytes;
 import dev.stele.server.wire.call.StreamCall.StreamMethod;
-import io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
-import io.grpc.Metadata;
+import dev.stele.server.wire.call.UnaryCall.Access;
+import dev.stele.server.wire.call.UnaryCall.Handler;
 import io.grpc.MethodDescriptor;
-import io.grpc.ServerCall;
-import io.grpc.ServerCallHandler;
-import io.grpc.ServerInterceptor;
-import io.grpc.ServerInterceptors;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
-import io.grpc.StatusRuntimeException;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -84,50 +74,5 @@ public final class ServiceBuilder {
         ServerServiceDefinition.builder(descriptor.build());
     methods.forEach(definition::addMethod);
     return definition.build();
-  }
-
-  /**
-   * Refuses invalid messages to gRPC's own services (health, reflection) as INVALID_FIELD. By
-   * themselves these services end such a call as UNKNOWN.
-   */
-  public static final class BadRequestInterceptor implements ServerInterceptor {
-    private BadRequestInterceptor() {}
-
-    public static ServerServiceDefinition guarded(ServerServiceDefinition service) {
-      // With streams as messages, parsing happens inside of the interceptor, which can catch
-      // errors.
-      return ServerInterceptors.intercept(
-          ServerInterceptors.useInputStreamMessages(service), new BadRequestInterceptor());
-    }
-
-    @Override
-    public <Q, R> ServerCall.Listener<Q> interceptCall(
-        ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-      return new SimpleForwardingServerCallListener<>(next.startCall(call, headers)) {
-        private boolean refused;
-
-        @Override
-        public void onMessage(Q message) {
-          if (refused) {
-            return;
-          }
-          try {
-            super.onMessage(message);
-          } catch (StatusRuntimeException e) {
-            refused = true;
-            Failure failure =
-                Failure.of(Reason.INVALID_FIELD, "request", "not a message of this method");
-            call.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
-          }
-        }
-
-        @Override
-        public void onHalfClose() {
-          if (!refused) {
-            super.onHalfClose();
-          }
-        }
-      };
-    }
   }
 }

@@ -6,7 +6,6 @@ import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
-import dev.stele.server.wire.call.ConnectionLimiter.Connection;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.TlsContext;
 import dev.stele.tls.TlsContext.Peer;

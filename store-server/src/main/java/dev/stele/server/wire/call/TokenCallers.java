@@ -3,13 +3,14 @@ package dev.stele.server.wire.call;
 
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.core.auth.Permissions;
-import dev.stele.server.core.auth.Permissions.JwtIssuer;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.wire.call.RequestQuota.InFlightLimit;
+import dev.stele.server.wire.call.JwtVerifier.Bad;
+import dev.stele.server.wire.call.JwtVerifier.Good;
+import dev.stele.server.wire.call.JwtVerifier.Verdict;
 import dev.stele.tls.AccessToken;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
@@ -63,27 +64,6 @@ public final class TokenCallers {
    * @param authRevision a change of permissions that the verdict has seen, and maybe later ones
    */
   private record Judged(Verdict verdict, long authRevision) {}
-
-  /** What a token is worth. */
-  sealed interface Verdict {}
-
-  /**
-   * @param expiresAtMillis since 1970; {@link Long#MAX_VALUE} for never
-   * @param iss how the issuer of a JWT calls itself; empty for other tokens
-   * @param issuer by whose keys a JWT was verified
-   */
-  record Good(Caller caller, long expiresAtMillis, String iss, Optional<JwtIssuer> issuer)
-      implements Verdict {}
-
-  /**
-   * @param why for the node's log
-   * @param whose the caller or issuer that the token belongs to; empty if that is not known
-   */
-  record Bad(String why, String whose) implements Verdict {
-    Bad(String why) {
-      this(why, "");
-    }
-  }
 
   /**
    * @param store has the tokens' hashes, and the issuers of JWTs

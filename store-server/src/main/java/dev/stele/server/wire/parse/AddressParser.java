@@ -3,12 +3,9 @@ package dev.stele.server.wire.parse;
 
 import static dev.stele.server.wire.parse.RequestFields.invalid;
 
-import dev.stele.proto.v1.AddNodeRequest;
-import dev.stele.server.core.kind.PoolRange.Ipv4;
+import dev.stele.server.core.kind.Ipv4;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Limits;
-import dev.stele.server.port.Membership;
-import dev.stele.server.port.NodeAddress;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.regex.Pattern;
@@ -71,32 +68,6 @@ public final class AddressParser {
       return true;
     } catch (UnknownHostException e) {
       return false;
-    }
-  }
-
-  /** Parses requests that change the nodes of the cluster. */
-  public static final class NodeParser {
-    /** The same rule as for {@code node.id} in the configuration. */
-    private static final Pattern ID = Pattern.compile("[a-z0-9][a-z0-9-]{0,62}");
-
-    private NodeParser() {}
-
-    public static Membership.Add add(AddNodeRequest request) {
-      String id = id(request.getId());
-      AddressParser.require(request.getApi(), "api");
-      AddressParser.require(request.getRaft(), "raft");
-      if (request.getApi().equals(request.getRaft())) {
-        throw invalid("raft", "is the same as api: every listener needs an address of its own");
-      }
-      return new Membership.Add(
-          new NodeAddress(id, request.getApi(), request.getRaft()), request.getLearner());
-    }
-
-    public static String id(String id) {
-      if (!ID.matcher(id).matches()) {
-        throw invalid("id", "is not 1 to 63 of a-z, 0-9 and -, no - first");
-      }
-      return id;
     }
   }
 }

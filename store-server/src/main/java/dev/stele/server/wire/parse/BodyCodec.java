@@ -4,45 +4,36 @@ package dev.stele.server.wire.parse;
 import static dev.stele.server.wire.parse.RequestFields.invalid;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.CodedOutputStream;
-import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.proto.v1.Claim;
 import dev.stele.proto.v1.LeaseHolding;
-import dev.stele.proto.v1.Member;
 import dev.stele.proto.v1.Pool;
+import dev.stele.server.core.kind.BodyType;
+import dev.stele.server.core.kind.ClaimCodec;
 import dev.stele.server.core.kind.ClaimRecord;
-import dev.stele.server.core.kind.ClaimRecord.ClaimCodec;
 import dev.stele.server.core.kind.ClaimRecord.State;
+import dev.stele.server.core.kind.Ipv4;
 import dev.stele.server.core.kind.KindPolicy;
-import dev.stele.server.core.kind.KindPolicy.BodyType;
-import dev.stele.server.core.kind.KindPolicy.KindPolicyCodec;
-import dev.stele.server.core.kind.KindPolicy.LeaseLoss;
-import dev.stele.server.core.kind.KindPolicy.WriteBudget;
+import dev.stele.server.core.kind.KindPolicyCodec;
+import dev.stele.server.core.kind.LeaseLoss;
 import dev.stele.server.core.kind.LeaseRecord;
-import dev.stele.server.core.kind.LeaseRecord.LeaseRecordCodec;
-import dev.stele.server.core.kind.MemberRecord;
-import dev.stele.server.core.kind.MemberRecord.Health;
-import dev.stele.server.core.kind.MemberRecord.MemberCodec;
+import dev.stele.server.core.kind.LeaseRecordCodec;
+import dev.stele.server.core.kind.PoolCodec;
 import dev.stele.server.core.kind.PoolRange;
 import dev.stele.server.core.kind.PoolRange.AddressRange;
-import dev.stele.server.core.kind.PoolRange.Ipv4;
 import dev.stele.server.core.kind.PoolRange.ListedItems;
 import dev.stele.server.core.kind.PoolRange.NumberRange;
 import dev.stele.server.core.kind.PoolRange.SubnetRange;
 import dev.stele.server.core.kind.PoolRecord;
 import dev.stele.server.core.kind.PoolRecord.Loss;
-import dev.stele.server.core.kind.PoolRecord.PoolCodec;
+import dev.stele.server.core.kind.WriteBudget;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.MalformedException;
-import dev.stele.server.wire.call.Failure.RefusedException;
-import java.io.IOException;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.TreeMap;
 
 /**
  * Translates the bodies that the core must understand. Callers send and get them as protobuf
@@ -76,23 +67,6 @@ public final class BodyCodec {
       };
     } catch (MalformedException e) {
       throw new IllegalStateException("the body stored under " + key + " can't be read", e);
-    }
-  }
-
-  /** Translates the bodies of a snapshot file, which has them as callers see them. */
-  public static final class SavedBodies {
-    private SavedBodies() {}
-
-    /**
-     * The bytes that the store keeps for {@code body}. The array must not be changed afterwards.
-     *
-     * @throws RefusedException if the core must understand the body, and can't
-     */
-    public static Bytes stored(Key key, byte[] body) {
-      // Other bodies were checked by the rules of the release that stored them.
-      return BodyCodec.includes(key.kind())
-          ? BodyValidator.body(key, UnsafeByteOperations.unsafeWrap(body), "body")
-          : Bytes.wrap(body);
     }
   }
 
@@ -179,77 +153,6 @@ public final class BodyCodec {
           .setMetadata(UnsafeByteOperations.unsafeWrap(lease.metadata().unsafeArray()))
           .build()
           .toByteString();
-    }
-  }
-
-  /** The bodies of kind {@code member}. */
-  public static final class MemberBody {
-    private MemberBody() {}
-
-    /**
-     * Encodes {@code message}, whose fields were checked one by one. A member that is put, and not
-     * registered, needs no address.
-     */
-    static Bytes stored(Member message, String field) {
-      if (!message.getAddress().isEmpty()) {
-        AddressParser.require(message.getAddress(), field + ".address");
-      }
-      return MemberCodec.encode(record(message));
-    }
-
-    static MemberRecord record(Member message) {
-      return new MemberRecord(
-          message.getAddress(),
-          message.getIncarnation(),
-          new TreeMap<>(message.getCapacityMap()),
-          health(message.getHealth()),
-          new TreeMap<>(message.getLabelsMap()));
-    }
-
-    static Health health(Member.Health health) {
-      return switch (health) {
-        case UNKNOWN -> Health.UNKNOWN;
-        case HEALTHY -> Health.HEALTHY;
-        case DEGRADED -> Health.DEGRADED;
-        case DRAINING -> Health.DRAINING;
-        case LOST -> Health.LOST;
-        case UNRECOGNIZED -> throw new IllegalArgumentException("health " + health);
-      };
-    }
-
-    static ByteString message(Bytes stored) throws MalformedException {
-      return bytes(message(MemberCodec.decode(stored)));
-    }
-
-    public static Member message(MemberRecord member) {
-      return Member.newBuilder()
-          .setAddress(member.address())
-          .setIncarnation(member.incarnation())
-          .putAllCapacity(member.capacity())
-          .setHealth(
-              switch (member.health()) {
-                case UNKNOWN -> Member.Health.UNKNOWN;
-                case HEALTHY -> Member.Health.HEALTHY;
-                case DEGRADED -> Member.Health.DEGRADED;
-                case DRAINING -> Member.Health.DRAINING;
-                case LOST -> Member.Health.LOST;
-              })
-          .putAllLabels(member.labels())
-          .build();
-    }
-
-    /** Encodes {@code message} so that equal messages have equal bytes at every node. */
-    static ByteString bytes(Message message) {
-      byte[] bytes = new byte[message.getSerializedSize()];
-      CodedOutputStream output = CodedOutputStream.newInstance(bytes);
-      output.useDeterministicSerialization();
-      try {
-        message.writeTo(output);
-        output.checkNoSpaceLeft();
-      } catch (IOException e) {
-        throw new IllegalStateException("an array does not fail", e);
-      }
-      return UnsafeByteOperations.unsafeWrap(bytes);
     }
   }
 

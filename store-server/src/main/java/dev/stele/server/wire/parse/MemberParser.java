@@ -8,13 +8,10 @@ import dev.stele.proto.v1.DeregisterMemberRequest;
 import dev.stele.proto.v1.LabelMatch;
 import dev.stele.proto.v1.ListMembersRequest;
 import dev.stele.proto.v1.Member;
-import dev.stele.proto.v1.MemberReport;
 import dev.stele.proto.v1.RegisterMemberRequest;
 import dev.stele.proto.v1.RegisteredEndpoint;
-import dev.stele.proto.v1.ReportMembersRequest;
 import dev.stele.server.core.command.MemberCommands.DeregisterMember;
 import dev.stele.server.core.command.MemberCommands.RegisterMember;
-import dev.stele.server.core.command.MemberCommands.UpdateMember;
 import dev.stele.server.core.kind.LeaseRecord;
 import dev.stele.server.core.kind.MemberRecord;
 import dev.stele.server.core.model.Bytes;
@@ -23,19 +20,15 @@ import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
-import dev.stele.server.core.view.RecordLookup.Members;
-import dev.stele.server.wire.parse.BodyCodec.MemberBody;
+import dev.stele.server.core.view.Members;
 import dev.stele.server.wire.parse.BodyValidator.EndpointBody;
-import dev.stele.server.wire.parse.ReadParser.ReadConsistency;
 import dev.stele.server.wire.parse.RequestFields.Targets;
 import java.util.ArrayList;
 import java.util.EnumSet;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.TreeMap;
 
 /** Parses requests about members. */
@@ -208,71 +201,5 @@ public final class MemberParser {
       wanted.add(MemberBody.health(request.getHealth(i)));
     }
     return wanted;
-  }
-
-  /** Parses the reports of members about their health, capacity and labels. */
-  public static final class ReportParser {
-    /** Reports of one request. */
-    public static final int REPORTS_MAX = 1_000;
-
-    private ReportParser() {}
-
-    /** The commands that would write the reports, in their order. Each is of another member. */
-    public static List<UpdateMember> reports(ReportMembersRequest request) {
-      int count = request.getReportsCount();
-      if (count < 1 || count > REPORTS_MAX) {
-        throw invalid(
-            "reports", "holds " + count + " reports, 1 to " + REPORTS_MAX + " are allowed");
-      }
-      Map<String, Integer> places = new HashMap<>();
-      List<UpdateMember> reports = new ArrayList<>(count);
-      for (int i = 0; i < count; i++) {
-        String field = "reports[" + i + "]";
-        UpdateMember report = report(request.getReports(i), field);
-        Integer before = places.putIfAbsent(report.lease().name(), i);
-        if (before != null) {
-          throw invalid(field + ".lease", "is of the same member as reports[" + before + "].lease");
-        }
-        reports.add(report);
-      }
-      return reports;
-    }
-
-    private static UpdateMember report(MemberReport message, String field) {
-      LeaseRef lease = MemberParser.lease(message.hasLease(), message.getLease(), field + ".lease");
-      return new UpdateMember(
-          lease,
-          health(message, field + ".health"),
-          capacity(message, field + ".capacity.values"),
-          message.hasLabels()
-              ? Optional.of(new TreeMap<>(message.getLabels().getValuesMap()))
-              : Optional.empty());
-    }
-
-    private static Optional<MemberRecord.Health> health(MemberReport message, String field) {
-      if (!message.hasHealth()) {
-        return Optional.empty();
-      }
-      return switch (message.getHealth()) {
-        case LOST -> throw invalid(field, "is LOST, which is nobody's to report");
-        case UNRECOGNIZED ->
-            throw invalid(field, "is " + message.getHealthValue() + ", which is not known");
-        default -> Optional.of(MemberBody.health(message.getHealth()));
-      };
-    }
-
-    private static Optional<SortedMap<String, Long>> capacity(MemberReport message, String field) {
-      if (!message.hasCapacity()) {
-        return Optional.empty();
-      }
-      SortedMap<String, Long> capacity = new TreeMap<>();
-      int i = 0;
-      for (Map.Entry<String, Long> entry : message.getCapacity().getValuesMap().entrySet()) {
-        capacity.put(
-            entry.getKey(), RequestFields.revision(entry.getValue(), field + "[" + i + "].value"));
-        i++;
-      }
-      return Optional.of(capacity);
-    }
   }
 }

@@ -6,12 +6,7 @@ import static dev.stele.server.wire.parse.RequestFields.invalid;
 import com.google.protobuf.ByteOutput;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import dev.stele.proto.v1.RequestHeader;
-import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.kind.LeaseRecord;
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.SessionTag;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
@@ -19,7 +14,7 @@ import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.wire.call.Failure.RefusedException;
+import dev.stele.server.wire.call.RefusedException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -234,53 +229,6 @@ public final class RequestFields {
             field, "has " + value.size() + " bytes, at most " + maxBytes + " are allowed");
       }
       return RequestFields.bytes(value);
-    }
-  }
-
-  /** Parses the session of a write. */
-  public static final class SessionParser {
-    private static final String TAG = "header.session";
-
-    private SessionParser() {}
-
-    /** Makes {@code write} idempotent if the request has a session. */
-    public static Command once(RequestHeader header, Command write) {
-      return tag(header).<Command>map(tag -> new IdempotentWrite(tag, write)).orElse(write);
-    }
-
-    static Optional<SessionTag> tag(RequestHeader header) {
-      return header.hasSession() ? Optional.of(tag(header.getSession())) : Optional.empty();
-    }
-
-    /** A read needs no session: it may simply be repeated. */
-    public static void refuseOnRead(RequestHeader header) {
-      if (header.hasSession()) {
-        throw invalid(TAG, "goes with writes only");
-      }
-    }
-
-    private static SessionTag tag(dev.stele.proto.v1.SessionTag tag) {
-      long sequence = RequestFields.atLeastOne(tag.getSequence(), TAG + ".sequence");
-      long acknowledgedBelow =
-          RequestFields.atLeastOne(tag.getAcknowledgedBelow(), TAG + ".acknowledged_below");
-      if (acknowledgedBelow > sequence) {
-        throw invalid(
-            TAG + ".acknowledged_below",
-            "is " + acknowledgedBelow + ", beyond sequence " + sequence);
-      }
-      return new SessionTag(
-          id(tag.getId()),
-          sequence,
-          acknowledgedBelow,
-          RequestFields.revision(tag.getStoreTimeMillis(), TAG + ".store_time_millis"));
-    }
-
-    private static SessionId id(ByteString id) {
-      if (id.size() != SessionId.BYTES) {
-        throw invalid(TAG + ".id", "has " + id.size() + " bytes, it must be " + SessionId.BYTES);
-      }
-      ByteBuffer bytes = id.asReadOnlyByteBuffer();
-      return new SessionId(bytes.getLong(), bytes.getLong());
     }
   }
 

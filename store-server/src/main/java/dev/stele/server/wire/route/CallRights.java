@@ -2,9 +2,9 @@
 package dev.stele.server.wire.route;
 
 import dev.stele.server.common.AccessGuard;
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
-import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
@@ -18,7 +18,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.StateStore.Snapshot;
 import dev.stele.server.wire.call.Call;
 import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.Failure.RefusedException;
+import dev.stele.server.wire.call.RefusedException;
 import java.util.Collection;
 import java.util.Optional;
 import java.util.function.Supplier;

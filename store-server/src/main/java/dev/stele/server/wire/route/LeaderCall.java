@@ -8,11 +8,10 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.wire.call.Call;
 import dev.stele.server.wire.call.CallResult;
 import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.Failure.RefusedException;
-import dev.stele.server.wire.call.RequestQuota.InFlightLimit;
+import dev.stele.server.wire.call.InFlightLimit;
+import dev.stele.server.wire.call.RefusedException;
 import dev.stele.server.wire.call.StatusMapping;
 import dev.stele.server.wire.route.PeerClient.Forwarded;
-import dev.stele.server.wire.route.ResponseMessages.ResponseHeaders;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
 import java.util.Locale;
@@ -38,6 +37,12 @@ import org.jspecify.annotations.Nullable;
  * @param <R> the response
  */
 public final class LeaderCall<R extends Message> implements Runnable {
+  /** Writes that wait for a leader or for its answer. */
+  public static final int FORWARD_MAX_CALLS = 8_192;
+
+  /** Bytes of their requests. */
+  public static final long FORWARD_MAX_BYTES = 32L << 20;
+
   private static final Waiting UNLIMITED = new Waiting(Duration.ofMillis(50), Optional.empty());
 
   private final Dependencies dependencies;
@@ -254,8 +259,8 @@ public final class LeaderCall<R extends Message> implements Runnable {
                   String.format(
                       Locale.ROOT,
                       "%d writes or %d bytes of them wait for the leader, the most that may",
-                      WriteRouter.FORWARD_MAX_CALLS,
-                      WriteRouter.FORWARD_MAX_BYTES))
+                      FORWARD_MAX_CALLS,
+                      FORWARD_MAX_BYTES))
               .retryAfter(room.refuse(dependencies.context().ticker().nanos())));
       return false;
     }

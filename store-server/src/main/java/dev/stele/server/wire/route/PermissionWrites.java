@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.route;
 
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.auth.Principal;
-import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.auth.Typos;
 import dev.stele.server.core.command.Command;

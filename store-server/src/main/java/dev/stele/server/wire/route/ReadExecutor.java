@@ -5,7 +5,7 @@ import com.google.protobuf.Message;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Session;
-import dev.stele.server.core.kind.Session.SessionId;
+import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Key;
@@ -22,10 +22,9 @@ import dev.stele.server.wire.call.ApiSettings;
 import dev.stele.server.wire.call.Call;
 import dev.stele.server.wire.call.CallResult;
 import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.Failure.RefusedException;
-import dev.stele.server.wire.call.RequestQuota.InFlightLimit;
-import dev.stele.server.wire.parse.ReadParser.ReadConsistency;
-import dev.stele.server.wire.route.ResponseMessages.ResponseHeaders;
+import dev.stele.server.wire.call.InFlightLimit;
+import dev.stele.server.wire.call.RefusedException;
+import dev.stele.server.wire.parse.ReadConsistency;
 import io.micrometer.core.instrument.Counter;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -339,123 +338,10 @@ public final class ReadExecutor {
         .retryAfter(waiting.refuse(context.ticker().nanos()));
   }
 
-  /**
-   * Reads that arrive together. They wait for the read index once, run on one reader, and share one
-   * snapshot. The read index is asked after the last read has been added, so each read sees every
-   * write that was acknowledged before it arrived. A read that needs a certain revision is served
-   * alone.
-   *
-   * <p>One thread adds the reads and calls {@link #start}.
-   */
-  public final class ReadBatch {
-    private final List<BatchedRead<?>> linearizable = new ArrayList<>(1);
-    private final List<BatchedRead<?>> local = new ArrayList<>(0);
-
-    private ReadBatch() {}
-
-    /** Answers with {@code read} once the store is as fresh as asked; never blocks. */
-    public <R extends Message> CompletableFuture<CallResult<R>> read(
-        Call call, ReadConsistency consistency, SnapshotRead<R> read) {
-      boolean isLinearizable = consistency instanceof ReadConsistency.Linearizable;
-      if (!isLinearizable && !(consistency instanceof ReadConsistency.Local)) {
-        return begin(call, consistency, snapshot -> CallResult.now(read.read(snapshot)));
-      }
-      if (!waiting.tryTake(0)) {
-        return CallResult.now(overloaded());
-      }
-      BatchedRead<R> added = new BatchedRead<>(call, read);
-      (isLinearizable ? linearizable : local).add(added);
-      return added;
-    }
-
-    /** Starts the reads. No more may be added. */
-    public void start() {
-      if (!local.isEmpty()) {
-        execute(local);
-      }
-      if (!linearizable.isEmpty()) {
-        awaitReadIndex(linearizable);
-      }
-    }
-
-    /** Waits until the earliest deadline of {@code reads}. */
-    private void awaitReadIndex(List<BatchedRead<?>> reads) {
-      long deadlineNanos = reads.get(0).call.deadlineNanos();
-      for (BatchedRead<?> read : reads) {
-        if (read.call.deadlineNanos() - deadlineNanos < 0) {
-          deadlineNanos = read.call.deadlineNanos();
-        }
-      }
-      CompletableFuture<ReadIndex.Admission> unused =
-          context
-              .readIndex()
-              .linearizable(deadlineNanos)
-              .whenComplete(
-                  (admission, thrown) -> {
-                    if (thrown != null) {
-                      reads.forEach(read -> read.completeExceptionally(thrown));
-                      done(reads);
-                    } else if (admission instanceof ReadIndex.Denied denied) {
-                      denied(reads, denied);
-                    } else {
-                      execute(reads);
-                    }
-                  });
-    }
-
-    /** If one read's deadline has ended the wait, the others wait on. */
-    private void denied(List<BatchedRead<?>> reads, ReadIndex.Denied denied) {
-      List<BatchedRead<?>> late = new ArrayList<>();
-      List<BatchedRead<?>> inTime = new ArrayList<>();
-      for (BatchedRead<?> read : reads) {
-        (read.call.remainingNanos() > 0 ? inTime : late).add(read);
-      }
-      boolean deadlineCame = denied.reason() == Reason.NO_QUORUM && !late.isEmpty();
-      refuse(deadlineCame ? late : reads, failure(denied));
-      if (deadlineCame && !inTime.isEmpty()) {
-        awaitReadIndex(inTime);
-      }
-    }
-
-    private void execute(List<BatchedRead<?>> reads) {
-      try {
-        readers.execute(() -> serve(reads));
-      } catch (RejectedExecutionException e) {
-        refuse(reads, overloaded());
-      }
-    }
-
-    // Whatever is thrown goes to UnaryCall, which tells a fault of the store from other errors.
-    @SuppressWarnings("CatchingUnchecked")
-    private void serve(List<BatchedRead<?>> reads) {
-      try (StateStore.Snapshot snapshot = context.store().snapshot()) {
-        for (BatchedRead<?> read : reads) {
-          if (isInTime(read.call)) {
-            read.serve(new CancellableSnapshot(snapshot, () -> requireInTime(read.call)));
-          } else {
-            read.refuse(late());
-          }
-        }
-      } catch (RuntimeException | Error e) {
-        reads.forEach(read -> read.completeExceptionally(e));
-      }
-      done(reads);
-    }
-
-    private void refuse(List<BatchedRead<?>> reads, Failure failure) {
-      reads.forEach(read -> read.refuse(failure));
-      done(reads);
-    }
-
-    private void done(List<BatchedRead<?>> reads) {
-      waiting.giveBack(reads.size(), 0);
-    }
-  }
-
   /** One read of a batch. It is the future that its caller gets. */
   private static final class BatchedRead<R extends Message>
       extends CompletableFuture<CallResult<R>> {
-    private final Call call;
+    final Call call;
     private final SnapshotRead<R> read;
 
     BatchedRead(Call call, SnapshotRead<R> read) {
@@ -603,6 +489,119 @@ public final class ReadExecutor {
     @Override
     public void close() {
       snapshot.close();
+    }
+  }
+
+  /**
+   * Reads that arrive together. They wait for the read index once, run on one reader, and share one
+   * snapshot. The read index is asked after the last read has been added, so each read sees every
+   * write that was acknowledged before it arrived. A read that needs a certain revision is served
+   * alone.
+   *
+   * <p>One thread adds the reads and calls {@link #start}.
+   */
+  public final class ReadBatch {
+    private final List<BatchedRead<?>> linearizable = new ArrayList<>(1);
+    private final List<BatchedRead<?>> local = new ArrayList<>(0);
+
+    ReadBatch() {}
+
+    /** Answers with {@code read} once the store is as fresh as asked; never blocks. */
+    public <R extends Message> CompletableFuture<CallResult<R>> read(
+        Call call, ReadConsistency consistency, SnapshotRead<R> read) {
+      boolean isLinearizable = consistency instanceof ReadConsistency.Linearizable;
+      if (!isLinearizable && !(consistency instanceof ReadConsistency.Local)) {
+        return begin(call, consistency, snapshot -> CallResult.now(read.read(snapshot)));
+      }
+      if (!waiting.tryTake(0)) {
+        return CallResult.now(overloaded());
+      }
+      BatchedRead<R> added = new BatchedRead<>(call, read);
+      (isLinearizable ? linearizable : local).add(added);
+      return added;
+    }
+
+    /** Starts the reads. No more may be added. */
+    public void start() {
+      if (!local.isEmpty()) {
+        execute(local);
+      }
+      if (!linearizable.isEmpty()) {
+        awaitReadIndex(linearizable);
+      }
+    }
+
+    /** Waits until the earliest deadline of {@code reads}. */
+    private void awaitReadIndex(List<BatchedRead<?>> reads) {
+      long deadlineNanos = reads.get(0).call.deadlineNanos();
+      for (BatchedRead<?> read : reads) {
+        if (read.call.deadlineNanos() - deadlineNanos < 0) {
+          deadlineNanos = read.call.deadlineNanos();
+        }
+      }
+      CompletableFuture<ReadIndex.Admission> unused =
+          context
+              .readIndex()
+              .linearizable(deadlineNanos)
+              .whenComplete(
+                  (admission, thrown) -> {
+                    if (thrown != null) {
+                      reads.forEach(read -> read.completeExceptionally(thrown));
+                      done(reads);
+                    } else if (admission instanceof ReadIndex.Denied denied) {
+                      denied(reads, denied);
+                    } else {
+                      execute(reads);
+                    }
+                  });
+    }
+
+    /** If one read's deadline has ended the wait, the others wait on. */
+    private void denied(List<BatchedRead<?>> reads, ReadIndex.Denied denied) {
+      List<BatchedRead<?>> late = new ArrayList<>();
+      List<BatchedRead<?>> inTime = new ArrayList<>();
+      for (BatchedRead<?> read : reads) {
+        (read.call.remainingNanos() > 0 ? inTime : late).add(read);
+      }
+      boolean deadlineCame = denied.reason() == Reason.NO_QUORUM && !late.isEmpty();
+      refuse(deadlineCame ? late : reads, failure(denied));
+      if (deadlineCame && !inTime.isEmpty()) {
+        awaitReadIndex(inTime);
+      }
+    }
+
+    private void execute(List<BatchedRead<?>> reads) {
+      try {
+        readers.execute(() -> serve(reads));
+      } catch (RejectedExecutionException e) {
+        refuse(reads, overloaded());
+      }
+    }
+
+    // Whatever is thrown goes to UnaryCall, which tells a fault of the store from other errors.
+    @SuppressWarnings("CatchingUnchecked")
+    private void serve(List<BatchedRead<?>> reads) {
+      try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+        for (BatchedRead<?> read : reads) {
+          if (isInTime(read.call)) {
+            read.serve(new CancellableSnapshot(snapshot, () -> requireInTime(read.call)));
+          } else {
+            read.refuse(late());
+          }
+        }
+      } catch (RuntimeException | Error e) {
+        reads.forEach(read -> read.completeExceptionally(e));
+      }
+      done(reads);
+    }
+
+    private void refuse(List<BatchedRead<?>> reads, Failure failure) {
+      reads.forEach(read -> read.refuse(failure));
+      done(reads);
+    }
+
+    private void done(List<BatchedRead<?>> reads) {
+      waiting.giveBack(reads.size(), 0);
     }
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.route;
 
-import dev.stele.server.admission.MemberReports.ReportSettings;
+import dev.stele.server.admission.ReportSettings;
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;

@@ -9,9 +9,9 @@ import dev.stele.server.admission.WriteAdmission.Verdict;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.Result;
 import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Proposal;
@@ -21,7 +21,7 @@ import dev.stele.server.port.StateStore;
 import dev.stele.server.wire.call.Call;
 import dev.stele.server.wire.call.CallResult;
 import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.RequestQuota.InFlightLimit;
+import dev.stele.server.wire.call.InFlightLimit;
 import dev.stele.server.wire.route.LeaderCall.Repeat;
 import dev.stele.server.wire.route.LeaderCall.Waiting;
 import io.grpc.MethodDescriptor;
@@ -39,11 +39,6 @@ import java.util.function.Function;
  * what the log decided.
  */
 public final class WriteRouter {
-  /** Writes that wait for a leader or for its answer. */
-  public static final int FORWARD_MAX_CALLS = 8_192;
-
-  /** Bytes of their requests. */
-  public static final long FORWARD_MAX_BYTES = 32L << 20;
 
   /** How often a write that waits for a leader looks whether there is one now. */
   private static final Duration LOOK_EVERY = Duration.ofMillis(10);
@@ -65,7 +60,8 @@ public final class WriteRouter {
   private final Executor readers;
   private final Executor checker;
   private final Waiting waiting;
-  final InFlightLimit room = new InFlightLimit(FORWARD_MAX_CALLS, FORWARD_MAX_BYTES);
+  final InFlightLimit room =
+      new InFlightLimit(LeaderCall.FORWARD_MAX_CALLS, LeaderCall.FORWARD_MAX_BYTES);
 
   /**
    * @param readers threads that may wait for the store
@@ -363,35 +359,5 @@ public final class WriteRouter {
       Failure failure = Failure.of(no.reason(), no.message()).retryAfter(no.retryAfter());
       leaderCall.complete(new CallResult.Failed<>(dependencies.headers().withLeader(failure)));
     }
-  }
-
-  /**
-   * Says when a write may be proposed. The leader asks it; if leadership changes, so does the next
-   * leader.
-   */
-  @FunctionalInterface
-  public interface ProposalGate {
-    /**
-     * Asks whether the write of {@code call} may be proposed; never blocks. The future always
-     * completes, on a thread that must not be blocked, and only exceptionally by being cancelled:
-     * when the caller goes away, the gate gives its request up.
-     */
-    CompletableFuture<Permit> permit(Call call);
-
-    /** The gate's answer. */
-    sealed interface Permit {}
-
-    /**
-     * The write is proposed now.
-     *
-     * @param settled runs once the outcome is known, or is known to stay unknown
-     */
-    record Granted(Runnable settled) implements Permit {}
-
-    /** The write is refused. */
-    record Denied(Failure failure) implements Permit {}
-
-    /** This node no longer leads, or is not ready to: another leader has to be asked. */
-    record Elsewhere(String message) implements Permit {}
   }
 }

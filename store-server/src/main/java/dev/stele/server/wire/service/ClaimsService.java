@@ -16,9 +16,9 @@ import dev.stele.server.core.command.ClaimCommands.ClaimOwned;
 import dev.stele.server.wire.call.Call;
 import dev.stele.server.wire.call.CallResult;
 import dev.stele.server.wire.parse.ClaimParser;
-import dev.stele.server.wire.parse.RequestFields.SessionParser;
+import dev.stele.server.wire.parse.SessionParser;
+import dev.stele.server.wire.route.ResponseHeaders;
 import dev.stele.server.wire.route.ResponseMessages;
-import dev.stele.server.wire.route.ResponseMessages.ResponseHeaders;
 import dev.stele.server.wire.route.WriteRouter;
 import java.util.concurrent.CompletableFuture;
 

@@ -20,10 +20,10 @@ import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.HandOverLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
 import dev.stele.server.core.kind.LeaseRecord;
-import dev.stele.server.core.kind.LeaseRecord.Leases;
 import dev.stele.server.core.kind.LeaseState;
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.SessionTag;
+import dev.stele.server.core.kind.Leases;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.LeaseRef;
@@ -31,22 +31,23 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.view.FactPage;
 import dev.stele.server.core.view.View;
 import dev.stele.server.lease.LeaseRequests;
-import dev.stele.server.lease.LeaseRequests.Renewal;
+import dev.stele.server.lease.Renewal;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.wire.call.Call;
 import dev.stele.server.wire.call.CallResult;
 import dev.stele.server.wire.call.Failure;
+import dev.stele.server.wire.call.RefusedException;
 import dev.stele.server.wire.parse.LeaseParser;
-import dev.stele.server.wire.parse.ReadParser.ReadConsistency;
-import dev.stele.server.wire.parse.RequestFields.SessionParser;
+import dev.stele.server.wire.parse.ReadConsistency;
+import dev.stele.server.wire.parse.SessionParser;
 import dev.stele.server.wire.route.LeaderCall;
 import dev.stele.server.wire.route.LeaderCall.Repeat;
+import dev.stele.server.wire.route.ProposalGate;
 import dev.stele.server.wire.route.ReadExecutor;
+import dev.stele.server.wire.route.ResponseHeaders;
 import dev.stele.server.wire.route.ResponseMessages;
-import dev.stele.server.wire.route.ResponseMessages.ResponseHeaders;
 import dev.stele.server.wire.route.WriteRouter;
-import dev.stele.server.wire.route.WriteRouter.ProposalGate;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -153,7 +154,7 @@ public final class LeasesService {
         };
     try (StateStore.Snapshot snapshot = dependencies.context().store().snapshot()) {
       return step.begin(snapshot);
-    } catch (Failure.RefusedException forbidden) {
+    } catch (RefusedException forbidden) {
       // A leader that is new, or was deposed, may not have applied the caller's right yet.
       return reads.begin(call, new ReadConsistency.Linearizable(), step);
     }

@@ -7,14 +7,12 @@ import dev.stele.proto.peer.v1.StateHashRequest;
 import dev.stele.proto.peer.v1.StateHashResponse;
 import dev.stele.proto.v1.NodeAlarm;
 import dev.stele.proto.v1.NodeStatus;
-import dev.stele.server.admission.DiskSpaceGuard;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.port.Alarms.Alarm;
+import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Leadership;
-import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerQueries;
-import dev.stele.server.port.PeerQueries.PeerStateHashes;
+import dev.stele.server.port.PeerStateHashes;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.wire.Readiness;
 import dev.stele.server.wire.call.CallResult;
@@ -22,20 +20,12 @@ import dev.stele.server.wire.call.Failure;
 import dev.stele.server.wire.route.PeerClient;
 import dev.stele.server.wire.route.PeerClient.PeerAnswer;
 import dev.stele.server.wire.route.ServerContext;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Reads the status and the state's hash of every node, this one and the others. */
 public final class NodeStatusReader implements PeerStateHashes {
@@ -196,105 +186,5 @@ public final class NodeStatusReader implements PeerStateHashes {
             ? new PeerQueries.StateHash(response.getRevision(), response.getHash())
             : new PeerQueries.HashUnknown(response.getDetail()),
         response.getCorrupt());
-  }
-
-  /**
-   * While this node leads, asks the other nodes every second whether their disks are low. If this
-   * node's own disk is low, it hands leadership over to a node that has room.
-   */
-  public static final class PeerDisks {
-    private static final Logger LOG = LoggerFactory.getLogger(PeerDisks.class);
-    private static final Duration EVERY = Duration.ofSeconds(1);
-
-    /** Pause between two attempts to hand leadership over: writes wait during an attempt. */
-    static final Duration HAND_OVER_EVERY = Duration.ofSeconds(10);
-
-    /** Time for one attempt. */
-    private static final Duration HAND_OVER = Duration.ofSeconds(2);
-
-    private final ServerContext context;
-    private final NodeStatusReader statuses;
-    private final DiskSpaceGuard guard;
-
-    /** Nodes that have not answered the last question. */
-    private final Set<String> asked = ConcurrentHashMap.newKeySet();
-
-    private int attempts;
-    private long nextAttemptNanos;
-
-    public PeerDisks(ServerContext context, NodeStatusReader statuses, DiskSpaceGuard guard) {
-      this.context = context;
-      this.statuses = statuses;
-      this.guard = guard;
-      this.nextAttemptNanos = context.ticker().nanos();
-    }
-
-    /** Starts to ask. To stop, cancel the returned future. */
-    public ScheduledFuture<?> start(ScheduledExecutorService timer) {
-      return timer.scheduleWithFixedDelay(
-          this::askAll, EVERY.toMillis(), EVERY.toMillis(), TimeUnit.MILLISECONDS);
-    }
-
-    private void askAll() {
-      try {
-        if (context.leadership().role() == Leadership.Role.LEADER) {
-          guard.weigh(context.nodes().stream().map(NodeAddress::id).toList());
-          context.nodes().forEach(this::ask);
-          handOver(guard.heirs());
-        }
-      } catch (RuntimeException e) {
-        // If this were thrown, the timer would never ask again.
-        LOG.atError().setCause(e).log("can't ask the other nodes for their disk space");
-      }
-    }
-
-    private void handOver(List<String> heirs) {
-      long now = context.ticker().nanos();
-      if (heirs.isEmpty() || now - nextAttemptNanos < 0) {
-        return;
-      }
-      nextAttemptNanos = now + HAND_OVER_EVERY.toNanos();
-      String heir = heirs.get(attempts++ % heirs.size());
-      LOG.atWarn()
-          .addKeyValue("node", context.selfId())
-          .addKeyValue("to", heir)
-          .log("this node leads, and its disk is low: it hands leadership over");
-      CompletableFuture<?> unused =
-          context
-              .membership()
-              .change(new Membership.Transfer(heir), now + HAND_OVER.toNanos())
-              .thenAccept(this::handedOver);
-    }
-
-    /** The outcome says nothing after a success: this node is then told that it does not lead. */
-    private void handedOver(Membership.Outcome outcome) {
-      if (context.leadership().role() == Leadership.Role.LEADER) {
-        LOG.atWarn()
-            .addKeyValue("node", context.selfId())
-            .addKeyValue("why", outcome)
-            .log("leadership was not taken; new data are refused");
-      }
-    }
-
-    private void ask(NodeAddress node) {
-      if (node.id().equals(context.selfId()) || !asked.add(node.id())) {
-        return;
-      }
-      CompletableFuture<?> unused =
-          statuses
-              .read(node)
-              .whenComplete(
-                  (answer, never) -> {
-                    asked.remove(node.id());
-                    answer.response().ifPresent(each -> answered(node.id(), each.getStatus()));
-                  });
-    }
-
-    private void answered(String node, NodeStatus status) {
-      boolean low =
-          status.getAlarmsList().stream()
-              .anyMatch(alarm -> alarm.getName().equals(Alarm.DISK_LOW.name()));
-      guard.report(node, status.getRole() != NodeStatus.Role.LEARNER, low);
-    }
   }
 }

@@ -14,13 +14,13 @@ import dev.stele.proto.peer.v1.StateHashResponse;
 import dev.stele.proto.peer.v1.WatchersRequest;
 import dev.stele.proto.peer.v1.WatchersResponse;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.port.Alarms.Alarm;
+import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.wire.call.Call;
 import dev.stele.server.wire.call.CallResult;
 import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.Failure.RefusedException;
+import dev.stele.server.wire.call.RefusedException;
 import dev.stele.server.wire.route.ServerContext;
 import java.util.concurrent.CompletableFuture;
 

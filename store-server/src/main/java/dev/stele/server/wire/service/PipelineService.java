@@ -3,33 +3,19 @@ package dev.stele.server.wire.service;
 
 import com.google.protobuf.Message;
 import dev.stele.proto.v1.CallBatch;
-import dev.stele.proto.v1.DeleteResponse;
-import dev.stele.proto.v1.FactsGrpc;
-import dev.stele.proto.v1.GetResponse;
-import dev.stele.proto.v1.PipelineAnswer;
-import dev.stele.proto.v1.PipelineCall;
-import dev.stele.proto.v1.PipelineGrpc;
-import dev.stele.proto.v1.PutResponse;
-import dev.stele.proto.v1.RequestHeader;
-import dev.stele.proto.v1.ResponseHeader;
-import dev.stele.proto.v1.TxnResponse;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.Call.Source;
-import dev.stele.server.wire.call.Call.UnaryCall.Access;
-import dev.stele.server.wire.call.Call.UnaryCall.CallRuntime;
 import dev.stele.server.wire.call.CallResult;
+import dev.stele.server.wire.call.CallRuntime;
+import dev.stele.server.wire.call.CallTimes;
 import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.Failure.RefusedException;
-import dev.stele.server.wire.call.MetricsInterceptor.CallTimes;
+import dev.stele.server.wire.call.RefusedException;
+import dev.stele.server.wire.call.ResponseStream;
+import dev.stele.server.wire.call.Source;
 import dev.stele.server.wire.call.StreamCall.RequestListener;
-import dev.stele.server.wire.call.StreamCall.ResponseStream;
 import dev.stele.server.wire.call.StreamCall.StreamMethod;
 import dev.stele.server.wire.route.ReadExecutor.ReadBatch;
-import io.grpc.MethodDescriptor;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Serves streams that carry many calls, for busy clients: a separate HTTP/2 stream costs more than
@@ -37,14 +23,6 @@ import java.util.concurrent.ConcurrentHashMap;
  * Thread-safe.
  */
 public final class PipelineService implements StreamMethod<CallBatch> {
-  /** The most calls of one message. */
-  public static final int BATCH_MAX_CALLS = 1_024;
-
-  /**
-   * Calls of one stream that are unanswered, or whose answers the caller has not taken. Beyond this
-   * number no message is read, so there are never more than these and those of one message.
-   */
-  public static final int STREAM_MAX_CALLS = 1_024;
 
   private final FactsService facts;
   private final CallRuntime runtime;
@@ -117,186 +95,5 @@ public final class PipelineService implements StreamMethod<CallBatch> {
           throw new RefusedException(
               Reason.INVALID_FIELD, "request", "request holds nothing that is known");
     };
-  }
-
-  /** The open streams. Thread-safe. */
-  public static final class OpenPipelines implements AutoCloseable {
-    private final Set<PipelineStream> streams = ConcurrentHashMap.newKeySet();
-    private volatile boolean closing;
-
-    void began(PipelineStream stream) {
-      streams.add(stream);
-      if (closing) {
-        stream.close();
-      }
-    }
-
-    void ended(PipelineStream stream) {
-      streams.remove(stream);
-    }
-
-    boolean isClosing() {
-      return closing;
-    }
-
-    /** The node is stopping: refuses new calls, and ends the streams when all are answered. */
-    @Override
-    public void close() {
-      closing = true;
-      streams.forEach(PipelineStream::close);
-    }
-  }
-
-  /** The methods that a stream can carry, and the headers of their messages. */
-  enum PipelineMethod {
-    PUT(FactsGrpc.getPutMethod(), Access.WRITE, PipelineAnswer.PUT_FIELD_NUMBER) {
-      @Override
-      RequestHeader requestHeader(PipelineCall call) {
-        return call.getPut().getHeader();
-      }
-
-      @Override
-      Message withHeader(PipelineCall call, RequestHeader header) {
-        return call.getPut().toBuilder().setHeader(header).build();
-      }
-
-      @Override
-      ResponseHeader responseHeader(Message response) {
-        return ((PutResponse) response).getHeader();
-      }
-
-      @Override
-      Message bare(Message response) {
-        return ((PutResponse) response).toBuilder().clearHeader().build();
-      }
-    },
-    DELETE(FactsGrpc.getDeleteMethod(), Access.WRITE, PipelineAnswer.DELETE_FIELD_NUMBER) {
-      @Override
-      RequestHeader requestHeader(PipelineCall call) {
-        return call.getDelete().getHeader();
-      }
-
-      @Override
-      Message withHeader(PipelineCall call, RequestHeader header) {
-        return call.getDelete().toBuilder().setHeader(header).build();
-      }
-
-      @Override
-      ResponseHeader responseHeader(Message response) {
-        return ((DeleteResponse) response).getHeader();
-      }
-
-      @Override
-      Message bare(Message response) {
-        return ((DeleteResponse) response).toBuilder().clearHeader().build();
-      }
-    },
-    TXN(FactsGrpc.getTxnMethod(), Access.WRITE, PipelineAnswer.TXN_FIELD_NUMBER) {
-      @Override
-      RequestHeader requestHeader(PipelineCall call) {
-        return call.getTxn().getHeader();
-      }
-
-      @Override
-      Message withHeader(PipelineCall call, RequestHeader header) {
-        return call.getTxn().toBuilder().setHeader(header).build();
-      }
-
-      @Override
-      ResponseHeader responseHeader(Message response) {
-        return ((TxnResponse) response).getHeader();
-      }
-
-      @Override
-      Message bare(Message response) {
-        return ((TxnResponse) response).toBuilder().clearHeader().build();
-      }
-    },
-    GET(FactsGrpc.getGetMethod(), Access.READ, PipelineAnswer.GET_FIELD_NUMBER) {
-      @Override
-      RequestHeader requestHeader(PipelineCall call) {
-        return call.getGet().getHeader();
-      }
-
-      @Override
-      Message withHeader(PipelineCall call, RequestHeader header) {
-        return call.getGet().toBuilder().setHeader(header).build();
-      }
-
-      @Override
-      ResponseHeader responseHeader(Message response) {
-        return ((GetResponse) response).getHeader();
-      }
-
-      @Override
-      Message bare(Message response) {
-        return ((GetResponse) response).toBuilder().clearHeader().build();
-      }
-    },
-    /** An unknown method, which is refused. */
-    NOTHING(PipelineGrpc.getExchangeMethod(), Access.READ, PipelineAnswer.REFUSED_FIELD_NUMBER) {
-      @Override
-      RequestHeader requestHeader(PipelineCall call) {
-        return RequestHeader.getDefaultInstance();
-      }
-
-      @Override
-      Message withHeader(PipelineCall call, RequestHeader header) {
-        return call;
-      }
-
-      @Override
-      ResponseHeader responseHeader(Message response) {
-        return ResponseHeader.getDefaultInstance();
-      }
-
-      @Override
-      Message bare(Message response) {
-        return response;
-      }
-    };
-
-    private final String fullName;
-    private final Access access;
-    private final int answerField;
-
-    PipelineMethod(MethodDescriptor<?, ?> method, Access access, int answerField) {
-      this.fullName = method.getFullMethodName();
-      this.access = access;
-      this.answerField = answerField;
-    }
-
-    static PipelineMethod of(PipelineCall call) {
-      return switch (call.getRequestCase()) {
-        case PUT -> PUT;
-        case DELETE -> DELETE;
-        case TXN -> TXN;
-        case GET -> GET;
-        case REQUEST_NOT_SET -> NOTHING;
-      };
-    }
-
-    /** The full name of the method. */
-    String fullName() {
-      return fullName;
-    }
-
-    Access access() {
-      return access;
-    }
-
-    /** The field of {@link PipelineAnswer} that has the response. */
-    int answerField() {
-      return answerField;
-    }
-
-    abstract RequestHeader requestHeader(PipelineCall call);
-
-    /** The request with {@code header}. */
-    abstract Message withHeader(PipelineCall call, RequestHeader header);
-
-    abstract ResponseHeader responseHeader(Message response);
-
-    abstract Message bare(Message response);
   }
 }

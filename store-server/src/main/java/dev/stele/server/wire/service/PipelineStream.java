@@ -11,17 +11,17 @@ import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.wire.call.ApiSettings.CallLimits;
-import dev.stele.server.wire.call.Call.Source;
-import dev.stele.server.wire.call.Call.UnaryCall.CallRuntime;
-import dev.stele.server.wire.call.Call.UnaryCall.Deadlines;
-import dev.stele.server.wire.call.ConnectionLimiter.Connection;
+import dev.stele.server.wire.call.CallLimits;
+import dev.stele.server.wire.call.CallRuntime;
+import dev.stele.server.wire.call.CallTimes;
+import dev.stele.server.wire.call.Connection;
+import dev.stele.server.wire.call.Deadlines;
 import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.Failure.RefusedException;
-import dev.stele.server.wire.call.MetricsInterceptor.CallTimes;
-import dev.stele.server.wire.call.RequestQuota.StreamQuota;
+import dev.stele.server.wire.call.RefusedException;
+import dev.stele.server.wire.call.ResponseStream;
+import dev.stele.server.wire.call.Source;
 import dev.stele.server.wire.call.StreamCall.RequestListener;
-import dev.stele.server.wire.call.StreamCall.ResponseStream;
+import dev.stele.server.wire.call.StreamQuota;
 import dev.stele.server.wire.route.ReadExecutor.ReadBatch;
 import dev.stele.server.wire.service.PipelinedCall.CallOutcome;
 import java.io.IOException;
@@ -46,7 +46,16 @@ import org.jspecify.annotations.Nullable;
  * <p>Threads that answer a call push it on a stack and take no lock. The one that pushes the first
  * call has the event loop send the answers. Nothing of gRPC is called under the lock.
  */
-final class PipelineStream implements RequestListener<CallBatch> {
+public final class PipelineStream implements RequestListener<CallBatch> {
+  /**
+   * Calls of one stream that are unanswered, or whose answers the caller has not taken. Beyond this
+   * number no message is read, so there are never more than these and those of one message.
+   */
+  public static final int STREAM_MAX_CALLS = 1_024;
+
+  /** The most calls of one message. */
+  public static final int BATCH_MAX_CALLS = 1_024;
+
   private final PipelineService service;
   private final Source source;
   private final ResponseStream responses;
@@ -76,7 +85,7 @@ final class PipelineStream implements RequestListener<CallBatch> {
     this.responses = responses;
     this.connection = responses.connection();
     this.quota = responses.quota();
-    responses.limit(PipelineService.STREAM_MAX_CALLS, 1);
+    responses.limit(STREAM_MAX_CALLS, 1);
   }
 
   Source source() {
@@ -120,11 +129,11 @@ final class PipelineStream implements RequestListener<CallBatch> {
   /** Registers all calls of {@code batch} before any of them is served. */
   private synchronized List<PipelinedCall> register(CallBatch batch) {
     int count = batch.getCallsCount();
-    if (count > PipelineService.BATCH_MAX_CALLS) {
+    if (count > BATCH_MAX_CALLS) {
       throw new RefusedException(
           Reason.INVALID_FIELD,
           "calls",
-          "has " + count + " calls, at most " + PipelineService.BATCH_MAX_CALLS + " are allowed");
+          "has " + count + " calls, at most " + BATCH_MAX_CALLS + " are allowed");
     }
     if (closed) {
       return List.of();

@@ -5,7 +5,7 @@ import dev.stele.proto.v1.KeepAliveRequest;
 import dev.stele.proto.v1.KeepAliveResponse;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.lease.LeaseRequests.Renewal;
+import dev.stele.server.lease.Renewal;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.wire.parse.LeaseParser;
 import dev.stele.server.wire.route.PeerClient;

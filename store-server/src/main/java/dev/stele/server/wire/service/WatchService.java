@@ -2,15 +2,12 @@
 package dev.stele.server.wire.service;
 
 import com.google.protobuf.CodedOutputStream;
-import com.google.protobuf.Message;
 import com.google.protobuf.WireFormat;
 import dev.stele.proto.v1.CreateWatch;
-import dev.stele.proto.v1.Fact;
 import dev.stele.proto.v1.InitialFacts;
 import dev.stele.proto.v1.ReportApplied;
 import dev.stele.proto.v1.WatchCreated;
 import dev.stele.proto.v1.WatchEnded;
-import dev.stele.proto.v1.WatchEvent;
 import dev.stele.proto.v1.WatchEvents;
 import dev.stele.proto.v1.WatchProblem;
 import dev.stele.proto.v1.WatchProgress;
@@ -19,41 +16,29 @@ import dev.stele.proto.v1.WatchRequest;
 import dev.stele.proto.v1.WatchResponse;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.port.Ticker;
-import dev.stele.server.watch.WatchFeed.EventBuffer.EventEncoder;
+import dev.stele.server.watch.WatchError;
 import dev.stele.server.watch.WatchManager;
+import dev.stele.server.watch.WatchMessage;
+import dev.stele.server.watch.WatchSink;
 import dev.stele.server.watch.WatchStream;
-import dev.stele.server.watch.WatchStream.WatchError;
-import dev.stele.server.watch.WatchStream.WatchMessage;
-import dev.stele.server.watch.WatchStream.WatchSink;
-import dev.stele.server.wire.call.Call.Source;
+import dev.stele.server.wire.call.ErrorTable;
 import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.Failure.RefusedException;
-import dev.stele.server.wire.call.StatusMapping.ErrorTable;
+import dev.stele.server.wire.call.RefusedException;
+import dev.stele.server.wire.call.ResponseStream;
+import dev.stele.server.wire.call.Source;
 import dev.stele.server.wire.call.StreamCall.RequestListener;
-import dev.stele.server.wire.call.StreamCall.ResponseStream;
 import dev.stele.server.wire.call.StreamCall.StreamMethod;
 import dev.stele.server.wire.parse.WatchParser;
+import dev.stele.server.wire.route.ResponseHeaders;
 import dev.stele.server.wire.route.ResponseMessages;
-import dev.stele.server.wire.route.ResponseMessages.ResponseHeaders;
 import dev.stele.server.wire.route.ServerContext;
-import io.micrometer.core.instrument.Counter;
-import io.micrometer.core.instrument.Gauge;
-import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Iterator;
-import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -383,206 +368,6 @@ public final class WatchService implements StreamMethod<WatchRequest> {
         last = known;
       }
       return known.bytes();
-    }
-  }
-
-  /**
-   * Encodes each event as a field of {@link WatchEvents}. So a message with many events is made by
-   * joining the events' bytes.
-   */
-  public static final class WatchEncoder implements EventEncoder {
-    @Override
-    public Bytes event(Change change) {
-      return field(WatchEvents.EVENTS_FIELD_NUMBER, message(change).build());
-    }
-
-    @Override
-    public Bytes event(Change change, Optional<dev.stele.server.core.model.Fact> previous) {
-      WatchEvent.Builder event = message(change);
-      previous.ifPresent(fact -> event.setPrevious(ResponseMessages.fact(fact)));
-      return field(WatchEvents.EVENTS_FIELD_NUMBER, event.build());
-    }
-
-    private static WatchEvent.Builder message(Change change) {
-      WatchEvent.Builder event = WatchEvent.newBuilder().setBy(change.by());
-      if (change instanceof Change.Put put) {
-        return event.setType(WatchEvent.Type.PUT).setFact(ResponseMessages.fact(put.fact()));
-      }
-      return event
-          .setType(WatchEvent.Type.DELETE)
-          .setFact(
-              Fact.newBuilder()
-                  .setKey(ResponseMessages.bytes(change.key().bytes()))
-                  .setModRevision(change.at().revision()));
-    }
-
-    /** Encodes {@code message} as the field {@code number} of another message. */
-    static Bytes field(int number, Message message) {
-      byte[] bytes = new byte[CodedOutputStream.computeMessageSize(number, message)];
-      CodedOutputStream output = CodedOutputStream.newInstance(bytes);
-      try {
-        output.writeMessage(number, message);
-        output.checkNoSpaceLeft();
-      } catch (IOException e) {
-        throw new IllegalStateException("an array does not fail", e);
-      }
-      return Bytes.wrap(bytes);
-    }
-  }
-
-  /**
-   * Limits the memory for what watches have sent and their callers have not taken. One stalled
-   * caller costs only a message or two, but a thousand of them could fill the memory.
-   *
-   * <p>Up to {@code maxBytes}, watches that are behind may read on. Beyond that, they wait for each
-   * other, and callers that have taken nothing for {@link #PATIENCE} are disconnected. They can
-   * resume where they were. Watches that are not behind never wait. If they make it twice {@code
-   * maxBytes}, the caller that has stalled longest is disconnected at once. Thread-safe.
-   */
-  public static final class SlowWatchLimiter {
-    /** How long a caller may take nothing while others wait. */
-    static final Duration PATIENCE = Duration.ofSeconds(2);
-
-    /** The usual size of what a watch that is behind sends at a time. */
-    private static final int USUAL_BYTES = 64 << 10;
-
-    private static final String STALLED = "the caller did not take what its watches were sent";
-
-    private final long maxBytes;
-    private final Ticker ticker;
-    private final Counter cut;
-
-    /** Callers that take nothing now. The one that has stalled longest is first. */
-    private final Map<Caller, Stall> stalled = new LinkedHashMap<>();
-
-    private final Set<Caller> waiting = new LinkedHashSet<>();
-    private long bytes;
-
-    public SlowWatchLimiter(long maxBytes, Ticker ticker, MeterRegistry meters) {
-      this.maxBytes = maxBytes;
-      this.ticker = ticker;
-      Gauge.builder("stele.watch.backlog.bytes", this, SlowWatchLimiter::bytes)
-          .description("Bytes sent to watchers that they have not read yet")
-          .baseUnit("bytes")
-          .register(meters);
-      cut =
-          Counter.builder("stele.watch.cut")
-              .description("Watch streams closed because the client stopped reading")
-              .register(meters);
-    }
-
-    /** One stream of watches. Its methods must not block. */
-    interface Caller {
-      /** Whether it is open, and can take nothing more now. */
-      boolean isStalled();
-
-      /** There is room for it again. */
-      void roomFound();
-
-      /** Ends the stream, and drops what it has not taken. */
-      void cut(String why);
-    }
-
-    private record Stall(long sinceNanos, long bytes) {}
-
-    /** Whether {@code caller} may be sent much now. If not, it is called when there is room. */
-    synchronized boolean hasRoom(Caller caller) {
-      if (bytes < maxBytes) {
-        return true;
-      }
-      waiting.add(caller);
-      return false;
-    }
-
-    /** {@code caller} was sent {@code size} bytes, and stalls since then. */
-    void stalls(Caller caller, long size) {
-      List<Caller> tooMuch = new ArrayList<>();
-      synchronized (this) {
-        Stall before = stalled.get(caller);
-        stalled.put(
-            caller,
-            before == null
-                ? new Stall(ticker.nanos(), size)
-                : new Stall(before.sinceNanos(), before.bytes() + size));
-        bytes += size;
-        while (bytes > 2 * maxBytes && stalled.size() > 1) {
-          tooMuch.add(removeFirst());
-        }
-      }
-      cut(tooMuch);
-      if (!caller.isStalled()) {
-        // It took them or left meanwhile, and that event is over.
-        takes(caller);
-      }
-    }
-
-    /** {@code caller} takes what it is sent again. */
-    void takes(Caller caller) {
-      List<Caller> next;
-      synchronized (this) {
-        Stall stall = stalled.remove(caller);
-        if (stall == null) {
-          return;
-        }
-        bytes -= stall.bytes();
-        next = withRoom();
-      }
-      next.forEach(Caller::roomFound);
-    }
-
-    /** {@code caller} has left. */
-    void left(Caller caller) {
-      synchronized (this) {
-        waiting.remove(caller);
-      }
-      takes(caller);
-    }
-
-    /** Disconnects callers that stall while others wait. To be called regularly. */
-    public void sweep() {
-      List<Caller> late = new ArrayList<>();
-      List<Caller> next;
-      synchronized (this) {
-        long before = ticker.nanos() - PATIENCE.toNanos();
-        while (late.size() < waiting.size()
-            && !stalled.isEmpty()
-            && stalled.values().iterator().next().sinceNanos() - before <= 0) {
-          late.add(removeFirst());
-        }
-        next = withRoom();
-      }
-      cut(late);
-      next.forEach(Caller::roomFound);
-    }
-
-    /**
-     * Removes and returns the callers that need not wait any more, in the order of their arrival.
-     */
-    private List<Caller> withRoom() {
-      List<Caller> next = new ArrayList<>();
-      Iterator<Caller> first = waiting.iterator();
-      for (long room = maxBytes - bytes; room > 0 && first.hasNext(); room -= USUAL_BYTES) {
-        next.add(first.next());
-        first.remove();
-      }
-      return next;
-    }
-
-    private Caller removeFirst() {
-      Iterator<Map.Entry<Caller, Stall>> first = stalled.entrySet().iterator();
-      Map.Entry<Caller, Stall> longest = first.next();
-      first.remove();
-      bytes -= longest.getValue().bytes();
-      return longest.getKey();
-    }
-
-    private void cut(List<Caller> callers) {
-      callers.forEach(caller -> caller.cut(STALLED));
-      cut.increment(callers.size());
-    }
-
-    synchronized long bytes() {
-      return bytes;
     }
   }
 }

@@ -6,35 +6,27 @@ import dev.stele.proto.peer.v1.WatchersResponse;
 import dev.stele.proto.v1.WatcherStanding;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Ticker;
-import dev.stele.server.watch.AppliedDecision.AppliedVerdict.Judged;
-import dev.stele.server.watch.AppliedDecision.AppliedVerdict.State;
-import dev.stele.server.watch.AppliedDecision.WatcherProgress;
-import dev.stele.server.watch.WatchSpec.Selector;
-import dev.stele.server.watch.WatchSpec.WatcherName;
+import dev.stele.server.watch.AppliedVerdict.Judged;
+import dev.stele.server.watch.AppliedVerdict.State;
+import dev.stele.server.watch.Selector;
+import dev.stele.server.watch.WatcherName;
+import dev.stele.server.watch.WatcherProgress;
 import dev.stele.server.watch.WatcherRegistry;
 import dev.stele.server.watch.WatcherRegistry.Subscription;
 import dev.stele.server.wire.call.Call;
 import dev.stele.server.wire.call.CallResult;
 import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.RequestQuota.InFlightLimit;
+import dev.stele.server.wire.call.InFlightLimit;
 import dev.stele.server.wire.parse.WatchParser;
-import io.micrometer.core.instrument.MeterRegistry;
-import io.micrometer.core.instrument.MultiGauge;
-import io.micrometer.core.instrument.MultiGauge.Row;
-import io.micrometer.core.instrument.Tags;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongSupplier;
 
 /**
  * Tells the other nodes how far this node's named watchers are. A node that knows the latest
@@ -222,56 +214,6 @@ public final class WatcherReports {
         case REFUSED -> WatcherStanding.State.REFUSED;
         case AWAY -> WatcherStanding.State.AWAY;
       };
-    }
-  }
-
-  /** Shows how many revisions each named watcher is behind this node. */
-  public static final class AppliedMetrics {
-    private final WatcherRegistry registry;
-    private final LongSupplier revision;
-    private final MultiGauge lag;
-    private long namesVersion;
-
-    /**
-     * @param revision the latest one of this node
-     */
-    public AppliedMetrics(MeterRegistry meters, WatcherRegistry registry, LongSupplier revision) {
-      this.registry = registry;
-      this.revision = revision;
-      this.lag =
-          MultiGauge.builder("stele.applied.lag")
-              .description(
-                  "revisions that a named watcher of this node has not reported as applied")
-              .register(meters);
-    }
-
-    /**
-     * Adds and removes rows as watchers come and go. One thread calls it regularly. Rows that stay
-     * are not replaced, because a reader of the metrics could then see them twice.
-     */
-    public void refresh() {
-      long now = registry.namesVersion();
-      if (now == namesVersion) {
-        return;
-      }
-      namesVersion = now;
-      List<Row<?>> rows = new ArrayList<>();
-      for (String name : registry.names()) {
-        rows.add(Row.of(Tags.of("watcher", name), () -> lag(name)));
-      }
-      lag.register(rows, false);
-    }
-
-    private double lag(String name) {
-      OptionalLong applied = registry.applied(name);
-      return applied.isPresent()
-          ? Math.max(0, revision.getAsLong() - applied.getAsLong())
-          : Double.NaN;
-    }
-
-    /** Removes all rows: the meter registry may live longer than this node. */
-    public void unbind() {
-      lag.register(List.of(), true);
     }
   }
 }

@@ -8,9 +8,6 @@ import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
-import dev.stele.server.boot.config.ConfigLoader.LoadedConfig;
-import dev.stele.server.boot.config.ConfigLoader.SpellingHint;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.Charset;

@@ -4,8 +4,6 @@ package dev.stele.server.boot.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
-import dev.stele.server.boot.config.ConfigLoader.LoadedConfig;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

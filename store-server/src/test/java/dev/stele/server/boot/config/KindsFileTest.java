@@ -6,11 +6,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
+import dev.stele.server.core.kind.BodyType;
 import dev.stele.server.core.kind.KindPolicy;
-import dev.stele.server.core.kind.KindPolicy.BodyType;
-import dev.stele.server.core.kind.KindPolicy.LeaseLoss;
-import dev.stele.server.core.kind.KindPolicy.WriteBudget;
+import dev.stele.server.core.kind.LeaseLoss;
+import dev.stele.server.core.kind.WriteBudget;
 import dev.stele.server.core.model.Limits;
 import java.io.IOException;
 import java.nio.file.Files;

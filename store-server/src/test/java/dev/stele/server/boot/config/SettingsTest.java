@@ -4,9 +4,6 @@ package dev.stele.server.boot.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.server.boot.config.ConfigLoader.ConfigSources;
-import dev.stele.server.boot.config.ConfigLoader.LoadedConfig;
-import dev.stele.server.boot.config.Setting.BadValue;
 import dev.stele.server.boot.config.Setting.Quantities;
 import dev.stele.server.core.model.Limits;
 import java.nio.file.Path;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.entry;
 
-import dev.stele.server.consensus.entry.EntryCodec.DecodedEntry;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.micro.Microbenchmark;

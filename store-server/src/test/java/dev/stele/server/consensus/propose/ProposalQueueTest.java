@@ -4,7 +4,7 @@ package dev.stele.server.consensus.propose;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.consensus.propose.ProposalQueue.Pending;
-import dev.stele.server.core.command.FactCommands.Expect;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;

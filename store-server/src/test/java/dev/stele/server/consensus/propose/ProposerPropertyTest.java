@@ -5,13 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.stele.server.common.DeadlineSweeper;
-import dev.stele.server.consensus.propose.Proposer.EntryLog;
-import dev.stele.server.consensus.propose.Proposer.ProposedEntry;
-import dev.stele.server.consensus.propose.Proposer.StoreClock;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.Result;
-import dev.stele.server.core.command.FactCommands.Expect;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
+import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Limits;

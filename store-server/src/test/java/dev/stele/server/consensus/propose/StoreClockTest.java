@@ -4,7 +4,6 @@ package dev.stele.server.consensus.propose;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.consensus.ManualTicker;
-import dev.stele.server.consensus.propose.Proposer.StoreClock;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Stamp;
 import java.util.List;

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.server.consensus.ratis.LogPurger.CopyHolds;
 import dev.stele.server.port.Checkpoints.Checkpoint;
-import dev.stele.server.port.Checkpoints.Manifest;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Manifest;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

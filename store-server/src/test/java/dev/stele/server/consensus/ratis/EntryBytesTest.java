@@ -3,8 +3,8 @@ package dev.stele.server.consensus.ratis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.consensus.entry.DecodedEntry;
 import dev.stele.server.consensus.entry.EntryCodec;
-import dev.stele.server.consensus.entry.EntryCodec.DecodedEntry;
 import dev.stele.server.consensus.ratis.StoreStateMachine.EntryBytes;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.Command;

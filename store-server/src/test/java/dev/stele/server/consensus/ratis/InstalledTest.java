@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.server.consensus.ratis.LogFiles.Written;
 import dev.stele.server.consensus.ratis.RaftDirectory.Installed;
-import dev.stele.server.consensus.ratis.RaftLogChecker.DamagedLogException;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.port.LogPosition;
 import java.io.IOException;
@@ -19,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Checks what a start does with the log when the store is a copy of another node's. */
 final class InstalledTest {
-  private static final String GROUP = RatisNode.groupId("test");
+  private static final String GROUP = RaftDirectory.groupId("test");
   private static final Bytes NODES = Bytes.utf8("nodes");
 
   @TempDir private Path raft;

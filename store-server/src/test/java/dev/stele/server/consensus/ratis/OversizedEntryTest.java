@@ -6,20 +6,21 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.Command.EntryApplier;
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
+import dev.stele.server.core.command.EntryApplier;
+import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Delete;
-import dev.stele.server.core.command.FactCommands.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
+import dev.stele.server.core.kind.BodyType;
 import dev.stele.server.core.kind.KindPolicy;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.core.model.StoreMeta.ClusterIdentity;
 import dev.stele.server.port.DelegatingStore;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
@@ -121,8 +122,7 @@ final class OversizedEntryTest {
   /** Forms a cluster at {@code level} with {@code facts} facts under each of some prefixes. */
   static void fill(StateStore store, int level, int prefixes, int facts, String padding) {
     KindPolicy policy =
-        new KindPolicy(
-            KindPolicy.BodyType.BYTES, 16, 10_000_000, Optional.empty(), "", Optional.empty());
+        new KindPolicy(BodyType.BYTES, 16, 10_000_000, Optional.empty(), "", Optional.empty());
     ClusterIdentity identity = new ClusterIdentity("c", 0);
     commit(store, List.of(new FormCluster(identity, level, new TreeMap<>(Map.of("blob", policy)))));
     for (int from = 0; from < prefixes * facts; from += 500) {

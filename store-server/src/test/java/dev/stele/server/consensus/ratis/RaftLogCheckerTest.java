@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.server.consensus.ratis.LogFiles.Written;
-import dev.stele.server.consensus.ratis.RaftLogChecker.DamagedLogException;
 import dev.stele.server.consensus.ratis.RaftLogSegment.LogTail;
 import dev.stele.server.port.LogPosition;
 import java.io.IOException;
@@ -24,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 final class RaftLogCheckerTest {
-  private static final String GROUP = RatisNode.groupId("test");
+  private static final String GROUP = RaftDirectory.groupId("test");
 
   @TempDir private Path raft;
   private LogFiles files;
@@ -366,7 +365,7 @@ final class RaftLogCheckerTest {
   @Test
   void theLogOfAnotherClusterIsRefused() throws IOException {
     files.open(0, 10);
-    Path other = Files.createDirectory(raft.resolve(RatisNode.groupId("other")));
+    Path other = Files.createDirectory(raft.resolve(RaftDirectory.groupId("other")));
     refused(-1).hasMessageContaining(other + " is the log of another cluster");
   }
 

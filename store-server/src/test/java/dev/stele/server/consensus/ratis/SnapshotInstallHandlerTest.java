@@ -4,7 +4,6 @@ package dev.stele.server.consensus.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.consensus.ratis.LogPurger.CopyHolds;
-import dev.stele.server.consensus.ratis.SnapshotInstallHandler.InstallRequest;
 import dev.stele.server.port.NodeAddress;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;

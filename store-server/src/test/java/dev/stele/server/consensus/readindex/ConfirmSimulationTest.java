@@ -3,7 +3,7 @@ package dev.stele.server.consensus.readindex;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView.Voters;
+import dev.stele.server.consensus.readindex.RaftView.Voters;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.util.Optional;

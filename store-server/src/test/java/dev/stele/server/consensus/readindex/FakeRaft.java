@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.readindex;
 
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.consensus.ManualTicker;
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView.Voters;
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.TermQuestions.TermAnswer;
+import dev.stele.server.consensus.readindex.RaftView.Voters;
+import dev.stele.server.consensus.readindex.TermQuestions.TermAnswer;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.PeerQueries.ConfirmedIndex;
 import dev.stele.server.port.PeerQueries.IndexAnswer;

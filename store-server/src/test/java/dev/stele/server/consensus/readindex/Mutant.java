@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.readindex;
 
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView;
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView.Voters;
 import dev.stele.server.consensus.readindex.LeadershipConfirmer.RoundRule;
+import dev.stele.server.consensus.readindex.RaftView.Voters;
 import java.util.Set;
 
 /** Ways to get confirm rounds wrong. The simulation must notice each of them. */

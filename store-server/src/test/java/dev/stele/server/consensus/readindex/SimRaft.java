@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.readindex;
 
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView.Voters;
 import dev.stele.server.consensus.readindex.LeadershipConfirmer.RoundRule;
+import dev.stele.server.consensus.readindex.RaftView.Voters;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;

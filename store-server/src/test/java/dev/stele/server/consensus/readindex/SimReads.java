@@ -4,8 +4,6 @@ package dev.stele.server.consensus.readindex;
 import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.consensus.ManualTicker;
 import dev.stele.server.consensus.readindex.BatchedReadIndex.LeaderQuestions;
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.RaftView;
-import dev.stele.server.consensus.readindex.LeadershipConfirmer.TermQuestions;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.PeerQueries.ConfirmedIndex;
 import dev.stele.server.port.PeerQueries.IndexAnswer;

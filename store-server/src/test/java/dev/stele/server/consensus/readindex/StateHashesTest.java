@@ -5,9 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.common.DeadlineSweeper;
 import dev.stele.server.consensus.ManualTicker;
-import dev.stele.server.consensus.readindex.AppliedIndex.StateHashes;
 import dev.stele.server.core.model.StoreMeta;
-import dev.stele.server.core.model.StoreMeta.Usage;
+import dev.stele.server.core.model.Usage;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.PeerQueries.HashAnswer;
 import dev.stele.server.port.PeerQueries.HashUnknown;

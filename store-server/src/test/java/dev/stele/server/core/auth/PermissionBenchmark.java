@@ -2,7 +2,6 @@
 package dev.stele.server.core.auth;
 
 import dev.stele.server.core.auth.Principal.Kind;
-import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Limits;

@@ -7,7 +7,6 @@ import static dev.stele.server.core.auth.PermissionsTest.tombstone;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.auth.Principal.Kind;
-import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;

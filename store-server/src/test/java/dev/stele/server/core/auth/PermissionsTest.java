@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.server.core.auth.Permissions.Violation;
 import dev.stele.server.core.auth.Principal.Kind;
-import dev.stele.server.core.auth.Rights.Access;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;

@@ -4,7 +4,6 @@ package dev.stele.server.core.kind;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.kind.Session.Replies;
-import dev.stele.server.core.kind.Session.StoredReply;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Limits;
 import java.util.ArrayList;

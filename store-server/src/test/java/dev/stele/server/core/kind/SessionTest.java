@@ -3,9 +3,6 @@ package dev.stele.server.core.kind;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.core.kind.Session.SessionId;
-import dev.stele.server.core.kind.Session.SessionTag;
-import dev.stele.server.core.kind.Session.StoredReply;
 import dev.stele.server.core.model.Bytes;
 import java.util.List;
 import net.jqwik.api.ForAll;

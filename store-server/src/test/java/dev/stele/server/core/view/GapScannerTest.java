@@ -3,8 +3,8 @@ package dev.stele.server.core.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.core.command.Command.EntryApplier.EntryEffects;
-import dev.stele.server.core.kind.LeaseState.LeaseChanges;
+import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.kind.LeaseChanges;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;

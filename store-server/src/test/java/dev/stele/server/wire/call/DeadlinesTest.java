@@ -3,7 +3,6 @@ package dev.stele.server.wire.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.wire.call.Call.UnaryCall.Deadlines;
 import java.time.Duration;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;

@@ -3,7 +3,6 @@ package dev.stele.server.wire.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.wire.call.RequestQuota.InFlightLimit;
 import org.junit.jupiter.api.Test;
 
 final class InFlightLimitTest {

@@ -7,7 +7,6 @@ import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.GetRequest;
 import dev.stele.proto.v1.GetResponse;
 import dev.stele.server.port.Network;
-import dev.stele.server.wire.call.AuthInterceptor.Credentials;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;

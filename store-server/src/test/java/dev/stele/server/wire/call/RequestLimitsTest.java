@@ -4,7 +4,6 @@ package dev.stele.server.wire.call;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.server.wire.call.ApiSettings.RequestLimits;
 import org.junit.jupiter.api.Test;
 
 final class RequestLimitsTest {

@@ -9,7 +9,6 @@ import dev.stele.server.wire.call.LimitInterceptor.CallTracer;
 import dev.stele.server.wire.call.MessageBytes.PartsStream;
 import dev.stele.server.wire.call.MessageBytes.RequestBytes;
 import dev.stele.server.wire.call.MessageBytes.ResponseBytes;
-import dev.stele.server.wire.call.StreamCall.ResponseStream;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;

@@ -10,7 +10,6 @@ import dev.stele.proto.v1.SessionTag;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.micro.Microbenchmark;
 import dev.stele.server.micro.Puts;
-import dev.stele.server.wire.parse.RequestFields.SessionParser;
 import org.openjdk.jmh.annotations.Benchmark;
 import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.State;

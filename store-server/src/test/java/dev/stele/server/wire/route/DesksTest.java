@@ -7,12 +7,12 @@ import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.PutResponse;
 import dev.stele.server.admission.DiskSpaceGuard;
-import dev.stele.server.admission.MemberReports.ReportSettings;
+import dev.stele.server.admission.ReportSettings;
 import dev.stele.server.admission.WriteAdmission;
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
-import dev.stele.server.core.command.FactCommands.Expect;
+import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
@@ -29,13 +29,12 @@ import dev.stele.server.storage.MapStateStore;
 import dev.stele.server.watch.WatcherRegistry;
 import dev.stele.server.wire.call.ApiSettings;
 import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.Call.Source;
 import dev.stele.server.wire.call.CallResult;
-import dev.stele.server.wire.call.RequestQuota.InFlightLimit;
-import dev.stele.server.wire.parse.ReadParser.ReadConsistency;
+import dev.stele.server.wire.call.InFlightLimit;
+import dev.stele.server.wire.call.Source;
+import dev.stele.server.wire.parse.ReadConsistency;
 import dev.stele.server.wire.route.LeaderCall.LeaderRetry;
 import dev.stele.server.wire.route.ReadExecutor.CancellableSnapshot;
-import dev.stele.server.wire.route.ResponseMessages.ResponseHeaders;
 import dev.stele.server.wire.route.ServerContext.CheckpointSetup;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -225,7 +224,7 @@ final class DesksTest {
   void writesWaitForALeaderUpToTheBoundAndAreRefusedBeyondIt() {
     HeldTimer timer = new HeldTimer();
     WriteRouter desk = desk(timer);
-    for (int i = 0; i < WriteRouter.FORWARD_MAX_CALLS; i++) {
+    for (int i = 0; i < LeaderCall.FORWARD_MAX_CALLS; i++) {
       assertThat(write(desk, 10)).isNotDone();
     }
     assertThat(reason(write(desk, 10))).isEqualTo(Reason.OVERLOADED);
@@ -238,7 +237,7 @@ final class DesksTest {
   void writesWaitForALeaderUpToTheirBytes() {
     HeldTimer timer = new HeldTimer();
     WriteRouter desk = desk(timer);
-    int half = (int) (WriteRouter.FORWARD_MAX_BYTES / 2);
+    int half = (int) (LeaderCall.FORWARD_MAX_BYTES / 2);
     assertThat(write(desk, half)).isNotDone();
     assertThat(write(desk, half)).isNotDone();
     assertThat(reason(write(desk, 1))).isEqualTo(Reason.OVERLOADED);
@@ -250,7 +249,7 @@ final class DesksTest {
     HeldTimer timer = new HeldTimer();
     WriteRouter desk = desk(timer);
     WriteRouter patient = desk.patient();
-    for (int i = 0; i < WriteRouter.FORWARD_MAX_CALLS; i++) {
+    for (int i = 0; i < LeaderCall.FORWARD_MAX_CALLS; i++) {
       assertThat(write(patient, 10)).isNotDone();
     }
     assertThat(reason(write(patient, 10))).isEqualTo(Reason.OVERLOADED);

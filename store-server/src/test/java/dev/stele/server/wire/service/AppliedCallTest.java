@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Origin;
-import dev.stele.server.watch.AppliedDecision.AppliedQuestion;
-import dev.stele.server.watch.AppliedDecision.RequiredWatchers;
+import dev.stele.server.watch.AppliedQuestion;
+import dev.stele.server.watch.RequiredWatchers;
 import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.Call.Source;
+import dev.stele.server.wire.call.Source;
 import dev.stele.server.wire.service.AwaitApplied.AppliedCall;
 import java.time.Duration;
 import java.util.Collections;

@@ -3,11 +3,10 @@ package dev.stele.server.wire.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.watch.WatchManager.NamedWatchers.Seat;
-import dev.stele.server.watch.WatchSpec.Selector;
-import dev.stele.server.watch.WatchSpec.WatcherName;
+import dev.stele.server.watch.NamedWatchers.Seat;
+import dev.stele.server.watch.Selector;
+import dev.stele.server.watch.WatcherName;
 import dev.stele.server.watch.WatcherRegistry;
-import dev.stele.server.wire.service.WatcherReports.AppliedMetrics;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.util.concurrent.atomic.AtomicLong;

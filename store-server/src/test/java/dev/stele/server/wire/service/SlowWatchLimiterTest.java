@@ -3,7 +3,6 @@ package dev.stele.server.wire.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.wire.service.WatchService.SlowWatchLimiter;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.util.ArrayList;
 import java.util.List;

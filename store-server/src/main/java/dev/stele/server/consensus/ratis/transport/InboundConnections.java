@@ -554,20 +554,6 @@ final class InboundConnections {
       }
       return known;
     }
-
-    /**
-     * Is told what leaders say to be committed, whether this node has it or not. Must not block.
-     */
-    @FunctionalInterface
-    public interface CommitListener {
-      /**
-       * The leader of {@code term}, which this node follows, had committed everything through
-       * {@code index}.
-       *
-       * @param atNanos when the message arrived
-       */
-      void heard(long term, long index, long atNanos);
-    }
   }
 
   /**

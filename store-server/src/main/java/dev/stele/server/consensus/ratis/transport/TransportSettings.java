@@ -2,7 +2,6 @@
 package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.common.NodeTls;
-import dev.stele.server.consensus.ratis.transport.InboundConnections.RaftRequestHandler.CommitListener;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.PeerIdentity;
@@ -118,5 +117,17 @@ public record TransportSettings(
     default boolean mayStand() {
       return true;
     }
+  }
+
+  /** Is told what leaders say to be committed, whether this node has it or not. Must not block. */
+  @FunctionalInterface
+  public interface CommitListener {
+    /**
+     * The leader of {@code term}, which this node follows, had committed everything through {@code
+     * index}.
+     *
+     * @param atNanos when the message arrived
+     */
+    void heard(long term, long index, long atNanos);
   }
 }

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.call;
+
+import dev.stele.client.internal.transport.Route;
+import dev.stele.proto.v1.RequestHeader;
+import dev.stele.proto.v1.ResponseHeader;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+
+/**
+ * One call of a method: the message, and what the caller gets from the answer.
+ *
+ * @param method of the protocol
+ * @param route which endpoint is preferred
+ * @param monotonic whether an answer must not be older than what this client has seen before
+ * @param message makes the message for a header; called for each attempt
+ * @param answer makes the result from the header and the answer. The header may have been sent
+ *     apart from the answer. Throws IllegalArgumentException if the answer cannot be read
+ */
+public record RpcCall<Q, A, R>(
+    RpcMethod<Q, A> method,
+    Route route,
+    boolean monotonic,
+    Function<RequestHeader, Q> message,
+    BiFunction<ResponseHeader, A, R> answer) {}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.client.internal.transport;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The addresses of the cluster's nodes, as one of them said last. A client may outlive all nodes
+ * that it was configured with. Thread-safe.
+ */
+public final class DiscoveredNodes {
+  /** How many endpoints are remembered beyond the configured ones. */
+  public static final int MAX_LEARNED = 16;
+
+  private final boolean discovery;
+  private volatile List<String> addresses = List.of();
+  private volatile @Nullable Leads leads;
+
+  /** The address that leads in {@code term}, as far as any answer says. */
+  record Leads(String address, long term) {}
+
+  /** Knows no nodes yet. Without {@code discovery} it never will. */
+  public DiscoveredNodes(boolean discovery) {
+    this.discovery = discovery;
+  }
+
+  /** Whether endpoints beyond the configured ones may be used, and the leader is preferred. */
+  boolean discovery() {
+    return discovery;
+  }
+
+  /**
+   * The addresses, {@code host:port} each; empty until a node has named them. The list is a new
+   * object whenever they change.
+   */
+  List<String> addresses() {
+    return addresses;
+  }
+
+  /** The leader; null before the first answer. */
+  @Nullable Leads leads() {
+    return leads;
+  }
+
+  /** Remembers the leader for other {@link Endpoints} that have not heard of it yet. */
+  void leads(String address, long term) {
+    Leads known = leads;
+    if (known == null || term >= known.term) {
+      leads = new Leads(address, term);
+    }
+  }
+
+  /** Remembers the addresses that a node named. Invalid ones are left out. */
+  public void learn(List<String> told) {
+    List<String> usable =
+        told.stream().filter(HostPort::isEndpoint).distinct().limit(MAX_LEARNED).toList();
+    if (discovery && !usable.isEmpty() && !usable.equals(addresses)) {
+      addresses = usable;
+    }
+  }
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.admission;
+
+import dev.stele.server.port.FaultPolicy;
+import java.time.Duration;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Has a {@link DiskSpaceMonitor} look regularly, on a thread of its own: a disk that hangs then
+ * blocks nothing else.
+ */
+public final class DiskLooks implements AutoCloseable {
+  /** Even at the network's full speed, far less than the reserve is written in this time. */
+  static final Duration EVERY = Duration.ofMillis(250);
+
+  private final ScheduledExecutorService thread;
+
+  private DiskLooks(ScheduledExecutorService thread) {
+    this.thread = thread;
+  }
+
+  /**
+   * Looks once before it returns, so that a node knows its free space before it serves, and then
+   * from the thread.
+   *
+   * @param faults gets errors that are not the disk's
+   */
+  public static DiskLooks start(DiskSpaceMonitor watch, FaultPolicy faults) {
+    watch.look();
+    ScheduledExecutorService thread =
+        Executors.newSingleThreadScheduledExecutor(
+            task -> {
+              Thread named = new Thread(task, "stele-disk");
+              named.setDaemon(true);
+              return named;
+            });
+    ScheduledFuture<?> unused =
+        thread.scheduleWithFixedDelay(
+            () -> look(watch, faults), EVERY.toMillis(), EVERY.toMillis(), TimeUnit.MILLISECONDS);
+    return new DiskLooks(thread);
+  }
+
+  private static void look(DiskSpaceMonitor watch, FaultPolicy faults) {
+    try {
+      watch.look();
+    } catch (RuntimeException | Error e) {
+      faults.fatal("can't watch the free space of the disk", e);
+    }
+  }
+
+  /** Does not wait for a look that is running: the disk may never answer. */
+  @Override
+  public void close() {
+    thread.shutdownNow();
+  }
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.admission;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/** Reads the free space; tests have their own. */
+@FunctionalInterface
+public interface FreeSpace {
+  /** The folder with the least free space. May block on the disk. */
+  Least least() throws IOException;
+
+  /**
+   * @param bytes that this process may still write there
+   */
+  record Least(Path place, long bytes) {}
+
+  /**
+   * Reads the free space of {@code places}, which may be on one disk or on several.
+   *
+   * @param places existing folders, at least one
+   */
+  static FreeSpace of(List<Path> places) {
+    List<Path> all = List.copyOf(places);
+    return () -> {
+      Least least = new Least(all.get(0), Long.MAX_VALUE);
+      for (Path place : all) {
+        long bytes = Files.getFileStore(place).getUsableSpace();
+        if (bytes < least.bytes()) {
+          least = new Least(place, bytes);
+        }
+      }
+      return least;
+    };
+  }
+}

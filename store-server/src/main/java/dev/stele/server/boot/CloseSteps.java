@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.boot;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Steps that close a node. If one fails, the others run all the same. The first failure is thrown
+ * at the end, with the others as suppressed exceptions. One thread.
+ */
+final class CloseSteps {
+  private final Deque<Step> steps = new ArrayDeque<>();
+
+  /** Something to undo. */
+  interface Step {
+    void run() throws Exception;
+  }
+
+  /** Adds a step before all others: what was opened last is closed first. */
+  void first(Step step) {
+    steps.addFirst(step);
+  }
+
+  /** Adds a step after all others. */
+  CloseSteps then(Step step) {
+    steps.addLast(step);
+    return this;
+  }
+
+  /** Runs all steps, each once. */
+  void run() {
+    RuntimeException failure = null;
+    while (!steps.isEmpty()) {
+      failure = attempt(steps.removeFirst(), failure);
+    }
+    if (failure != null) {
+      throw failure;
+    }
+  }
+
+  private static @Nullable RuntimeException attempt(Step step, @Nullable RuntimeException earlier) {
+    try {
+      step.run();
+      return earlier;
+    } catch (Exception e) {
+      if (e instanceof InterruptedException) {
+        Thread.currentThread().interrupt();
+      }
+      if (earlier == null) {
+        return e instanceof RuntimeException plain ? plain : new IllegalStateException(e);
+      }
+      earlier.addSuppressed(e);
+      return earlier;
+    }
+  }
+}

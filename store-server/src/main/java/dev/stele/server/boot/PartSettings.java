@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.boot;
+
+import dev.stele.server.admission.ReportSettings;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.NodeTls;
+import dev.stele.server.consensus.ratis.ConsensusSettings;
+import dev.stele.server.integrity.Scrubber.ScrubSettings;
+import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.storage.StorageSettings;
+import dev.stele.server.wire.HttpListener.HttpSettings;
+import dev.stele.server.wire.call.ApiSettings;
+import dev.stele.server.wire.call.RequestLimits;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.List;
+
+/** Translates the node's configuration into the settings of each part. */
+final class PartSettings {
+  /** More would keep a machine from shutting down. */
+  private static final Duration LONGEST_HANDOVER = Duration.ofMinutes(1);
+
+  private static final int GENERATED_SECRET_BYTES = 32;
+
+  private PartSettings() {}
+
+  static StorageSettings storage(StoreConfig.Storage storage) {
+    return new StorageSettings(
+        storage.writeBufferBytes(),
+        storage.blockCacheBytes(),
+        storage.rowCacheBytes(),
+        storage.compression(),
+        storage.backgroundJobs(),
+        storage.flushCommands(),
+        storage.flushBytes(),
+        storage.flushInterval().toMillis());
+  }
+
+  static ScrubSettings scrubs(StoreConfig.Storage storage) {
+    return new ScrubSettings(storage.scrubInterval(), storage.scrubBytesPerSecond());
+  }
+
+  static ConsensusSettings consensus(StoreConfig config, DataDirectory directory, NodeTls tls) {
+    StoreConfig.Raft raft = config.raft();
+    Duration stop = config.node().stopTimeout();
+    return new ConsensusSettings(
+        config.cluster().name(),
+        config.node().id(),
+        config.cluster().nodes(),
+        place(directory.belonging()),
+        raft.listen().toString(),
+        directory.raft(),
+        raft.electionTimeoutMin(),
+        raft.electionTimeoutMax(),
+        raft.segmentBytes(),
+        raft.laggardLogBytes(),
+        raft.minFreeSpaceBytes(),
+        stop.compareTo(LONGEST_HANDOVER) < 0 ? stop : LONGEST_HANDOVER,
+        config.cluster().kinds(),
+        config.cluster().auth(),
+        config.node().knownFeatureLevel(),
+        tls);
+  }
+
+  private static ConsensusSettings.Place place(DataMarker.Belonging belonging) {
+    return switch (belonging) {
+      case FOUNDER -> ConsensusSettings.Place.FOUNDER;
+      case NEWCOMER -> ConsensusSettings.Place.NEWCOMER;
+      case ADDED -> ConsensusSettings.Place.ADDED;
+      case REMOVED -> throw new IllegalStateException("a removed node does not start");
+    };
+  }
+
+  static ApiSettings api(StoreConfig config) {
+    ApiSettings defaults =
+        ApiSettings.at(config.api().listen().host(), config.api().listen().port());
+    return new ApiSettings(
+        defaults.host(),
+        defaults.port(),
+        defaults.eventLoops(),
+        defaults.readers(),
+        defaults.maxCallsPerConnection(),
+        defaults.maxMetadataBytes(),
+        limits(config.api().maxConnections(), defaults.limits()),
+        config.node().stopTimeout());
+  }
+
+  private static RequestLimits limits(int maxConnections, RequestLimits defaults) {
+    return maxConnections == 0 ? defaults : defaults.withConnections(maxConnections);
+  }
+
+  static ReportSettings reports(StoreConfig.Members members) {
+    return new ReportSettings(
+        members.reportThresholdPercent(),
+        members.reportInterval(),
+        members.reportWritesPerSecond());
+  }
+
+  static HttpSettings http(StoreConfig config) {
+    return new HttpSettings(
+        config.http().listen().host(), config.http().listen().port(), config.http().tls());
+  }
+
+  /**
+   * A single node may have no secret. It gets a random one, so that nobody can pass for its peer.
+   */
+  static PeerIdentity identity(StoreConfig config) {
+    List<String> secrets = CredentialRefresh.secrets(config);
+    if (secrets.isEmpty()) {
+      byte[] random = new byte[GENERATED_SECRET_BYTES];
+      new SecureRandom().nextBytes(random);
+      secrets = List.of(HexFormat.of().formatHex(random));
+    }
+    PeerIdentity identity = new PeerIdentity(config.node().id(), secrets);
+    if (config.tls().mode() == NodeTls.Mode.REQUIRE) {
+      // Nodes of the first release, which expect the secret itself, know no TLS.
+      identity.neverTell();
+    }
+    return identity;
+  }
+}

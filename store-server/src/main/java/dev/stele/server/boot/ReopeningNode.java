@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.boot;
+
+import dev.stele.server.boot.config.Endpoint;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.port.FaultPolicy;
+import dev.stele.server.port.Leadership;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A node that can replace all its parts while it runs. When it has copied another node's state, its
+ * parts are closed and opened again, and the store then uses the copy. From outside, the node seems
+ * to know no leader for a moment. Any thread.
+ */
+final class ReopeningNode {
+  private static final Logger LOG = LoggerFactory.getLogger(ReopeningNode.class);
+
+  private final StoreConfig config;
+  private final StoreServer.Options options;
+  private final FaultPolicy faults;
+
+  /** Held while parts are opened or closed. */
+  private final Object change = new Object();
+
+  private Consumer<NodeComponents> opened = components -> {};
+  private volatile NodeComponents components;
+  private volatile boolean open;
+  private volatile boolean ending;
+  private volatile long revision;
+
+  /** Opens the parts; throws what {@link NodeStarter#open} does. */
+  ReopeningNode(StoreConfig config, StoreServer.Options options, FaultPolicy faults) {
+    this.config = config;
+    this.options = options;
+    this.faults = faults;
+    synchronized (change) {
+      components = NodeStarter.open(config, options, faults, this::reopenSoon);
+      open = true;
+    }
+  }
+
+  /** Runs {@code step} on the current parts, and on the new ones whenever the node opens again. */
+  void each(Consumer<NodeComponents> step) {
+    synchronized (change) {
+      opened = step;
+      step.accept(components);
+    }
+  }
+
+  /** The current parts. They may be closed. */
+  NodeComponents last() {
+    return components;
+  }
+
+  /** Whether the parts are open. They are not after the node's end, and while it opens again. */
+  boolean isOpen() {
+    return open;
+  }
+
+  Leadership.Standing standing() {
+    Leadership.Standing standing = components.consensus().leadership().standing();
+    return open
+        ? standing
+        : new Leadership.Standing(
+            Leadership.Role.NONE,
+            standing.term(),
+            Optional.empty(),
+            false,
+            Long.MAX_VALUE,
+            standing.commitIndex());
+  }
+
+  /** Revision of the last applied change. While the parts are closed, it is the last one known. */
+  long revision() {
+    try {
+      long now = components.store().meta().revision();
+      revision = now;
+      return now;
+    } catch (IllegalStateException closed) {
+      return revision;
+    }
+  }
+
+  /** Closes the parts for good. If the node is just opening again, waits for that first. */
+  void end(Consumer<NodeComponents> manner) {
+    ending = true;
+    synchronized (change) {
+      if (open) {
+        close(manner);
+      }
+    }
+  }
+
+  private void close(Consumer<NodeComponents> manner) {
+    revision();
+    open = false;
+    manner.accept(components);
+  }
+
+  /** Returns at once, because one of the parts calls this. */
+  private void reopenSoon() {
+    Thread thread = new Thread(this::reopen, "stele-reopen-" + config.node().id());
+    thread.setDaemon(true);
+    thread.start();
+  }
+
+  /** Closes the parts and opens them again. Returns when they are open, or the node has ended. */
+  void reopen() {
+    synchronized (change) {
+      if (ending || !open) {
+        return;
+      }
+      // Keep the ports that clients know, even if the configuration asks for any free one.
+      StoreConfig same =
+          config.at(
+              port(config.api().listen(), components.api().port()),
+              port(config.http().listen(), components.http().port()));
+      LOG.atInfo()
+          .addKeyValue("node", config.node().id())
+          .addKeyValue("revision", revision())
+          .log("closing all parts, to open them again");
+      try {
+        close(NodeComponents::closeToReopen);
+        if (ending) {
+          return;
+        }
+        components = NodeStarter.open(same, options, faults, this::reopenSoon);
+        open = true;
+        opened.accept(components);
+      } catch (RuntimeException e) {
+        faults.fatal("the node can't be opened again", e);
+        return;
+      }
+      LOG.atInfo()
+          .addKeyValue("node", config.node().id())
+          .addKeyValue("revision", revision())
+          .log("opened again");
+    }
+  }
+
+  private static Endpoint port(Endpoint asked, int real) {
+    return new Endpoint(asked.host(), real);
+  }
+}

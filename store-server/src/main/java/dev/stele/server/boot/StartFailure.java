@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.boot;
+
+import dev.stele.server.admission.FreeSpace;
+import dev.stele.server.boot.FaultPolicies.DiskFault;
+import dev.stele.server.boot.FaultPolicies.ProcessFaults;
+import dev.stele.server.consensus.ratis.DamagedLogException;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/**
+ * Why a node does not start, in one sentence for its operator, who sees no stack trace: what is
+ * wrong, where, and what to do.
+ */
+final class StartFailure {
+  private static final List<String> DENIED = List.of("Permission denied", "Read-only file system");
+
+  private StartFailure() {}
+
+  /** Describes what was thrown while {@code node} was starting. */
+  static StartException of(String node, Path dataDir, Throwable thrown) {
+    if (thrown instanceof StartException told) {
+      return told;
+    }
+    String cannot = "node " + node + " can't start: ";
+    List<Throwable> chain = DiskFault.chain(thrown);
+    boolean damaged = chain.stream().anyMatch(DamagedLogException.class::isInstance);
+    if (!damaged && chain.stream().anyMatch(StartFailure::isDenied)) {
+      return new DataDirectoryException(cannot + denied(dataDir, thrown), thrown);
+    }
+    Optional<DiskFault> disk =
+        damaged
+            ? Optional.empty()
+            : DiskFault.of("its data can't be opened", thrown, dataDir, room(dataDir));
+    return disk.map(
+            fault ->
+                new StartException(cannot + fault.what(), thrown, ProcessFaults.DISK_EXIT_CODE))
+        .orElseGet(() -> new StartException(cannot + words(chain), thrown));
+  }
+
+  /** Describes why the data directory can't be used. */
+  static StartException ofFolder(Path dataDir, IOException thrown) {
+    // It names only a file, which is in the way, missing, or not accessible to this process.
+    boolean isOfFile = thrown instanceof FileSystemException file && file.getReason() == null;
+    Optional<DiskFault> disk =
+        DiskFault.of("node.data-dir can't be made", thrown, dataDir, room(dataDir));
+    return disk.filter(fault -> fault.full() && !isOfFile)
+        .map(full -> new StartException(full.what(), thrown, ProcessFaults.DISK_EXIT_CODE))
+        .orElseGet(() -> new DataDirectoryException(denied(dataDir, thrown), thrown));
+  }
+
+  private static String denied(Path dataDir, Throwable thrown) {
+    return "node.data-dir %s can't be used: %s. Give this process a folder that it can write to"
+        .formatted(dataDir, words(DiskFault.chain(thrown)));
+  }
+
+  private static boolean isDenied(Throwable cause) {
+    return cause instanceof AccessDeniedException
+        || (cause instanceof IOException
+            && DENIED.stream().anyMatch(String.valueOf(cause.getMessage())::contains));
+  }
+
+  /** The messages of all causes, each once: an exception often repeats the message of its cause. */
+  private static String words(List<Throwable> chain) {
+    List<String> words = new ArrayList<>();
+    for (Throwable cause : chain) {
+      String text = text(cause);
+      if (words.stream().noneMatch(said -> said.contains(text))) {
+        words.removeIf(text::contains);
+        words.add(text);
+      }
+    }
+    return words.stream().collect(Collectors.joining(": ")).replaceAll("\\s*\\R\\s*", " ");
+  }
+
+  private static String text(Throwable cause) {
+    if (cause instanceof FileSystemException file && file.getReason() == null) {
+      // Its message is only the file's name.
+      String kind = cause.getClass().getSimpleName().replace("Exception", "");
+      return file.getFile() + " (" + (isDenied(cause) ? "permission denied" : kind) + ")";
+    }
+    String message = cause.getMessage();
+    return message == null ? cause.getClass().getSimpleName() : message;
+  }
+
+  /** Free space on the disk that the folder is on, or would be created on. */
+  private static FreeSpace room(Path dataDir) {
+    Path there = dataDir.toAbsolutePath();
+    while (Files.notExists(there) && there.getParent() != null) {
+      there = there.getParent();
+    }
+    return FreeSpace.of(List.of(there));
+  }
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus.propose;
+
+import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.Result;
+import dev.stele.server.core.model.Stamp;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The commands of one entry on their way through the log.
+ *
+ * <p>When leadership is lost, Raft reports a failure even for entries that may still be committed.
+ * Only one thing is certain: whether the entry was handed to the log at all. Before {@link
+ * #reachingLog}, a failure means that nothing happened. Afterwards it never does.
+ */
+public final class ProposedEntry {
+  private final Stamp stamp;
+  private final List<Command> commands;
+  private final byte[] encoded;
+  private final CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+  private volatile boolean mayHaveReachedLog;
+
+  /** {@code encoded} is the entry's bytes; the caller must not write to the array any more. */
+  public ProposedEntry(Stamp stamp, List<Command> commands, byte[] encoded) {
+    this.stamp = stamp;
+    this.commands = List.copyOf(commands);
+    this.encoded = encoded;
+  }
+
+  public Stamp stamp() {
+    return stamp;
+  }
+
+  public List<Command> commands() {
+    return commands;
+  }
+
+  /** The entry's bytes; not to be written to. */
+  public byte[] encoded() {
+    return encoded;
+  }
+
+  /**
+   * What became of the entry; completes once. Callbacks run on the thread that completes it, and
+   * must not block.
+   */
+  public CompletableFuture<Outcome> outcome() {
+    return outcome;
+  }
+
+  /**
+   * Says that Raft is about to append the entry in {@code term}. From now on, what happened is
+   * certain only once the entry is applied. An entry that was stamped in an earlier term must not
+   * be appended: the clocks of that leadership decided what is in it, and they say nothing about
+   * this one.
+   *
+   * @return whether it may be appended
+   */
+  public boolean reachingLog(long term) {
+    if (term != stamp.term()) {
+      return false;
+    }
+    mayHaveReachedLog = true;
+    return true;
+  }
+
+  /** It was applied, with one result for each command. */
+  public void decided(List<Result> results) {
+    outcome.complete(new Decided(results));
+  }
+
+  /** Raft gave up on it. */
+  public void failed(String message) {
+    outcome.complete(mayHaveReachedLog ? new Lost(message) : new NotAppended(message));
+  }
+
+  /** What became of an entry. */
+  public sealed interface Outcome {}
+
+  public record Decided(List<Result> results) implements Outcome {}
+
+  /** It never reached the log. */
+  public record NotAppended(String message) implements Outcome {}
+
+  /** It may be, or may yet become, committed. */
+  public record Lost(String message) implements Outcome {}
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus.readindex;
+
+import dev.stele.server.port.Leadership.Confirmer;
+import dev.stele.server.port.PeerQueries.ConfirmedIndex;
+import dev.stele.server.port.PeerQueries.IndexAnswer;
+import dev.stele.server.port.PeerQueries.NotConfirmed;
+import dev.stele.server.port.ReadIndex.Admission;
+import dev.stele.server.port.ReadIndex.Denied;
+import java.util.concurrent.CompletableFuture;
+
+/** Confirms this node's leadership by the rounds that confirm reads. Any thread. */
+public final class LeaderConfirmations implements Confirmer {
+  private final LeadershipConfirmer rounds;
+  private final AppliedIndex applied;
+
+  public LeaderConfirmations(LeadershipConfirmer rounds, AppliedIndex applied) {
+    this.rounds = rounds;
+    this.applied = applied;
+  }
+
+  @Override
+  public CompletableFuture<Confirmation> confirm(long deadlineNanos) {
+    return rounds.confirm(deadlineNanos).thenCompose(answer -> onceApplied(answer, deadlineNanos));
+  }
+
+  private CompletableFuture<Confirmation> onceApplied(IndexAnswer answer, long deadlineNanos) {
+    if (answer instanceof ConfirmedIndex confirmed) {
+      return applied
+          .awaitIndex(confirmed.index(), deadlineNanos)
+          .thenApply(admission -> confirmation(confirmed.term(), admission));
+    }
+    NotConfirmed why = (NotConfirmed) answer;
+    return CompletableFuture.completedFuture(new Unconfirmed(why.reason(), why.message()));
+  }
+
+  private static Confirmation confirmation(long term, Admission admission) {
+    return admission instanceof Denied denied
+        ? new Unconfirmed(denied.reason(), denied.message())
+        : new Leads(term);
+  }
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.core.auth;
+
+/** What a caller wants to do. Neither right includes the other. */
+public enum Access {
+  READ("read "),
+  WRITE("write ");
+
+  private final String verb;
+
+  Access(String verb) {
+    this.verb = verb;
+  }
+
+  /** How rules that allow this begin. */
+  public String verb() {
+    return verb;
+  }
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.core.model;
+
+/**
+ * What each feature level changed. The level is part of the replicated state, so all nodes change
+ * their rules at the same log entry, whatever release they run. Level 1 is the first release.
+ *
+ * <p>A rule checks {@code view.meta().featureLevel()} and nothing else. Everything that a client
+ * can see of a rule depends on the level, even the text of a refusal: sessions keep answers, and
+ * they are part of the state.
+ */
+public final class FeatureLevels {
+  /**
+   * When a write is fenced because somebody else holds the lease, the refusal names the holder and
+   * the token.
+   */
+  public static final int FENCED_NAMES_HOLDER = 2;
+
+  /**
+   * Limits how much the commands of one entry may read: {@link Limits#ENTRY_LOADED_BYTES}, {@link
+   * Limits#TXN_MAX_LOADED_BYTES}.
+   */
+  public static final int BOUNDED_ENTRIES = 3;
+
+  /**
+   * Changes no rule of the state. From this level on, no node of the first release can be in the
+   * cluster. Only that release asks for the cluster's secret itself; later nodes prove that they
+   * know it without sending it.
+   */
+  public static final int SECRET_STAYS_HERE = 3;
+
+  /**
+   * The facts of kind {@code stele-auth} decide what callers may do. Before, it was a kind like any
+   * that users make.
+   */
+  public static final int PERMISSIONS = 3;
+
+  /** Limits the rows and the memory of commands and entries: {@link Limits#ENTRY_ROWS}. */
+  public static final int METERED_WORK = 4;
+
+  /**
+   * The log refuses writes of denied callers and of deleted tokens in every mode, and knows the
+   * public keys of callers. Below this level only the API listener does.
+   */
+  public static final int STRICT_DENIALS = 4;
+
+  /** The role {@code backup} is built in, unless a fact defines a role of that name. */
+  public static final int BACKUP_ROLE = 4;
+
+  private FeatureLevels() {}
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.core.view;
+
+import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.Position;
+import dev.stele.server.core.model.Row;
+import java.util.Optional;
+
+/** The changes that led to the state of a view. */
+public interface History {
+  /**
+   * The change at {@code position}. Empty if there is none. Changes below the floor may be there or
+   * not, except for those that changes above the floor lead to: see {@link #before}.
+   */
+  Optional<Change> change(Position position);
+
+  /**
+   * Shows the changes from {@code from} on to {@code visitor}, in order, until it returns false. It
+   * shows all changes after the revision through which history was reclaimed, and none before.
+   */
+  void scanChanges(Position from, ChangeVisitor visitor);
+
+  /**
+   * The change at {@code position}, which must exist.
+   *
+   * @throws IllegalStateException if it does not
+   */
+  default Change required(Position position) {
+    return change(position)
+        .orElseThrow(() -> new IllegalStateException("history has a hole at " + position));
+  }
+
+  /**
+   * The row that {@code change} replaced. Empty if there was none, as far as anybody may read.
+   * {@code change} must be newer than the revision through which history was reclaimed. The row can
+   * be found however old it is: where history may have lost the change before, it stores the
+   * replaced row with this one.
+   */
+  default Optional<Row> before(Change change) {
+    return change.previous().equals(Position.NONE)
+        ? Optional.empty()
+        : Optional.of(required(change.previous()).row());
+  }
+
+  /** Receives changes in order. */
+  @FunctionalInterface
+  interface ChangeVisitor {
+    /** Returns whether the scan should continue. */
+    boolean visit(Change change);
+  }
+}

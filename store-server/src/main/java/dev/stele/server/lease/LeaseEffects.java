@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.lease;
+
+import dev.stele.server.core.command.Command;
+import dev.stele.server.port.CommandLog.Proposal;
+import dev.stele.server.port.Leadership.Confirmer.Confirmation;
+import java.util.function.Consumer;
+
+/**
+ * How a Lessor affects the rest of the node. Nothing here blocks or calls back at once. Outcomes
+ * arrive later, as events of their own on the Lessor's thread.
+ */
+interface LeaseEffects {
+  /**
+   * Proposes {@code command} after everything that was proposed before.
+   *
+   * @param deadlineNanos on the node's ticker
+   */
+  void propose(Command command, long deadlineNanos, Consumer<Proposal> outcome);
+
+  /** Asks for a confirmation that this node is the leader. The round starts after this call. */
+  void confirm(long deadlineNanos, Consumer<Confirmation> outcome);
+
+  /** Answers {@code renewal}. Called once for each. */
+  void answer(PendingRenewal renewal, Renewal answer);
+
+  /**
+   * Ends the wait of {@code waiter}. Called once for each.
+   *
+   * @return whether the caller was still waiting
+   */
+  boolean answer(Waiter waiter, LeaseRequests.Turn turn);
+
+  /** Runs {@code event} later on the Lessor's thread. Any thread. */
+  void later(Runnable event);
+}

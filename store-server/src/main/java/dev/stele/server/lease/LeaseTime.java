@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.lease;
+
+import dev.stele.server.port.Ticker;
+
+/**
+ * The time in which deadlines are kept: the node's ticker without the pauses of the process. During
+ * a pause, renewals may arrive that the node would otherwise have handled in time. So a pause does
+ * not count. This time never runs faster than the ticker, so nothing expires early.
+ *
+ * <p>One thread reads the time; any thread may ask how much was subtracted.
+ */
+final class LeaseTime {
+  private final Ticker ticker;
+  private final LeaseTimings timings;
+  private long readNanos;
+  private volatile long givenBackNanos;
+
+  LeaseTime(Ticker ticker, LeaseTimings timings) {
+    this.ticker = ticker;
+    this.timings = timings;
+    readNanos = ticker.nanos();
+  }
+
+  /**
+   * The present time. It is read at least once in {@link LeaseTimings#scanNanos}. If the last
+   * reading is clearly longer ago, the process was paused, and the additional time is subtracted.
+   */
+  long now() {
+    long ticks = ticker.nanos();
+    long gap = ticks - readNanos;
+    readNanos = ticks;
+    if (gap > timings.stallNanos()) {
+      giveBack(gap - timings.scanNanos());
+    }
+    return ticks - givenBackNanos;
+  }
+
+  @SuppressWarnings("NonAtomicVolatileUpdate") // by one thread
+  private void giveBack(long nanos) {
+    givenBackNanos += nanos;
+  }
+
+  /** The node's ticker at the last reading. */
+  long ticks() {
+    return readNanos;
+  }
+
+  /** The total time of all pauses. */
+  long givenBackNanos() {
+    return givenBackNanos;
+  }
+
+  /** The time until {@code deadline}. Any thread. */
+  long until(long deadline) {
+    return deadline - (ticker.nanos() - givenBackNanos);
+  }
+}

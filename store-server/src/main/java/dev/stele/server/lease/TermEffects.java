@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.lease;
+
+import dev.stele.server.core.command.Command;
+import dev.stele.server.port.CommandLog.Proposal;
+import dev.stele.server.port.Leadership.Confirmer.Confirmation;
+import java.util.function.Consumer;
+
+/**
+ * The proposals and questions of one leadership. Answers that arrive after its end are dropped: the
+ * next leadership counts anew, and must not take them for answers to its own questions.
+ */
+final class TermEffects {
+  private final LeaseEffects effects;
+  private final Runnable look;
+  private boolean over;
+
+  /**
+   * @param look checks whether this leadership is over, and calls {@link #end} if so
+   */
+  TermEffects(LeaseEffects effects, Runnable look) {
+    this.effects = effects;
+    this.look = look;
+  }
+
+  /** Drops all answers from now on. */
+  void end() {
+    over = true;
+  }
+
+  void propose(Command command, long deadlineNanos, Consumer<Proposal> outcome) {
+    effects.propose(command, deadlineNanos, proposal -> event(() -> outcome.accept(proposal)));
+  }
+
+  void confirm(long deadlineNanos, Consumer<Confirmation> outcome) {
+    effects.confirm(deadlineNanos, confirmed -> event(() -> outcome.accept(confirmed)));
+  }
+
+  void answer(PendingRenewal renewal, Renewal answer) {
+    effects.answer(renewal, answer);
+  }
+
+  boolean answer(Waiter waiter, LeaseRequests.Turn turn) {
+    return effects.answer(waiter, turn);
+  }
+
+  void later(Runnable step) {
+    effects.later(() -> event(step));
+  }
+
+  private void event(Runnable step) {
+    if (over) {
+      return;
+    }
+    look.run();
+    if (!over) {
+      step.run();
+    }
+  }
+}

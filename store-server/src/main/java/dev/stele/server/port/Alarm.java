@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.port;
+
+/**
+ * A condition of one node that an operator has to look at. {@code docs/operations/monitor.md} says
+ * what to do.
+ */
+public enum Alarm {
+  /**
+   * The state of this node differs from what the cluster agreed on, or its files are damaged. The
+   * node serves nothing.
+   */
+  CORRUPT,
+  /** The states of the nodes differ and no majority agrees. Nothing is written. */
+  DISPUTED,
+  /**
+   * The disk has less free space than the configured reserve. Puts are refused; deletes and leases
+   * still work.
+   */
+  DISK_LOW,
+  /**
+   * A certificate expires soon, or new ones can't be used. The node goes on with those that it has.
+   */
+  CERTIFICATE,
+  /** The file of the cluster's secrets can't be used. The node goes on with those that it has. */
+  SECRET
+}

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.watch;
+
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.Row;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A ring buffer of the latest revisions, shared by all watches. One thread writes and never waits.
+ * Any thread reads without waiting, and finds a revision completely or not at all.
+ *
+ * <p>The buffer is limited in revisions and in bytes. An encoded event is counted when it is made;
+ * old revisions are dropped to make room for it when the next revision comes.
+ */
+public final class EventBuffer {
+  /**
+   * Approximate heap of an event without its key and body: change, fact, key, revision, counter.
+   */
+  private static final int EVENT_BYTES = 300;
+
+  private final AtomicReferenceArray<@Nullable RingRevision> slots;
+  private final int mask;
+  private final long maxBytes;
+  private final AtomicLong bytes = new AtomicLong();
+
+  /** The oldest revision that may still be in the buffer. Only the writer uses it. */
+  private long oldest = 1;
+
+  private long next = 1;
+
+  EventBuffer(int revisions, long maxBytes) {
+    this.slots = new AtomicReferenceArray<>(revisions);
+    this.mask = revisions - 1;
+    this.maxBytes = maxBytes;
+  }
+
+  /** Adds the changes of {@code revision}, which must follow the previous one. */
+  void add(long revision, List<Change> changes) {
+    if (revision != next) {
+      dropThrough(next - 1);
+      oldest = revision;
+    }
+    next = revision + 1;
+    dropThrough(revision - slots.length());
+    long needed = 0;
+    for (int i = 0; i < changes.size(); i++) {
+      needed += EVENT_BYTES + sizeBytes(changes.get(i).row());
+    }
+    while (oldest < revision && bytes.get() + needed > maxBytes) {
+      dropThrough(oldest);
+    }
+    if (needed <= maxBytes) {
+      MemoryUse weight = new MemoryUse(bytes, needed);
+      slots.set(
+          (int) (revision & mask), new RingRevision(revision, events(changes, weight), weight));
+    }
+  }
+
+  /**
+   * The events of a revision. There are many revisions and nearly all have one change, so this
+   * takes as little memory as possible.
+   */
+  private static List<Event> events(List<Change> changes, MemoryUse weight) {
+    if (changes.size() == 1) {
+      return List.of(new Event(changes.get(0), weight));
+    }
+    List<Event> events = new ArrayList<>(changes.size());
+    for (int i = 0; i < changes.size(); i++) {
+      events.add(new Event(changes.get(i), weight));
+    }
+    return events;
+  }
+
+  private static long sizeBytes(Row row) {
+    return row instanceof Fact fact ? fact.sizeBytes() : row.key().bytes().length();
+  }
+
+  private void dropThrough(long revision) {
+    for (; oldest <= revision; oldest++) {
+      RingRevision dropped = slots.getAndSet((int) (oldest & mask), null);
+      if (dropped != null) {
+        dropped.weight().release();
+      }
+    }
+  }
+
+  /** The whole revision. Null if it is not in the buffer, or no longer. */
+  @Nullable RingRevision get(long revision) {
+    RingRevision found = slots.get((int) (revision & mask));
+    return found != null && found.revision() == revision ? found : null;
+  }
+
+  /** The bytes that the buffer holds now. */
+  long bytes() {
+    return bytes.get();
+  }
+
+  /**
+   * A complete revision.
+   *
+   * @param events in the order of their positions; event i has index i
+   */
+  record RingRevision(long revision, List<Event> events, MemoryUse weight) {}
+
+  /**
+   * A change with its encoded form, which is made when somebody first needs it. Any thread: if two
+   * threads encode it at the same time, either result is used.
+   */
+  static final class Event {
+    private final Change change;
+    private final @Nullable MemoryUse weight;
+    private volatile @Nullable Bytes alone;
+    private volatile @Nullable Bytes withPrevious;
+
+    /**
+     * @param weight counts the encoded form; null if the event is for one reader only
+     */
+    Event(Change change, @Nullable MemoryUse weight) {
+      this.change = change;
+      this.weight = weight;
+    }
+
+    Change change() {
+      return change;
+    }
+
+    Bytes alone(EventEncoder encoder) {
+      Bytes known = alone;
+      if (known == null) {
+        known = encoder.event(change);
+        alone = known;
+        count(known);
+      }
+      return known;
+    }
+
+    Bytes withPrevious(EventEncoder encoder, Previous previous) {
+      Bytes known = withPrevious;
+      if (known == null) {
+        known = encoder.event(change, previous.of(change));
+        withPrevious = known;
+        count(known);
+      }
+      return known;
+    }
+
+    private void count(Bytes kept) {
+      if (weight != null) {
+        weight.add(kept.length());
+      }
+    }
+
+    /** Finds the fact that a change replaced. */
+    @FunctionalInterface
+    interface Previous {
+      Optional<Fact> of(Change change);
+    }
+  }
+
+  /**
+   * Counts the bytes that one revision takes in an {@link EventBuffer}. Thread-safe: a reader may
+   * encode an event while the writer drops the revision.
+   *
+   * <p>There is one counter for each revision. It synchronizes on itself, which saves a lock
+   * object.
+   */
+  static final class MemoryUse {
+    private static final long GONE = -1;
+
+    private final AtomicLong all;
+    private long own;
+
+    /**
+     * @param all counts the bytes of the whole buffer
+     * @param own the first bytes of this revision
+     */
+    MemoryUse(AtomicLong all, long own) {
+      this.all = all;
+      this.own = own;
+      all.addAndGet(own);
+    }
+
+    /** Adds {@code bytes}, unless the revision was dropped. */
+    synchronized void add(long bytes) {
+      if (own != GONE) {
+        own += bytes;
+        all.addAndGet(bytes);
+      }
+    }
+
+    /** Subtracts all bytes of this revision and counts nothing from now on. */
+    synchronized void release() {
+      if (own != GONE) {
+        all.addAndGet(-own);
+        own = GONE;
+      }
+    }
+  }
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.watch;
+
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.Fact;
+import java.util.Optional;
+
+/** Encodes changes for the wire, once for all watches. Any thread. */
+public interface EventEncoder {
+  /** The event of {@code change} without the previous fact. */
+  Bytes event(Change change);
+
+  /**
+   * The event of {@code change} with the fact that it replaced. {@code previous} is empty if there
+   * was none.
+   */
+  Bytes event(Change change, Optional<Fact> previous);
+}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.watch;
+
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Leadership;
+import dev.stele.server.port.Ticker;
+import java.time.Duration;
+
+/**
+ * Whether this node hears from a leader. Watches survive an election, but not a longer silence. One
+ * thread updates it; any thread asks.
+ */
+final class LeaderMonitor {
+  /** How long a leader may be silent before it counts as missing. */
+  static final Duration PATIENCE = Duration.ofSeconds(3);
+
+  /** Refuses a watch that does not want to stay without a leader. */
+  static final WatchError NONE_KNOWN =
+      WatchError.of(Reason.NO_QUORUM, "", "this node hears of no leader");
+
+  private final Leadership leadership;
+  private final Ticker ticker;
+  private long heardNanos;
+  private volatile boolean known = true;
+
+  LeaderMonitor(Leadership leadership, Ticker ticker) {
+    this.leadership = leadership;
+    this.ticker = ticker;
+    heardNanos = ticker.nanos();
+  }
+
+  /** Checks the leader again. */
+  void look() {
+    Leadership.Standing standing = leadership.standing();
+    long now = ticker.nanos();
+    if (isHeard(standing)) {
+      long heard = now - Duration.ofMillis(standing.contactAgeMillis()).toNanos();
+      heardNanos = heard - heardNanos > 0 ? heard : heardNanos;
+    }
+    known = now - heardNanos <= PATIENCE.toNanos();
+  }
+
+  /**
+   * Whether a leader is known. A leader that appeared after the last check counts at once, so that
+   * nobody is refused because of old information.
+   */
+  boolean isKnown() {
+    return known || isHeard(leadership.standing());
+  }
+
+  private static boolean isHeard(Leadership.Standing standing) {
+    return standing.leader().isPresent() && standing.contactAgeMillis() <= PATIENCE.toMillis();
+  }
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.watch;
+
+import dev.stele.server.core.model.Reason;
+
+/**
+ * Why a request was refused, or why a watch ended.
+ *
+ * @param field of the request, as a Protobuf path; empty if none is at fault
+ * @param message for people
+ * @param floor with COMPACTED, the oldest revision whose state can be read; 0 otherwise
+ */
+public record WatchError(Reason reason, String field, String message, long floor) {
+  public static WatchError of(Reason reason, String field, String message) {
+    return new WatchError(reason, field, message, 0);
+  }
+
+  static WatchError compacted(String field, long revision, long floor) {
+    return new WatchError(
+        Reason.COMPACTED,
+        field,
+        "revision " + revision + " is compacted, the changes behind " + floor + " can be read",
+        floor);
+  }
+}

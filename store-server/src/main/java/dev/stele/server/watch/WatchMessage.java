@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.watch;
+
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Fact;
+import java.util.List;
+import java.util.Optional;
+
+/** A message to a watcher. */
+public sealed interface WatchMessage {
+  /**
+   * The watch was created.
+   *
+   * @param nextRevision the first revision whose changes it delivers
+   * @param narrowed whether it delivers only some prefixes of its kinds
+   */
+  record Created(long nextRevision, boolean narrowed) implements WatchMessage {}
+
+  /**
+   * A page of an initial state, in the order of the keys.
+   *
+   * @param revision the same for all pages
+   * @param last whether this is the last page; changes after the revision follow
+   */
+  record Initial(long revision, List<Fact> facts, boolean last) implements WatchMessage {}
+
+  /**
+   * Events in order.
+   *
+   * @param events encoded by {@link EventEncoder} and shared with other watches
+   * @param fragment whether more events of the last revision follow
+   */
+  record Events(List<Bytes> events, boolean fragment) implements WatchMessage {}
+
+  /** All matching events up to {@code revision} were sent before this message. */
+  record Progress(long revision, boolean leaderKnown) implements WatchMessage {}
+
+  /** A request was refused. */
+  record Refused(WatchError problem) implements WatchMessage {}
+
+  /** The last message of a watch. It has no problem if the watch was cancelled. */
+  record Ended(Optional<WatchError> problem) implements WatchMessage {}
+}

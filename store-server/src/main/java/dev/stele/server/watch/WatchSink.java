@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.watch;
+
+import dev.stele.server.core.auth.Principal;
+import java.util.List;
+
+/**
+ * Sends the messages of one stream. Any thread, even several at a time. Methods never block or
+ * throw. Messages for a closed stream are dropped.
+ */
+public interface WatchSink {
+  /** Who gets the messages. */
+  default Principal caller() {
+    return Principal.ANONYMOUS;
+  }
+
+  /**
+   * Whether the sink accepts messages without queueing many of them. When that changes to true,
+   * {@link WatchStream#ready} is called.
+   */
+  boolean isReady();
+
+  /**
+   * Whether this node has memory for more messages to slow watchers. Watches that are behind check
+   * this. When that changes to true, {@link WatchStream#ready} is called.
+   */
+  boolean hasRoom();
+
+  /** Sends {@code message} for the watch {@code watchId}, or for none if that is 0. */
+  void send(long watchId, WatchMessage message);
+
+  /** Sends {@code events} to several watches, all of which take shared ones. */
+  default void sendToAll(List<Long> watchIds, WatchMessage.Events events) {
+    watchIds.forEach(id -> send(id, events));
+  }
+
+  /** A request was handled, and the next one may come. */
+  void taken();
+
+  /** Ends the stream normally, after the last message. */
+  void end();
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.wire;
+
+import dev.stele.server.port.Caller;
+import dev.stele.server.wire.call.Failure;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Who asks for a page.
+ *
+ * @param caller by its token or its certificate; anonymous without one
+ * @param isLocal whether it is on this machine
+ * @param failure why its token is not taken; empty if it is, or if there is none
+ */
+record Visitor(Caller caller, boolean isLocal, Optional<Failure> failure) {
+  static final Visitor ANYBODY = new Visitor(Caller.ANONYMOUS, false);
+
+  /** Finds out who asks. */
+  @FunctionalInterface
+  interface Finder {
+    /**
+     * @param channel the visitor's connection
+     * @param token the value of the header {@code authorization}; null without it
+     */
+    CompletableFuture<Visitor> find(Channel channel, @Nullable String token);
+  }
+
+  Visitor(Caller caller, boolean isLocal) {
+    this(caller, isLocal, Optional.empty());
+  }
+}

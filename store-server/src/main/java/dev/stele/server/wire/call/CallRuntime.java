@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.wire.call;
+
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.FaultPolicy;
+import dev.stele.server.port.StoreFault;
+import dev.stele.server.port.Ticker;
+import java.util.concurrent.CompletionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What all calls need.
+ *
+ * @param replies bounds the answers that callers have not taken
+ */
+public record CallRuntime(Ticker ticker, FaultPolicy faults, InFlightLimit replies) {
+  private static final Logger log = LoggerFactory.getLogger(CallRuntime.class);
+
+  /** The failure for an unexpected exception. If the store has failed, the node must stop. */
+  public Failure unexpected(Throwable thrown) {
+    Throwable cause =
+        thrown instanceof CompletionException && thrown.getCause() != null
+            ? thrown.getCause()
+            : thrown;
+    log.atError().setCause(cause).log("a call failed unexpectedly");
+    if (cause instanceof StoreFault) {
+      faults.fatal("the store failed under a call", cause);
+      return Failure.of(Reason.CORRUPT, "the store of this node failed");
+    }
+    return Failure.of(Reason.OUTCOME_UNKNOWN, "this node failed in the middle of the call");
+  }
+}

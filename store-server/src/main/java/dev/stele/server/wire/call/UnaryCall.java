@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.wire.call;
+
+import com.google.protobuf.Message;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.wire.call.LimitInterceptor.CallTracer;
+import dev.stele.server.wire.call.MessageBytes.Parsing;
+import dev.stele.server.wire.call.MessageBytes.RequestBytes;
+import dev.stele.server.wire.call.MessageBytes.ResponseBytes;
+import io.grpc.Context;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.Status;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+
+/** Serves the calls of one unary method with its {@link UnaryCall.Handler}. */
+public final class UnaryCall<Q extends Message, R extends Message>
+    implements ServerCallHandler<RequestBytes, ResponseBytes> {
+  private final Parsing<Q> parsing;
+  private final Access effect;
+  private final Handler<Q, R> handler;
+  private final CallRuntime runtime;
+
+  UnaryCall(Q prototype, Access effect, Handler<Q, R> handler, CallRuntime runtime) {
+    this.parsing = new Parsing<>(prototype, true);
+    this.effect = effect;
+    this.handler = handler;
+    this.runtime = runtime;
+  }
+
+  @Override
+  public ServerCall.Listener<RequestBytes> startCall(
+      ServerCall<RequestBytes, ResponseBytes> call, Metadata headers) {
+    CallTracer tracer = CallTracer.KEY.get();
+    tracer.expireAt(runtime.ticker().nanos() + CallLimits.REQUEST_TIME.toNanos());
+    // Asks for two messages, to find callers that send more than one.
+    call.request(2);
+    return new Listener(new Responder<>(call, effect, runtime), tracer);
+  }
+
+  private CompletableFuture<CallResult<R>> serve(Call call) {
+    try {
+      Q request = parsing.parse(call.request());
+      return handler.handle(call, request);
+    } catch (RefusedException e) {
+      return CallResult.now(e.failure());
+    }
+  }
+
+  private final class Listener extends ServerCall.Listener<RequestBytes> {
+    private final Responder<R> responder;
+    private @Nullable RequestBytes request;
+    private @Nullable Call call;
+    private final CallTracer tracer;
+    private boolean refused;
+
+    Listener(Responder<R> responder, CallTracer tracer) {
+      this.responder = responder;
+      this.tracer = tracer;
+    }
+
+    @Override
+    public void onMessage(RequestBytes message) {
+      if (refused) {
+        return;
+      }
+      if (request != null) {
+        refuse(Failure.of(Reason.INVALID_FIELD, "request", "more than one request"));
+        return;
+      }
+      byte[] bytes = message.bytes();
+      if (bytes == null) {
+        refuse(
+            Failure.of(
+                Reason.BODY_TOO_LARGE,
+                "request",
+                "more than " + ApiSettings.REQUEST_MAX_BYTES + " bytes"));
+        return;
+      }
+      // A compressed request is longer than the bytes that were received.
+      long unfolded = bytes.length - tracer.held();
+      if (unfolded <= 0 || tracer.hold(unfolded)) {
+        request = message;
+      }
+    }
+
+    /** Refuses the call at once, without waiting for the rest of its messages. */
+    private void refuse(Failure failure) {
+      refused = true;
+      request = null;
+      responder.refuse(failure);
+    }
+
+    @Override
+    public void onHalfClose() {
+      byte[] bytes = request == null ? null : request.bytes();
+      if (bytes == null) {
+        if (!refused) {
+          refuse(Failure.of(Reason.INVALID_FIELD, "request", "no request"));
+        }
+        return;
+      }
+      // The request may be freed before the call ends.
+      request = null;
+      call =
+          new Call(
+              Source.KEY.get(), bytes, Deadlines.ofThisCall(runtime.ticker()), runtime.ticker());
+      tracer.expireAt(call.deadlineNanos() + CallLimits.REPLY_TIME.toNanos());
+      // Work that the handler starts for many callers must not be cancelled with this call.
+      Context callers = Context.ROOT.attach();
+      try {
+        CompletableFuture<CallResult<R>> unused = serve(call).whenComplete(this::answer);
+      } catch (RuntimeException | Error e) {
+        responder.refuse(runtime.unexpected(e));
+        rethrowError(e);
+      } finally {
+        Context.ROOT.detach(callers);
+      }
+    }
+
+    private void answer(@Nullable CallResult<R> answer, @Nullable Throwable thrown) {
+      if (answer != null) {
+        responder.answer(answer);
+      } else if (thrown != null) {
+        responder.refuse(runtime.unexpected(thrown));
+      }
+    }
+
+    @Override
+    public void onCancel() {
+      if (call != null) {
+        call.cancel();
+      }
+      responder.ended();
+    }
+
+    @Override
+    public void onComplete() {
+      responder.ended();
+    }
+  }
+
+  private static void rethrowError(Throwable e) {
+    if (e instanceof Error error) {
+      throw error;
+    }
+  }
+
+  /**
+   * Serves one method. It runs on an event loop, and must not block it.
+   *
+   * @param <Q> the request
+   * @param <R> the response
+   */
+  @FunctionalInterface
+  public interface Handler<Q extends Message, R extends Message> {
+    /**
+     * Answers {@code request}, now or later, from any thread.
+     *
+     * @throws RefusedException if the request is wrong
+     */
+    CompletableFuture<CallResult<R>> handle(Call call, Q request);
+  }
+
+  /**
+   * Answers one call, once. The answer is counted until the caller has taken it, so slow callers
+   * can't fill the memory.
+   *
+   * @param <R> the response
+   */
+  static final class Responder<R extends Message> {
+    private static final long NOTHING = -1;
+
+    private final ServerCall<RequestBytes, ResponseBytes> call;
+    private final Access effect;
+    private final CallRuntime runtime;
+    private final AtomicBoolean answered = new AtomicBoolean();
+
+    /** Bytes of the answer that are counted. */
+    private long held = NOTHING;
+
+    private boolean ended;
+
+    Responder(ServerCall<RequestBytes, ResponseBytes> call, Access effect, CallRuntime runtime) {
+      this.call = call;
+      this.effect = effect;
+      this.runtime = runtime;
+    }
+
+    void answer(CallResult<R> answer) {
+      if (answer instanceof CallResult.Given<R> given) {
+        send(ResponseBytes.of(given.message()));
+      } else if (answer instanceof CallResult.Passed<R> passed) {
+        send(ResponseBytes.of(passed.message()));
+      } else if (answer instanceof CallResult.PassedFailure<R> passed) {
+        close(passed.status(), passed.trailers());
+      } else if (answer instanceof CallResult.Failed<R> failed) {
+        refuse(failed.failure());
+      }
+    }
+
+    void refuse(Failure failure) {
+      close(StatusMapping.status(failure), StatusMapping.trailers(failure));
+    }
+
+    private void close(Status status, Metadata trailers) {
+      if (answered.compareAndSet(false, true)) {
+        call.close(status, trailers);
+      }
+    }
+
+    private void send(ResponseBytes reply) {
+      if (!hold(reply.sizeBytes())) {
+        refuse(
+            Failure.of(Reason.OVERLOADED, "callers have not taken enough of their replies yet")
+                .retryAfter(runtime.replies().refuse(runtime.ticker().nanos())));
+        return;
+      }
+      if (answered.compareAndSet(false, true)) {
+        call.sendHeaders(new Metadata());
+        call.sendMessage(reply);
+        call.close(Status.OK, new Metadata());
+      }
+    }
+
+    private boolean hold(long bytes) {
+      if (effect == Access.WRITE) {
+        runtime.replies().take(bytes);
+      } else if (!runtime.replies().tryTake(bytes)) {
+        return false;
+      }
+      synchronized (this) {
+        if (!ended) {
+          held = bytes;
+          return true;
+        }
+      }
+      runtime.replies().giveBack(bytes);
+      return true;
+    }
+
+    /** The caller has taken the answer, or went away. */
+    void ended() {
+      long bytes;
+      synchronized (this) {
+        bytes = held;
+        held = NOTHING;
+        ended = true;
+      }
+      if (bytes != NOTHING) {
+        runtime.replies().giveBack(bytes);
+      }
+    }
+  }
+
+  /** Whether the answer of a method may be replaced by a refusal. */
+  public enum Access {
+    /**
+     * It may: the method changes nothing. If there is no room for the answer, the call is refused.
+     */
+    READ,
+    /** It may not: the method may have changed something, and the caller must know. */
+    WRITE
+  }
+}
