@@ -15,6 +15,7 @@ import com.tngtech.archunit.core.importer.ImportOption.DoNotIncludeTests;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
@@ -139,6 +140,22 @@ final class ArchitectureTest {
   @ArchTest static final ArchRule rocksDbOnlyInStorage = onlyIn("org.rocksdb..", STORAGE);
 
   @ArchTest static final ArchRule ratisOnlyInConsensus = onlyIn("org.apache.ratis..", CONSENSUS);
+
+  @ArchTest
+  static final ArchRule onlyOneClassUsesPrivateMembers =
+      noClasses()
+          .that()
+          .doNotBelongToAnyOf(RatisInternals.class)
+          .should()
+          .accessTargetWhere(
+              describe(
+                  "looks up or opens a private member",
+                  access ->
+                      access.getTargetOwner().getPackageName().startsWith("java.lang")
+                          && access
+                              .getName()
+                              .matches("getDeclared.*|(set|trySet)Accessible|privateLookupIn")))
+          .because("RatisInternals verifies every such member at startup");
 
   @ArchTest static final ArchRule grpcOnlyAtTheEdges = onlyIn("io.grpc..", WIRE, CONSENSUS);
 

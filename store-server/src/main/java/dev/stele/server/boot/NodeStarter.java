@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.boot.FaultPolicies.DiskFault;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
@@ -89,6 +90,8 @@ final class NodeStarter {
   }
 
   private NodeComponents openAll() throws IOException {
+    // Rejects an unsupported Ratis before the data directory is touched.
+    RatisInternals.get();
     NodeTls tls = CredentialRefresh.open(config);
     StorageComponents storage = StorageComponents.open(config, options, faults, WATCHES, opened);
     RocksStateStore store = storage.store();

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.consensus.ratis.patch.CommitSignal;
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.consensus.propose.EntryLog;
 import dev.stele.server.consensus.propose.ProposedEntry;
@@ -441,14 +443,9 @@ public final class RatisNode implements EntryLog {
    * Ratis 3.3.0 closes without its lock, and ends the follower's thread first. A node that becomes
    * a follower just then starts another one, which would run for ever and keep the node in memory.
    */
-  private void endLateFollower() throws ReflectiveOperationException {
+  private void endLateFollower() throws IOException {
     synchronized (division) {
-      Method getRole = division.getClass().getDeclaredMethod("getRole");
-      getRole.setAccessible(true);
-      Object role = getRole.invoke(division);
-      Method end = role.getClass().getDeclaredMethod("shutdownFollowerState");
-      end.setAccessible(true);
-      end.invoke(role);
+      RatisInternals.get().stopFollowerThread(division);
     }
   }
 
@@ -473,57 +470,4 @@ public final class RatisNode implements EntryLog {
     }
   }
 
-  /**
-   * Tells the thread that applies entries of a commit, even when it is not waiting yet.
-   *
-   * <p>The signal of Ratis 3.3.0 is lost unless the thread waits already. An entry that is
-   * committed between the thread's last look at the log and its wait is applied only when the wait
-   * times out, 100 ms later. Ratis offers no way to change that, so this sets a private field of
-   * it. A test checks that the field is still there.
-   */
-  static final class CommitSignal extends AwaitForSignal {
-    private final Semaphore given = new Semaphore(0);
-
-    CommitSignal(Object name) {
-      super(name);
-    }
-
-    /** Replaces Ratis's signal at a node that has started. */
-    static void replaceAt(RaftServer.Division division) throws IOException {
-      try {
-        Method getState = division.getClass().getDeclaredMethod("getState");
-        getState.setAccessible(true);
-        Object state = getState.invoke(division);
-        Method getUpdater = state.getClass().getDeclaredMethod("getStateMachineUpdater");
-        getUpdater.setAccessible(true);
-        Object updater = getUpdater.invoke(state);
-        Field signal = updater.getClass().getDeclaredField("awaitForSignal");
-        signal.setAccessible(true);
-        signal.set(updater, new CommitSignal(updater));
-      } catch (ReflectiveOperationException e) {
-        throw new IOException("this Ratis tells of commits in another way", e);
-      }
-    }
-
-    @Override
-    public void signal() {
-      if (given.availablePermits() == 0) {
-        given.release();
-      }
-    }
-
-    @Override
-    public void await() throws InterruptedException {
-      given.acquire();
-      given.drainPermits();
-    }
-
-    @Override
-    public boolean await(long time, TimeUnit unit) throws InterruptedException {
-      boolean signaled = given.tryAcquire(time, unit);
-      // The thread looks at the whole log next, so one signal is enough for several commits.
-      given.drainPermits();
-      return signaled;
-    }
-  }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import dev.stele.server.consensus.ratis.patch.AppendCompletions;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Failures;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
@@ -270,7 +271,7 @@ final class InboundConnections {
     }
 
     /** Has Ratis, which has started, finish appends on this loop. */
-    void finishAppendsOnLoop() throws IOException {
+    void finishAppendsOnLoop() {
       AppendCompletions.moveTo(loop, division());
     }
 
@@ -556,78 +557,4 @@ final class InboundConnections {
     }
   }
 
-  /**
-   * Has a follower make its answers to appends on the loop that sends them.
-   *
-   * <p>Ratis makes each of them in a pool, which costs an append one hand-over between threads and
-   * a heartbeat two. The same pool also runs what may block, such as handing leadership over. That
-   * stays there. Ratis offers no way to set the pool, so this takes its place in a private field.
-   */
-  static final class AppendCompletions extends AbstractExecutorService {
-    /** Ratis finishes appends with {@code whenCompleteAsync}, and nothing else in this pool. */
-    private static final Class<?> COMPLETION = taskOfWhenCompleteAsync();
-
-    private final ExecutorService pool;
-    private final EventExecutor loop;
-
-    AppendCompletions(ExecutorService pool, EventExecutor loop) {
-      this.pool = pool;
-      this.loop = loop;
-    }
-
-    /** From now on {@code division} finishes its appends on {@code loop}. */
-    static void moveTo(EventExecutor loop, RaftServer.Division division) throws IOException {
-      try {
-        Field pool = division.getClass().getDeclaredField("serverExecutor");
-        pool.setAccessible(true);
-        pool.set(division, new AppendCompletions((ExecutorService) pool.get(division), loop));
-      } catch (ReflectiveOperationException e) {
-        throw new IOException("this Ratis finishes appends in another way", e);
-      }
-    }
-
-    private static Class<?> taskOfWhenCompleteAsync() {
-      AtomicReference<Class<?>> type = new AtomicReference<>();
-      CompletableFuture<Boolean> unused =
-          CompletableFuture.completedFuture(true)
-              .whenCompleteAsync((done, failure) -> {}, task -> type.set(task.getClass()));
-      return type.get();
-    }
-
-    @Override
-    public void execute(Runnable task) {
-      if (!COMPLETION.isInstance(task)) {
-        pool.execute(task);
-      } else if (loop.inEventLoop()) {
-        task.run();
-      } else {
-        loop.execute(task);
-      }
-    }
-
-    @Override
-    public void shutdown() {
-      pool.shutdown();
-    }
-
-    @Override
-    public List<Runnable> shutdownNow() {
-      return pool.shutdownNow();
-    }
-
-    @Override
-    public boolean isShutdown() {
-      return pool.isShutdown();
-    }
-
-    @Override
-    public boolean isTerminated() {
-      return pool.isTerminated();
-    }
-
-    @Override
-    public boolean awaitTermination(long timeout, TimeUnit unit) throws InterruptedException {
-      return pool.awaitTermination(timeout, unit);
-    }
-  }
 }

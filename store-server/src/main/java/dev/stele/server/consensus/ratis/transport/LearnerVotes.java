@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
@@ -34,8 +35,6 @@ import org.jspecify.annotations.Nullable;
  * gives it in any case.
  *
  * <p>So the learner is a follower while it votes, and stays one if its own configuration says so.
- * Ratis offers no way to do that, so this changes the node's role through private methods. A test
- * checks that they are still there.
  */
 public final class LearnerVotes {
   private final RaftServer server;
@@ -55,13 +54,7 @@ public final class LearnerVotes {
       if (division.getInfo().getLifeCycleState() != LifeCycle.State.STARTING) {
         return;
       }
-      try {
-        Method start = division.getClass().getDeclaredMethod("startAsPeer", RaftPeerRole.class);
-        start.setAccessible(true);
-        start.invoke(division, RaftPeerRole.LISTENER);
-      } catch (ReflectiveOperationException e) {
-        throw new IOException("this Ratis has no learners", e);
-      }
+      RatisInternals.get().start(division, RaftPeerRole.LISTENER);
     }
   }
 
@@ -76,36 +69,21 @@ public final class LearnerVotes {
     if (division.getRaftConf().getPreviousPeers(RaftPeerRole.LISTENER).isEmpty()) {
       return;
     }
-    try {
-      Object state = call(division, "getState");
-      Field field = state.getClass().getDeclaredField("configurationManager");
-      field.setAccessible(true);
-      Object manager = field.get(state);
-      // Ratis changes configurations under this lock.
-      synchronized (manager) {
-        RaftConfiguration now = division.getRaftConf();
-        List<RaftPeer> oldLearners = new ArrayList<>(now.getPreviousPeers(RaftPeerRole.LISTENER));
-        if (oldLearners.removeAll(now.getCurrentPeers())) {
-          Method replace =
-              manager
-                  .getClass()
-                  .getDeclaredMethod("addRaftConfigurationImpl", long.class, now.getClass());
-          replace.setAccessible(true);
-          replace.invoke(manager, now.getLogEntryIndex(), withOldLearners(now, oldLearners));
-        }
-      }
-    } catch (ReflectiveOperationException e) {
-      throw new IOException("this Ratis has no configuration that can be replaced", e);
-    }
+    RatisInternals.get().updateConfiguration(division, LearnerVotes::withoutPromotedLearners);
   }
 
-  private static RaftConfiguration withOldLearners(RaftConfiguration now, List<RaftPeer> learners) {
-    return ServerImplUtils.newRaftConfiguration(
-        List.copyOf(now.getCurrentPeers()),
-        List.copyOf(now.getCurrentPeers(RaftPeerRole.LISTENER)),
-        now.getLogEntryIndex(),
-        List.copyOf(now.getPreviousPeers()),
-        learners);
+  private static Optional<RaftConfiguration> withoutPromotedLearners(RaftConfiguration now) {
+    List<RaftPeer> oldLearners = new ArrayList<>(now.getPreviousPeers(RaftPeerRole.LISTENER));
+    if (!oldLearners.removeAll(now.getCurrentPeers())) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        ServerImplUtils.newRaftConfiguration(
+            List.copyOf(now.getCurrentPeers()),
+            List.copyOf(now.getCurrentPeers(RaftPeerRole.LISTENER)),
+            now.getLogEntryIndex(),
+            List.copyOf(now.getPreviousPeers()),
+            oldLearners));
   }
 
   /** Has {@code division} vote. */
@@ -133,7 +111,7 @@ public final class LearnerVotes {
       if (info.getLifeCycleState() == LifeCycle.State.RUNNING
           && info.isFollower()
           && isLeaving(division)) {
-        become(division, RaftPeerRole.LISTENER);
+        RatisInternals.get().setRole(division, RaftPeerRole.LISTENER);
       }
     }
     return reply;
@@ -172,10 +150,10 @@ public final class LearnerVotes {
       if (!division.getInfo().isListener()) {
         return null;
       }
-      AtomicInteger held = operations(division);
+      AtomicInteger held = RatisInternals.get().followerOperations(division).orElseThrow(() -> new IOException("this learner is starting or stopping"));
       // With an operation under way, it does not stand for election itself.
       held.incrementAndGet();
-      become(division, RaftPeerRole.FOLLOWER);
+      RatisInternals.get().setRole(division, RaftPeerRole.FOLLOWER);
       return held;
     }
   }
@@ -185,39 +163,8 @@ public final class LearnerVotes {
       held.decrementAndGet();
       boolean votes = isAmong(division.getRaftConf().getCurrentPeers(), division);
       if (!votes && division.getInfo().isFollower()) {
-        become(division, RaftPeerRole.LISTENER);
+        RatisInternals.get().setRole(division, RaftPeerRole.LISTENER);
       }
     }
-  }
-
-  private static void become(RaftServer.Division division, RaftPeerRole newRole)
-      throws IOException {
-    try {
-      Object role = call(division, "getRole");
-      Method transition = role.getClass().getDeclaredMethod("transitionRole", RaftPeerRole.class);
-      transition.setAccessible(true);
-      transition.invoke(role, newRole);
-    } catch (ReflectiveOperationException e) {
-      throw new IOException("this Ratis has no role that can be set", e);
-    }
-  }
-
-  private static AtomicInteger operations(RaftServer.Division division) throws IOException {
-    try {
-      Object follower =
-          ((Optional<?>) call(call(division, "getRole"), "getFollowerState"))
-              .orElseThrow(() -> new IOException("this learner is starting or stopping"));
-      Field operations = follower.getClass().getDeclaredField("outstandingOp");
-      operations.setAccessible(true);
-      return (AtomicInteger) operations.get(follower);
-    } catch (ReflectiveOperationException e) {
-      throw new IOException("this Ratis does not count operations", e);
-    }
-  }
-
-  private static Object call(Object target, String name) throws ReflectiveOperationException {
-    Method method = target.getClass().getDeclaredMethod(name);
-    method.setAccessible(true);
-    return method.invoke(target);
   }
 }

@@ -113,7 +113,7 @@ final class RaftTransport implements RaftServerRpc {
   }
 
   /** Call this when Ratis has started. */
-  synchronized void finishAppendsOnLoop() throws IOException {
+  synchronized void finishAppendsOnLoop() {
     Objects.requireNonNull(requests).finishAppendsOnLoop();
   }
 

@@ -26,7 +26,7 @@ public final class TransportType implements RpcType {
   }
 
   /** Has {@code server}, which has started, answer appends without a thread in between. */
-  public static void finishAppendsOnLoop(RaftServer server) throws IOException {
+  public static void finishAppendsOnLoop(RaftServer server) {
     ((RaftTransport) server.getServerRpc()).finishAppendsOnLoop();
   }
 

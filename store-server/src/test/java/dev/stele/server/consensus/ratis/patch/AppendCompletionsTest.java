@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.consensus.ratis.transport;
+package dev.stele.server.consensus.ratis.patch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.consensus.ratis.TestCluster;
-import dev.stele.server.consensus.ratis.transport.InboundConnections.AppendCompletions;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadInfo;
 import java.nio.file.Path;

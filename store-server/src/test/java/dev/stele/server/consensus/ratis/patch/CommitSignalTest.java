@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.consensus.ratis;
+package dev.stele.server.consensus.ratis.patch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.consensus.ratis.RatisNode.CommitSignal;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.util.AwaitForSignal;
 import org.junit.jupiter.api.Test;
@@ -21,7 +20,7 @@ final class CommitSignalTest {
     assertThat(signal.await(1, TimeUnit.NANOSECONDS)).as("many are dealt with at once").isFalse();
   }
 
-  /** When this fails, Ratis has mended its signal, and {@link CommitSignal} can be removed. */
+  /** When this fails, Ratis has fixed its signal, and {@link CommitSignal} can be removed. */
   @Test
   void ratisForgetsIt() throws Exception {
     AwaitForSignal signal = new AwaitForSignal("test");
