@@ -38,6 +38,7 @@ import java.io.IOException;
 import java.net.SocketException;
 import java.net.UnknownHostException;
 import java.nio.channels.UnresolvedAddressException;
+import java.nio.channels.UnsupportedAddressTypeException;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.util.List;
@@ -364,7 +365,8 @@ final class NodeStarter {
       return cause instanceof SocketException
           || cause instanceof UnknownHostException
           || cause instanceof UnresolvedAddressException
-          || String.valueOf(cause.getMessage()).startsWith("bind(");
+          || cause instanceof UnsupportedAddressTypeException
+          || String.valueOf(cause.getMessage()).matches("(?s)(bind|listen)\\(.*");
     }
 
     private static StartException unusable(
@@ -379,7 +381,8 @@ final class NodeStarter {
       String why;
       if (cause instanceof UnknownHostException || cause instanceof UnresolvedAddressException) {
         why = " names a host that is not known: " + address.host();
-      } else if (words.contains("ssign requested address")) {
+      } else if (cause instanceof UnsupportedAddressTypeException
+          || words.contains("ssign requested address")) {
         why = " is no address of this machine. Set one that it has, or 0.0.0.0 for all";
       } else if (words.contains("ermission denied")) {
         why = " is not for this user to listen at. Set a port from 1024 on";

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
 import java.nio.channels.UnresolvedAddressException;
+import java.nio.channels.UnsupportedAddressTypeException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -53,6 +54,18 @@ final class StartFailureTest {
         "raft.listen 10.1.2.3:7401 is no address of this machine");
     says(listening(new BindException("Permission denied")), 2, "Set a port from 1024 on");
     says(listening(new UnresolvedAddressException()), 2, "a host that is not known: 10.1.2.3");
+  }
+
+  /** These were reported as disk failures. */
+  @Test
+  void aPortCanFailWithoutABindError() {
+    // When two processes bind one port at the same time, the second fails only when it listens.
+    says(
+        listening(new IOException("listen(..) failed with error(-98): Address already in use")),
+        3,
+        "raft.listen 10.1.2.3:7401 is in use");
+    // An IPv6 address on a machine without IPv6.
+    says(listening(new UnsupportedAddressTypeException()), 2, "address of this machine");
   }
 
   private static StartException opening(Throwable cause) {
