@@ -102,12 +102,14 @@ raft:
   election-timeout-max: 600ms
 
   # The size of a Raft log segment. A segment is deleted as a whole, once all its entries are
-  # flushed to the store.
+  # flushed to the store. A size above both 8MiB and 1/32 of the heap is reduced to the larger of
+  # the two, with a warning.
   # STELE_RAFT_SEGMENT_SIZE: a size from 1MiB to 1GiB
   segment-size: 8MiB
 
-  # How much Raft log to keep for nodes that are down or lagging. A node that is further behind
-  # installs a snapshot from a peer, which takes longer.
+  # How much Raft log to keep for nodes that are down or lagging. The heap also limits it, to about
+  # 120,000 entries per 256MiB. A node that is further behind installs a snapshot from a peer, which
+  # takes longer.
   # STELE_RAFT_KEEP_LOG: a size from 0B to 1024GiB
   keep-log: 256MiB
 
@@ -142,7 +144,7 @@ tls:
   # STELE_TLS_CERT: a file path, or empty
   cert: ""
 
-  # The certificate's private key (PEM, PKCS #8).
+  # The certificate's private key (PEM: PKCS #8, PKCS #1 or SEC 1).
   # STELE_TLS_KEY: a file path, or empty
   key: ""
 

@@ -51,7 +51,7 @@ final class RestoredAgainTest {
         cluster.lose();
         assertThatThrownBy(() -> cluster.restore(0, first, OptionalLong.of(0)))
             .isInstanceOf(RestoreException.class)
-            .hasMessageContaining("1 is the first");
+            .hasMessageContaining("must be at least 1");
         cluster.restore(0, first, OptionalLong.of(3));
         cluster.start();
         assertThatThrownBy(() -> old.facts().get(WEB).join())

@@ -67,8 +67,8 @@ final class RollingUpgradeTest {
       cluster.stop(2);
       assertThatThrownBy(() -> cluster.restart(2, config -> knowing(config, 1)))
           .isInstanceOf(StartException.class)
-          .hasMessageContaining("the cluster runs by feature level 2")
-          .hasMessageContaining("this node knows levels up to 1");
+          .hasMessageContaining("the cluster is at feature level 2")
+          .hasMessageContaining("this node supports levels up to 1");
       cluster.restart(2, config -> knowing(config, 2));
       assertThat(cluster.awaitReady(READY)).isTrue();
       load.awaitMoreWrites();

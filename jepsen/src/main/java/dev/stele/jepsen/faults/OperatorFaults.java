@@ -72,7 +72,7 @@ final class OperatorFaults {
    * to copy another node's state.
    */
   static final class LaggingNode implements Fault {
-    private static final String COPIED = "the state was replaced by a copy of another node's";
+    private static final String COPIED = "installed a snapshot from a peer";
     private static final int FILLER_BYTES = 16 << 10;
 
     /** Writes under way at a time; all rounds together fill several files of the log. */
@@ -80,7 +80,7 @@ final class OperatorFaults {
 
     private static final int ROUNDS = 8;
 
-    private static final String PURGED = "purging the log";
+    private static final String PURGED = "purging the Raft log";
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /** For a minute after a copy, nodes keep what may still be needed after it. */

@@ -77,7 +77,7 @@ final class CredentialRefresh implements AutoCloseable {
                     "stele-credentials",
                     this::refresh,
                     faults,
-                    "certificates and secrets can't be looked after"))
+                    "reloading certificates and secrets failed"))
             : Optional.empty();
   }
 
@@ -101,7 +101,7 @@ final class CredentialRefresh implements AutoCloseable {
       return file.get().read();
     } catch (IOException e) {
       throw new StartException(
-          "node " + config.node().id() + " can't start: " + e.getMessage(),
+          "node " + config.node().id() + " cannot start: " + e.getMessage(),
           e,
           StartException.INPUT);
     }
@@ -124,7 +124,7 @@ final class CredentialRefresh implements AutoCloseable {
       return NodeTls.of(config.tls().mode(), context);
     } catch (CertificateProblem e) {
       throw new StartException(
-          "node " + id + " can't start: " + e.getMessage(), e, StartException.INPUT);
+          "node " + id + " cannot start: " + e.getMessage(), e, StartException.INPUT);
     }
   }
 
@@ -158,7 +158,7 @@ final class CredentialRefresh implements AutoCloseable {
     Gauge.builder(
             "stele.certificate.expiry",
             () -> Duration.between(Instant.now(), expiry.get()).toSeconds() / secondsPerDay)
-        .description("days until the node's certificate, or the first trusted CA, expires")
+        .description("Days until the node's certificate, or the first trusted CA, expires")
         .baseUnit("days")
         .tag("certificate", certificate)
         .register(meters);
@@ -193,7 +193,7 @@ final class CredentialRefresh implements AutoCloseable {
                   new Principal(self.name().uri(), Principal.Kind.NODE, self.fingerprint())
                       .withPublicKey(self.keyFingerprint()))
           .flatMap(snapshot.permissions()::denial)
-          .map(why -> "the other nodes refuse this one, because " + why);
+          .map(why -> "peers reject this node, because " + why);
     }
   }
 
@@ -204,7 +204,7 @@ final class CredentialRefresh implements AutoCloseable {
       }
       alarms.clear(Alarm.SECRET);
     } catch (IOException e) {
-      alarms.raise(Alarm.SECRET, "the old secrets stay in use, because " + e.getMessage());
+      alarms.raise(Alarm.SECRET, "the previous secrets stay in use, because " + e.getMessage());
     }
   }
 
@@ -235,9 +235,14 @@ final class CredentialRefresh implements AutoCloseable {
       learned(
           node,
           false,
-          CertificateProblem.behind(none).map(Throwable::getMessage).orElse("it takes none"));
+          CertificateProblem.behind(none)
+              .map(Throwable::getMessage)
+              .orElse("the peer does not offer TLS"));
     } catch (IOException away) {
-      log.atDebug().addKeyValue("to", node.id()).setCause(away).log("not reached");
+      log.atDebug()
+          .addKeyValue("to", node.id())
+          .setCause(away)
+          .log("peer {} is unreachable", node.id());
     }
   }
 
@@ -248,7 +253,7 @@ final class CredentialRefresh implements AutoCloseable {
           .addKeyValue("to", node.id())
           .addKeyValue("tls", takesTls)
           .addKeyValue("why", why)
-          .log("calls to a node change");
+          .log("requests to peer {} now use {}", node.id(), takesTls ? "TLS" : "plaintext");
     }
   }
 

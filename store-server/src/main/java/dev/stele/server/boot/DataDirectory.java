@@ -144,7 +144,7 @@ public final class DataDirectory implements AutoCloseable {
       now.write(root);
       marker = now;
     } catch (IOException e) {
-      throw new DataDirectoryException(root + " can't be written: " + e, e);
+      throw new DataDirectoryException("cannot write to " + root + ": " + e, e);
     }
   }
 
@@ -154,7 +154,7 @@ public final class DataDirectory implements AutoCloseable {
     try {
       lock.close();
     } catch (IOException e) {
-      throw new StartException("the lock of " + root + " can't be released", e);
+      throw new StartException("cannot release the lock on " + root, e);
     }
   }
 
@@ -190,7 +190,7 @@ public final class DataDirectory implements AutoCloseable {
             root
                 + " is in use by process "
                 + holder(channel)
-                + ". Stop it first, or give this node a node.data-dir of its own.");
+                + ". Stop that process, or give this node its own node.data-dir.");
       }
       String pid = ProcessHandle.current().pid() + "\n";
       channel.truncate(0);
@@ -231,7 +231,7 @@ public final class DataDirectory implements AutoCloseable {
             part.in(root)
                 + " has data, but "
                 + DataMarker.FILE
-                + " beside it is missing, so nothing tells whose they are. Put the file back, or"
+                + ", which identifies its node and cluster, is missing. Put the file back, or"
                 + " choose another node.data-dir.");
       }
     }
@@ -253,26 +253,26 @@ public final class DataDirectory implements AutoCloseable {
     if (!marker.cluster().equals(cluster)) {
       throw new DataDirectoryException(
           root
-              + " belongs to the cluster \""
+              + " belongs to cluster \""
               + marker.cluster()
-              + "\", and cluster.name is \""
+              + "\", but cluster.name is \""
               + cluster
-              + "\". Set cluster.name right, or choose another node.data-dir.");
+              + "\". Correct cluster.name, or choose another node.data-dir.");
     }
     if (!marker.node().equals(node)) {
       throw new DataDirectoryException(
           root
-              + " belongs to the node \""
+              + " belongs to node \""
               + marker.node()
-              + "\", and node.id is \""
+              + "\", but node.id is \""
               + node
-              + "\". Set node.id right, or choose another node.data-dir.");
+              + "\". Correct node.id, or choose another node.data-dir.");
     }
     if (marker.belonging() == Belonging.REMOVED) {
       throw new DataDirectoryException(
-          ("%s is of %s, which was removed from the cluster and must not vote again. To bring this"
-                  + " machine back, give it a new node.id and an empty node.data-dir, set"
-                  + " cluster.join: true, and add it with 'stele cluster add'.")
+          ("%s belongs to node %s, which was removed from the cluster and must not vote"
+                  + " again. To bring this machine back, give it a new node.id and an empty"
+                  + " node.data-dir, set cluster.join: true, and add it with 'stele cluster add'.")
               .formatted(root, node));
     }
     for (DataParts part : DataParts.values()) {
@@ -324,7 +324,8 @@ public final class DataDirectory implements AutoCloseable {
       FreeSpace.Least least = disk.least();
       if (least.bytes() < wantedBytes) {
         throw new StartException(
-            "node %s can't start: %s has %s free, and raft.min-free-space asks for %s. Make room there first"
+            ("node %s cannot start: %s has %s free, but raft.min-free-space is %s. Free"
+                    + " some disk space first")
                 .formatted(
                     node, least.place(), Sizes.print(least.bytes()), Sizes.print(wantedBytes)),
             null,

@@ -93,7 +93,7 @@ record DataMarker(
     try {
       json = JSON.readTree(bytes);
     } catch (JsonProcessingException e) {
-      throw unreadable(file, "it is no JSON");
+      throw unreadable(file, "it is not valid JSON");
     }
     int format = json.path("formatVersion").asInt(0);
     if (format < 1) {
@@ -102,13 +102,13 @@ record DataMarker(
     if (format > FORMAT) {
       throw new DataDirectoryException(
           file
-              + " is of format "
+              + " has format "
               + format
-              + ", and this build knows formats up to "
+              + ", but this version supports formats up to "
               + FORMAT
-              + ": a newer build has written it, "
+              + ". A newer version, "
               + json.path(VERSION).asText("?")
-              + ". Start that build, or an even newer one.");
+              + ", wrote it. Run that version or a later one.");
     }
     JsonNode cluster = json.path("cluster");
     JsonNode node = json.path("node");
@@ -151,9 +151,9 @@ record DataMarker(
   private static DataDirectoryException unreadable(Path file, String why) {
     return new DataDirectoryException(
         file
-            + " can't be understood: "
+            + " is invalid: "
             + why
-            + ". Put it back from a copy of this node's data, or remove the whole folder and let the"
-            + " node join under a new node.id.");
+            + ". Restore it from a copy of this node's data, or delete the data directory"
+            + " and add the node with a new node.id.");
   }
 }

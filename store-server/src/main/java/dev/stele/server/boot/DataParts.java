@@ -18,13 +18,13 @@ import java.util.stream.Stream;
  * marker. So a folder that was emptied, or that came from another node, is recognised.
  */
 enum DataParts {
-  RAFT("raft", "its votes and its log are gone") {
+  RAFT("raft", "its votes and its Raft log are lost") {
     @Override
     boolean isThere(Path folder) throws IOException {
       return holds(folder, "raft-meta"::equals);
     }
   },
-  STORE("store", "the Raft log need not hold all of what was in it") {
+  STORE("store", "the Raft log may not be enough to rebuild the store") {
     @Override
     boolean isThere(Path folder) throws IOException {
       return RocksStateStore.isIn(folder);
@@ -79,20 +79,20 @@ enum DataParts {
           in(root)
               + " was wiped: this node has run here before, and "
               + loss
-              + ". A wiped voter must not come back under its old name. Put the data back, or"
-              + " remove "
+              + ". A voter that lost data must not rejoin with the same id. Put the data back,"
+              + " or delete "
               + root
-              + " and let the node join under a new node.id.");
+              + " and add the node with a new node.id.");
     }
     if (owner.isEmpty() || !owner.get().equals(marker.dataId())) {
       throw new DataDirectoryException(
           in(root)
-              + " belongs to other data than "
+              + " does not match "
               + root.resolve(DataMarker.FILE)
-              + ": it was put there from another node, or from another time. Put back what belongs"
-              + " together, or remove "
+              + ": it was copied from another node or from another point in time. Put the"
+              + " matching data back, or delete "
               + root
-              + " and let the node join under a new node.id.");
+              + " and add the node with a new node.id.");
     }
   }
 

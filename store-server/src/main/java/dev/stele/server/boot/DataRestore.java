@@ -120,9 +120,9 @@ public final class DataRestore {
   private void requireOthers() {
     if (config.cluster().join() && config.cluster().nodes().size() == 1) {
       throw new DataDirectoryException(
-          ("%s would begin a cluster of its own: cluster.join is true, and cluster.nodes names no"
-                  + " other node. Name all nodes of the new cluster there, the same on each. If it"
-                  + " is to have this one alone, set cluster.join: false.")
+          ("%s would form a cluster by itself: cluster.join is true, and cluster.nodes"
+                  + " lists no other node. List all nodes of the new cluster in cluster.nodes, the"
+                  + " same on each node. For a single-node cluster, set cluster.join: false.")
               .formatted(config.node().id()));
     }
   }
@@ -137,8 +137,8 @@ public final class DataRestore {
       if (inside.anyMatch(each -> !allowed.contains(each.getFileName().toString()))) {
         throw new DataDirectoryException(
             target
-                + " is not empty, and nothing in it was touched. Stop the node and move the"
-                + " contents away, or restore into another directory.");
+                + " is not empty, and was left unchanged. Stop the node and move the contents"
+                + " away, or restore into another directory.");
       }
     } catch (IOException e) {
       throw unusable(target, e);
@@ -164,7 +164,8 @@ public final class DataRestore {
     String why = failure.toString();
     if (failure instanceof AccessDeniedException) {
       why =
-          "permission denied for user %s. Run the restore as the user of the node, who must own that directory."
+          ("permission denied for user %s. Run the restore as the node's user, which must"
+                  + " own that directory.")
               .formatted(System.getProperty("user.name"));
     } else if (Files.isRegularFile(target)) {
       why = "it is a file, and node.data-dir must be a directory";

@@ -48,7 +48,7 @@ final class FaultPolicies {
           .addKeyValue("node", nodeId)
           .addKeyValue("fault", what)
           .setCause(cause)
-          .log("this node can't go on: it stops");
+          .log("stopping the node after a fatal error: {}", what);
       if (first.compareAndSet(null, new NodeFault(what, cause))) {
         stopOnce();
       }
@@ -114,15 +114,15 @@ final class FaultPolicies {
           LOG.atError()
               .addKeyValue("node", nodeId)
               .addKeyValue("fault", what)
-              .log("the process ends, because {}", disk.get().what());
+              .log("exiting because {}", disk.get().what());
           // The stack trace only helps to find a bug in the program.
-          LOG.atDebug().setCause(cause).log("where the disk's fault was met");
+          LOG.atDebug().setCause(cause).log("stack trace of the disk error");
         } else {
           LOG.atError()
               .addKeyValue("node", nodeId)
               .addKeyValue("fault", what)
               .setCause(cause)
-              .log("this node can't go on: the process ends");
+              .log("exiting after a fatal error: {}", what);
         }
       } finally {
         // Skip the shutdown hooks: they would try an orderly stop of a node that can't be trusted.
@@ -191,14 +191,16 @@ final class FaultPolicies {
               || room.filter(least -> least.bytes() < FULL_BELOW_BYTES).isPresent();
       String where = room.map(least -> least.place().toString()).orElse(dataDir.toString());
       String free =
-          room.map(least -> Sizes.print(least.bytes()) + " free").orElse("its room can't be read");
+          room.map(least -> Sizes.print(least.bytes()) + " free").orElse("free space unknown");
       return Optional.of(
           new DiskFault(
               full,
               full
-                  ? "the disk is full: %s (%s; %s: %s). Make room and start this node again: it comes back with all that it acknowledged"
+                  ? ("the disk is full: %s (%s; %s: %s). Free some space and restart this node. No"
+                          + " acknowledged write is lost")
                       .formatted(failed, words, where, free)
-                  : "the disk fails: %s (%s; %s: %s). Look at the machine's log and at the disk. Start this node again once the disk is sound; if its data are lost, replace the node"
+                  : ("the disk failed: %s (%s; %s: %s). Check the kernel log and the disk. Restart"
+                          + " this node once the disk is healthy, or replace the node if its data is lost")
                       .formatted(failed, words, where, free)));
     }
 

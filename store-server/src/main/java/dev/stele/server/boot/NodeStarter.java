@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
-import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.boot.FaultPolicies.DiskFault;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
@@ -11,6 +10,7 @@ import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.ConsensusNode;
 import dev.stele.server.consensus.CopyTarget;
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.integrity.IntegrityMonitor;
 import dev.stele.server.lease.LeaseManager;
 import dev.stele.server.maintenance.CompactionPolicy;
@@ -372,22 +372,26 @@ final class NodeStarter {
     private static StartException unusable(
         String node, String where, Endpoint address, Throwable cause, IOException thrown) {
       String words = String.valueOf(cause.getMessage());
-      String cannot = "node " + node + " can't start: ";
+      String cannot = "node " + node + " cannot start: ";
       if (words.contains("in use")) {
         return new StartException(
-            cannot + where + " is in use by another process. End that, or set another port",
+            cannot
+                + where
+                + " is in use by another process. Stop that process, or choose another port",
             thrown);
       }
       String why;
       if (cause instanceof UnknownHostException || cause instanceof UnresolvedAddressException) {
-        why = " names a host that is not known: " + address.host();
+        why = " has an unknown host: " + address.host() + ". Check the name and DNS";
       } else if (cause instanceof UnsupportedAddressTypeException
           || words.contains("ssign requested address")) {
-        why = " is no address of this machine. Set one that it has, or 0.0.0.0 for all";
+        why =
+            " is not an address of this machine. Use a local address, or 0.0.0.0 for all"
+                + " interfaces";
       } else if (words.contains("ermission denied")) {
-        why = " is not for this user to listen at. Set a port from 1024 on";
+        why = " cannot be bound: permission denied. Use a port of 1024 or higher";
       } else {
-        return new StartException(cannot + where + " can't be listened at: " + words, thrown);
+        return new StartException(cannot + where + " cannot be bound: " + words, thrown);
       }
       return new StartException(cannot + where + why, thrown, StartException.INPUT);
     }

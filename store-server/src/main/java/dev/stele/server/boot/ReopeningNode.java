@@ -121,7 +121,7 @@ final class ReopeningNode {
       LOG.atInfo()
           .addKeyValue("node", config.node().id())
           .addKeyValue("revision", revision())
-          .log("closing all parts, to open them again");
+          .log("restarting the node to load a downloaded snapshot");
       try {
         close(NodeComponents::closeToReopen);
         if (ending) {
@@ -131,13 +131,13 @@ final class ReopeningNode {
         open = true;
         opened.accept(components);
       } catch (RuntimeException e) {
-        faults.fatal("the node can't be opened again", e);
+        faults.fatal("the node could not restart after installing a snapshot", e);
         return;
       }
       LOG.atInfo()
           .addKeyValue("node", config.node().id())
           .addKeyValue("revision", revision())
-          .log("opened again");
+          .log("restarted at revision {}", revision());
     }
   }
 

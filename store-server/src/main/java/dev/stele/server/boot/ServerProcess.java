@@ -53,7 +53,7 @@ public final class ServerProcess {
       LOG.atInfo()
           .addKeyValue("node", server.nodeId())
           .log(
-              "waits to be added to its cluster: stele cluster add %s --api %s --raft %s"
+              "waiting to be added to the cluster. Run: stele cluster add %s --api %s --raft %s"
                   .formatted(self.id(), self.api(), self.raft()));
     }
     try {
@@ -65,10 +65,10 @@ public final class ServerProcess {
             .addKeyValue("node", server.nodeId())
             .addKeyValue("term", server.leadership().standing().term())
             .addKeyValue("why", server.obstacle().orElse(""))
-            .log("not ready yet");
+            .log("not ready yet: {}", server.obstacle().orElse("still starting"));
       }
     } catch (InterruptedException e) {
-      throw new IllegalStateException("nobody interrupts this thread", e);
+      throw new IllegalStateException("unexpected interrupt", e);
     }
     Leadership.Standing standing = server.leadership().standing();
     LOG.atInfo()
@@ -97,15 +97,15 @@ public final class ServerProcess {
       if (code == 0) {
         return;
       }
-      why = "it ended with exit code " + code;
+      why = "it exited with code " + code;
     } catch (IOException e) {
       why = String.valueOf(e.getMessage());
     } catch (InterruptedException e) {
-      throw new IllegalStateException("nobody interrupts this thread", e);
+      throw new IllegalStateException("unexpected interrupt", e);
     }
     LOG.atWarn()
         .addKeyValue("node", node)
         .addKeyValue("why", why)
-        .log("systemd waits for word that the node is ready: systemd-notify failed");
+        .log("cannot report readiness to systemd, because systemd-notify failed: {}", why);
   }
 }

@@ -29,7 +29,7 @@ final class StartFailure {
     if (thrown instanceof StartException told) {
       return told;
     }
-    String cannot = "node " + node + " can't start: ";
+    String cannot = "node " + node + " cannot start: ";
     List<Throwable> chain = DiskFault.chain(thrown);
     boolean damaged = chain.stream().anyMatch(DamagedLogException.class::isInstance);
     if (!damaged && chain.stream().anyMatch(StartFailure::isDenied)) {
@@ -38,7 +38,7 @@ final class StartFailure {
     Optional<DiskFault> disk =
         damaged
             ? Optional.empty()
-            : DiskFault.of("its data can't be opened", thrown, dataDir, room(dataDir));
+            : DiskFault.of("cannot open the data directory", thrown, dataDir, room(dataDir));
     return disk.map(
             fault ->
                 new StartException(cannot + fault.what(), thrown, ProcessFaults.DISK_EXIT_CODE))
@@ -50,14 +50,14 @@ final class StartFailure {
     // It names only a file, which is in the way, missing, or not accessible to this process.
     boolean isOfFile = thrown instanceof FileSystemException file && file.getReason() == null;
     Optional<DiskFault> disk =
-        DiskFault.of("node.data-dir can't be made", thrown, dataDir, room(dataDir));
+        DiskFault.of("cannot create node.data-dir", thrown, dataDir, room(dataDir));
     return disk.filter(fault -> fault.full() && !isOfFile)
         .map(full -> new StartException(full.what(), thrown, ProcessFaults.DISK_EXIT_CODE))
         .orElseGet(() -> new DataDirectoryException(denied(dataDir, thrown), thrown));
   }
 
   private static String denied(Path dataDir, Throwable thrown) {
-    return "node.data-dir %s can't be used: %s. Give this process a folder that it can write to"
+    return "cannot use node.data-dir %s: %s. Choose a directory that this process can write to"
         .formatted(dataDir, words(DiskFault.chain(thrown)));
   }
 

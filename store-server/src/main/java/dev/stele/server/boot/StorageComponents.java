@@ -127,7 +127,7 @@ record StorageComponents(
       UnsupportedLevelException.check(store.meta(), node.knownFeatureLevel());
     } catch (UnsupportedLevelException e) {
       String message =
-          "node %s can't start: %s. Version %s ran on %s last"
+          "node %s cannot start: %s. Version %s was the last to use %s"
               .formatted(node.id(), e.getMessage(), directory.lastVersion(), node.dataDir());
       throw new DataDirectoryException(message, e);
     }
@@ -171,12 +171,15 @@ record StorageComponents(
           .addKeyValue("node", nodeId)
           .addKeyValue("alarm", alarm)
           .addKeyValue("why", why)
-          .log("alarm: docs/operations/monitor.md says what to do");
+          .log("alarm {} raised: {}. See docs/operations/monitor.md", alarm, why);
     }
 
     @Override
     public void cleared(Alarm alarm) {
-      LOG.atWarn().addKeyValue("node", nodeId).addKeyValue("alarm", alarm).log("alarm is over");
+      LOG.atWarn()
+          .addKeyValue("node", nodeId)
+          .addKeyValue("alarm", alarm)
+          .log("alarm {} cleared", alarm);
     }
   }
 }

@@ -179,7 +179,7 @@ public final class StoreServer implements AutoCloseable {
       return true;
     } catch (DataDirectoryException e) {
       if (!isStopping()) {
-        policy.fatal("what the cluster decided about this node can't be written down", e);
+        policy.fatal("cannot save this node's membership in the data directory", e);
       }
       return false;
     }
@@ -190,8 +190,9 @@ public final class StoreServer implements AutoCloseable {
         .addKeyValue("node", nodeId())
         .addKeyValue("data", config.node().dataDir())
         .log(
-            "this node was removed from the cluster: it ends, and does not start on its data again;"
-                + " they may be deleted");
+            "stopping, because this node was removed from the cluster. It cannot restart"
+                + " with its data in {}, which can be deleted",
+            config.node().dataDir());
     removed = true;
     stop("removed", NodeComponents::close);
   }

@@ -31,7 +31,8 @@ import org.slf4j.LoggerFactory;
 public final class AccessGuard {
   /** What callers are told whose rights may be gone. */
   public static final String STALE =
-      "this node has heard of no leader for too long to know who may still read";
+      "this node has had no contact with a leader for longer than auth.stale-access,"
+          + " so its permissions may be out of date";
 
   /** Lines a minute about one caller. */
   static final int LINES_MAX = 50;
@@ -115,7 +116,9 @@ public final class AccessGuard {
   public void ignored(String host, String why) {
     observed.increment();
     credentials.log(
-        host, "ignored a JWT, which will be refused once an issuer is set", host + ": " + why);
+        host,
+        "ignored a JWT, which will be rejected once an issuer is configured",
+        host + ": " + why);
   }
 
   /**

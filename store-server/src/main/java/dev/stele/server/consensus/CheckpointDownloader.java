@@ -120,9 +120,9 @@ public final class CheckpointDownloader implements AutoCloseable {
         progress = Optional.empty();
       }
     } catch (InterruptedException e) {
-      throw new IllegalStateException("nobody interrupts this thread", e);
+      throw new IllegalStateException("unexpected interrupt", e);
     } catch (RuntimeException | Error e) {
-      setup.faults().fatal("another node's state can't be copied", e);
+      setup.faults().fatal("installing a snapshot from a peer failed", e);
     }
   }
 
@@ -139,7 +139,7 @@ public final class CheckpointDownloader implements AutoCloseable {
     if (!isClosing()) {
       LOG.atInfo()
           .addKeyValue("node", selfId)
-          .log("the log has what this node needs after all: nothing is copied");
+          .log("caught up from the Raft log, so no snapshot is needed");
     }
     return false;
   }
@@ -206,9 +206,9 @@ public final class CheckpointDownloader implements AutoCloseable {
       RemoteCheckpoint.requireSound(status);
       return true;
     } catch (RefusedException e) {
-      failed(node, "another node's state was refused", e);
+      failed(node, "rejected a snapshot", e);
     } catch (IOException e) {
-      failed(node, "another node can't be asked for its state", e);
+      failed(node, "cannot request a snapshot", e);
     }
     return false;
   }
@@ -220,7 +220,7 @@ public final class CheckpointDownloader implements AutoCloseable {
   private InstallRequest need() {
     InstallRequest told = need;
     if (told == null) {
-      throw new IllegalStateException("nobody said that a copy is needed");
+      throw new IllegalStateException("no snapshot was requested");
     }
     return told;
   }
@@ -255,9 +255,9 @@ public final class CheckpointDownloader implements AutoCloseable {
       return true;
     } catch (RefusedException e) {
       last = Optional.empty();
-      failed(node, "another node's state was refused", e);
+      failed(node, "rejected a snapshot", e);
     } catch (IOException e) {
-      failed(node, "another node's state could not be copied", e);
+      failed(node, "cannot download a snapshot", e);
     }
     return false;
   }
@@ -268,7 +268,7 @@ public final class CheckpointDownloader implements AutoCloseable {
           .addKeyValue("node", selfId)
           .addKeyValue("from", node.source().id())
           .addKeyValue("why", why.getMessage())
-          .log(what);
+          .log("{} from {}: {}", what, node.source().id(), why.getMessage());
     }
   }
 
@@ -280,7 +280,7 @@ public final class CheckpointDownloader implements AutoCloseable {
     try (Staging staging = setup.intake().begin(manifest)) {
       Progress begun = Progress.of(source, manifest, staging.missing());
       progress = Optional.of(begun);
-      tell("copying another node's state", manifest, begun, begun.done(), begunNanos);
+      tell("downloading a snapshot", manifest, begun, begun.done(), begunNanos);
       while (staging.missing().isPresent()) {
         fetch(node, source, manifest, staging, begun.done(), begunNanos);
       }
@@ -290,7 +290,7 @@ public final class CheckpointDownloader implements AutoCloseable {
       setup.note().write(manifest.applied(), offer.configuration());
       staging.complete();
       tell(
-          "another node's state is copied: this node opens it now",
+          "downloaded a snapshot",
           manifest,
           Progress.of(source, manifest, Optional.empty()),
           begun.done(),
@@ -311,10 +311,9 @@ public final class CheckpointDownloader implements AutoCloseable {
     try (ChunkStream pieces = node.read(manifest.id(), at)) {
       while (true) {
         requireOfUse(manifest);
-        byte[] piece =
-            pieces.next().orElseThrow(() -> new IOException("a file ended before its end"));
+        byte[] piece = pieces.next().orElseThrow(() -> new IOException("a file is truncated"));
         if (piece.length == 0 || piece.length > at.bytes()) {
-          throw new IOException("a piece has " + piece.length + " bytes");
+          throw new IOException("a chunk has an invalid size of " + piece.length + " bytes");
         }
         staging.add(at, piece);
         copied.increment(piece.length);
@@ -323,7 +322,7 @@ public final class CheckpointDownloader implements AutoCloseable {
         progress = Optional.of(now);
         if (setup.ticker().nanos() - toldNanos > TELL_EVERY.toNanos()) {
           toldNanos = setup.ticker().nanos();
-          tell("copying another node's state", manifest, now, before, begunNanos);
+          tell("downloading a snapshot", manifest, now, before, begunNanos);
         }
         Missing expected =
             new Missing(at.name(), at.offset() + piece.length, at.bytes() - piece.length);
@@ -340,10 +339,10 @@ public final class CheckpointDownloader implements AutoCloseable {
       throw new IOException("this node is stopping");
     }
     if (need().index() > manifest.applied().index()) {
-      throw new IOException("the leader's log has moved on: a later state is needed");
+      throw new IOException("the leader has purged more of its log, so a newer snapshot is needed");
     }
     if (setup.committed().getAsLong() >= manifest.applied().index()) {
-      throw new IOException("the log has brought this node as far");
+      throw new IOException("this node has already caught up from the Raft log");
     }
   }
 
@@ -357,7 +356,7 @@ public final class CheckpointDownloader implements AutoCloseable {
         .addKeyValue("ofBytes", now.total())
         .addKeyValue("percent", now.percent())
         .addKeyValue("kbPerSecond", (now.done() - before) / millis)
-        .log(what);
+        .log("{} from {}: {}%", what, now.source(), now.percent());
   }
 
   /**
@@ -447,7 +446,7 @@ public final class CheckpointDownloader implements AutoCloseable {
     /** For people. */
     @Override
     public String toString() {
-      return "copies the state of " + source + ": " + percent() + " %";
+      return "installing a snapshot from " + source + ": " + percent() + "%";
     }
   }
 }

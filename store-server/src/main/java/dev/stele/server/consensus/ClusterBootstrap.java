@@ -93,7 +93,9 @@ final class ClusterBootstrap {
         && kinds.remove(KindNames.AUTH) != null) {
       LOG.atWarn()
           .addKeyValue("kind", KindNames.AUTH)
-          .log("left out a policy of cluster.kinds-file: the store has this kind for itself");
+          .log(
+              "ignored the policy for kind {} in cluster.kinds-file: the kind is reserved",
+              KindNames.AUTH);
     }
     return kinds;
   }
@@ -111,8 +113,10 @@ final class ClusterBootstrap {
             .addKeyValue("cluster.auth", settings.authMode())
             .addKeyValue("mode", mode)
             .log(
-                "cluster.auth has no effect, because the cluster was formed before:"
-                    + " `stele auth mode` changes the mode");
+                "cluster.auth is {}, but has no effect on an existing cluster, whose mode is"
+                    + " {}. Use `stele auth mode` to change it",
+                settings.authMode(),
+                mode);
       }
     }
   }

@@ -404,7 +404,7 @@ public final class ConsensusNode implements AutoCloseable {
       metrics.refresh();
     } catch (RuntimeException e) {
       if (!closed.get()) {
-        faults.fatal("consensus can't be looked after", e);
+        faults.fatal("Raft maintenance failed", e);
       }
     }
   }

@@ -14,7 +14,7 @@ public record CopyTarget(Receiver intake, Runnable whole) {
   public static final CopyTarget NONE =
       new CopyTarget(
           manifest -> {
-            throw new Receiver.RefusedException("this node has nowhere to put it");
+            throw new Receiver.RefusedException("this node cannot install snapshots");
           },
           () -> {});
 }

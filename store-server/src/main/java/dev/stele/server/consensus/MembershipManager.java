@@ -165,11 +165,11 @@ public final class MembershipManager implements Membership, AutoCloseable {
       LOG.atInfo()
           .addKeyValue("node", self)
           .addKeyValue("group", groupId)
-          .log("this node changes to the Raft group of a restored cluster, to be added there");
+          .log("switching to the Raft group of a restored cluster, in order to join it");
       reopen.run();
     } catch (IOException e) {
       leaving.set(false);
-      LOG.atWarn().addKeyValue("node", self).setCause(e).log("can't change to another Raft group");
+      LOG.atWarn().addKeyValue("node", self).setCause(e).log("cannot switch to another Raft group");
     }
   }
 
@@ -196,7 +196,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
     final long deadlineNanos;
     final CompletableFuture<Outcome> outcome = new CompletableFuture<>();
     long graceNanos;
-    Waiting last = new Waiting("the change has not begun", 0);
+    Waiting last = new Waiting("the membership change has not started", 0);
 
     Ask(Change change, long deadlineNanos, long graceNanos) {
       this.change = change;
@@ -211,7 +211,8 @@ public final class MembershipManager implements Membership, AutoCloseable {
           new Refused(
               Reason.LIMIT_REACHED,
               "id",
-              "another change is under way, of %s: one at a time".formatted(current.id())));
+              "a membership change for %s is in progress. Retry when it has finished"
+                  .formatted(current.id())));
       return;
     }
     current = ask.change;
@@ -241,8 +242,8 @@ public final class MembershipManager implements Membership, AutoCloseable {
     } catch (RuntimeException e) {
       // Ratis may close meanwhile because the node stops. Whatever it is, the caller gets an
       // answer.
-      LOG.atWarn().addKeyValue("node", self).setCause(e).log("a change of the cluster failed");
-      ask.outcome.complete(new Refused(Reason.NO_QUORUM, "", "the change failed: " + e));
+      LOG.atWarn().addKeyValue("node", self).setCause(e).log("a membership change failed");
+      ask.outcome.complete(new Refused(Reason.NO_QUORUM, "", "the membership change failed: " + e));
     }
   }
 
@@ -250,7 +251,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
   private Optional<Outcome> advance(Ask ask) throws InterruptedException {
     Leadership.Standing standing = leadership.standing();
     if (standing.role() != Leadership.Role.LEADER) {
-      return Optional.of(new Refused(Reason.NOT_LEADER, "", "this node does not lead"));
+      return Optional.of(new Refused(Reason.NOT_LEADER, "", "this node is not the leader"));
     }
     if (!standing.ready()) {
       return later(ask, "the leader is not ready yet", 0);
@@ -258,7 +259,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
     Situation now = situation(standing);
     if (!configuring.isDone() || cluster.isChanging()) {
       long behind = now.behind().getOrDefault(ask.change.id(), 0L);
-      return later(ask, "the configuration is being changed", behind);
+      return later(ask, "a membership change is in progress", behind);
     }
     Step step = MembershipPlan.next(ask.change, now);
     if (step instanceof Finished) {
@@ -316,11 +317,11 @@ public final class MembershipManager implements Membership, AutoCloseable {
         LOG.atInfo()
             .addKeyValue("node", self)
             .addKeyValue("leader", successor)
-            .log("handed leadership over");
-        return Optional.of(new Refused(Reason.NOT_LEADER, "", successor + " leads now"));
+            .log("transferred leadership to {}", successor);
+        return Optional.of(new Refused(Reason.NOT_LEADER, "", successor + " is now the leader"));
       }
     }
-    return later(ask, "no other node has taken leadership yet", 0);
+    return later(ask, "no other node has taken over as leader yet", 0);
   }
 
   private Optional<Outcome> configure(Ask ask, Situation now, Configure step) {
@@ -337,7 +338,8 @@ public final class MembershipManager implements Membership, AutoCloseable {
         .addKeyValue("change", ask.change)
         .addKeyValue("voters", step.voters())
         .addKeyValue("learners", step.learners())
-        .log("changing the cluster");
+        .log(
+            "changing the membership to voters {} and learners {}", step.voters(), step.learners());
     configuring =
         cluster.configure(now.members(), step.voters(), step.learners(), step.removed(now));
     CompletableFuture<RaftClientReply> unused =
@@ -348,10 +350,10 @@ public final class MembershipManager implements Membership, AutoCloseable {
                     .addKeyValue("node", self)
                     .addKeyValue("change", ask.change)
                     .setCause(thrown != null ? thrown : reply.getException())
-                    .log("the cluster was not changed");
+                    .log("membership change {} failed", ask.change);
               }
             });
-    return later(ask, "the configuration is being changed", 0);
+    return later(ask, "a membership change is in progress", 0);
   }
 
   private static Refused stopping() {
@@ -403,7 +405,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
       if (!answer.getClusterId().isEmpty() && !answer.getClusterId().equals(own)) {
         return refuse(
             "api",
-            "%s has data of another cluster, %s. Start it on an empty node.data-dir"
+            "%s has data from another cluster, %s. Start it with an empty node.data-dir"
                 .formatted(node.id(), answer.getClusterId()));
       }
       return answer.getJoins() ? raftListens(node) : notWaiting(node);
@@ -420,7 +422,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
       if (said.isEmpty()) {
         return refuse(
             "api",
-            "%s at %s is of an older release, or no node: upgrade it before it is added"
+            "%s at %s runs an older release, or is not a Stele node. Upgrade it before you add it"
                 .formatted(node.id(), node.api()));
       }
       if (said.get().equals(Introduction.NOT_WAITING)) {
@@ -434,7 +436,8 @@ public final class MembershipManager implements Membership, AutoCloseable {
                           .anyMatch(secret -> introduction.isProved(secret, challenge)))
               .map(Introduction::node);
       return proved.isEmpty()
-          ? refuse("api", "%s at %s has another cluster.secret".formatted(node.id(), node.api()))
+          ? refuse(
+              "api", "%s at %s has a different cluster.secret".formatted(node.id(), node.api()))
           : isMeant(node, proved.get());
     }
 
@@ -444,7 +447,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
      */
     private static Optional<Refused> isMeant(NodeAddress node, NodeAddress proved) {
       if (!proved.id().equals(node.id())) {
-        return refuse("id", "%s is the API of %s".formatted(node.api(), proved.id()));
+        return refuse("id", "%s is the API address of %s".formatted(node.api(), proved.id()));
       }
       if (!proved.api().equals(node.api())) {
         return refuse("api", otherAddress(node.id(), proved.api(), node.api()));
@@ -455,23 +458,25 @@ public final class MembershipManager implements Membership, AutoCloseable {
     }
 
     private static String otherAddress(String id, String own, String given) {
-      return "%s is at %s by its own line in cluster.nodes, not at %s: correct the one or the other"
+      return ("%s has the addresses %s in its own cluster.nodes, not %s. Correct that"
+              + " setting or this request")
           .formatted(id, own, given);
     }
 
     private static Optional<Refused> notWaiting(NodeAddress node) {
       return refuse(
           "api",
-          "%s does not wait to be added: start it with cluster.join: true on an empty node.data-dir"
+          ("%s is not waiting to be added. Start it with cluster.join: true and an empty"
+                  + " node.data-dir")
               .formatted(node.id()));
     }
 
     private static Refused unreached(NodeAddress node, Status status) {
       String why =
           switch (status.getCode()) {
-            case UNAUTHENTICATED -> "has another cluster.secret";
-            case INVALID_ARGUMENT -> "has another cluster.name";
-            default -> "can't be reached (%s): is it started?".formatted(status.getCode());
+            case UNAUTHENTICATED -> "has a different cluster.secret";
+            case INVALID_ARGUMENT -> "has a different cluster.name";
+            default -> "is unreachable (%s). Check that it is running".formatted(status.getCode());
           };
       return new Refused(
           Reason.INVALID_FIELD, "api", "%s at %s %s".formatted(node.id(), node.api(), why));
@@ -485,7 +490,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
         socket.connect(new InetSocketAddress(host, port), (int) PATIENCE.toMillis());
         return Optional.empty();
       } catch (IOException e) {
-        return refuse("raft", "nobody listens at %s (%s)".formatted(node.raft(), e.getMessage()));
+        return refuse("raft", "cannot connect to %s (%s)".formatted(node.raft(), e.getMessage()));
       }
     }
 

@@ -124,11 +124,11 @@ final class MembershipPlan {
         return refuse(
             Reason.ALREADY_EXISTS,
             "id",
-            "%s belongs to the cluster already, at %s and %s"
+            "%s is already in the cluster, at %s and %s"
                 .formatted(node.id(), known.get().api(), known.get().raft()));
       }
       if (add.learner() && members.voters().contains(node)) {
-        return refuse(Reason.ALREADY_EXISTS, "id", node.id() + " is a voter already");
+        return refuse(Reason.ALREADY_EXISTS, "id", node.id() + " is already a voter");
       }
       return add.learner() ? new Finished() : promote(node.id());
     }
@@ -136,7 +136,8 @@ final class MembershipPlan {
       return refuse(
           Reason.ALREADY_EXISTS,
           "id",
-          node.id() + " was removed from this cluster: a node that comes needs an id of its own");
+          node.id()
+              + " was removed from this cluster, and ids cannot be reused. Give the node a new id");
     }
     return addressInUse(node)
         .orElseGet(
@@ -147,7 +148,7 @@ final class MembershipPlan {
                         "id",
                         String.format(
                             Locale.ROOT,
-                            "the cluster has %d nodes, and no more are allowed: remove one first",
+                            "the cluster has the maximum of %d nodes. Remove one first",
                             all().size()))
                     : new Configure(
                         members.voters(), with(members.learners(), node), Optional.of(node)));
@@ -161,7 +162,7 @@ final class MembershipPlan {
               refuse(
                   Reason.ALREADY_EXISTS,
                   address.equals(node.api()) ? "api" : "raft",
-                  address + " is the address of " + other.id()));
+                  address + " is already the address of " + other.id()));
         }
       }
     }
@@ -178,7 +179,7 @@ final class MembershipPlan {
     }
     long behind = now.behind().getOrDefault(id, Long.MAX_VALUE);
     if (!now.alive().contains(id)) {
-      return new Wait(id + " does not answer", 0);
+      return new Wait(id + " is not responding", 0);
     }
     if (behind > CAUGHT_UP_ENTRIES) {
       return new Wait(id + " is catching up", behind == Long.MAX_VALUE ? 0 : behind);
@@ -201,7 +202,9 @@ final class MembershipPlan {
     List<NodeAddress> rest = without(members.voters(), node.get());
     if (rest.isEmpty()) {
       return refuse(
-          Reason.UNSAFE_CHANGE, "id", id + " is the last voter: add another one before it goes");
+          Reason.UNSAFE_CHANGE,
+          "id",
+          id + " is the last voter. Add another voter before you remove it");
     }
     List<String> silent =
         rest.stream().map(NodeAddress::id).filter(other -> !now.alive().contains(other)).toList();
@@ -212,8 +215,8 @@ final class MembershipPlan {
               "id",
               String.format(
                   Locale.ROOT,
-                  "without %s there is no majority: %s of the %d voters that remain do not answer."
-                      + " Start them again, or replace them first",
+                  "removing %s would lose the quorum: no response from %s, of %d remaining"
+                      + " voters. Restart or replace them first",
                   id,
                   String.join(", ", silent),
                   rest.size())),
@@ -235,11 +238,11 @@ final class MembershipPlan {
       return new Finished();
     }
     if (!members.voters().contains(node.get())) {
-      return refuse(Reason.UNSAFE_CHANGE, "id", id + " is a learner: promote it first");
+      return refuse(Reason.UNSAFE_CHANGE, "id", id + " is a learner. Promote it first");
     }
     return now.alive().contains(id)
         ? new HandOver(List.of(id))
-        : new Refuse(new Refused(Reason.UNSAFE_CHANGE, "id", id + " does not answer"), true);
+        : new Refuse(new Refused(Reason.UNSAFE_CHANGE, "id", id + " is not responding"), true);
   }
 
   private List<String> successors() {
@@ -262,7 +265,7 @@ final class MembershipPlan {
     return refuse(
         Reason.NOT_FOUND,
         "id",
-        "%s is no node of the cluster, which has %s"
+        "%s is not in the cluster, whose nodes are %s"
             .formatted(id, all().stream().map(NodeAddress::id).collect(Collectors.joining(", "))));
   }
 

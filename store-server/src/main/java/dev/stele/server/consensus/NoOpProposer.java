@@ -93,6 +93,7 @@ final class NoOpProposer {
                 (proposal, never) ->
                     LOG.atDebug()
                         .addKeyValue("outcome", proposal)
-                        .log("a member lags behind an idle log: proposed an entry for it"));
+                        .log(
+                            "proposed an empty entry, so that a lagging node catches up with the idle log"));
   }
 }

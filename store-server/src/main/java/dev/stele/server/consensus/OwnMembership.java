@@ -189,9 +189,10 @@ public final class OwnMembership {
       removed.complete(null);
     } else if (isLast) {
       faults.fatal(
-          "Ratis closed itself",
+          "Ratis shut down unexpectedly",
           new IllegalStateException(
-              "no node that answers says that this one was removed: the log tells what came before"));
+              "no reachable peer reports that this node was removed. Check the log for"
+                  + " earlier errors"));
     }
   }
 

@@ -106,7 +106,7 @@ final class RemoteCheckpoint implements AutoCloseable {
 
               @Override
               public void onCompleted() {
-                status.completeExceptionally(new IOException("it answered without a message"));
+                status.completeExceptionally(new IOException("the peer sent an empty response"));
               }
             });
     return status;
@@ -130,10 +130,10 @@ final class RemoteCheckpoint implements AutoCloseable {
     Set<String> alarms =
         status.getAlarmsList().stream().map(NodeAlarm::getName).collect(Collectors.toSet());
     if (alarms.contains(Alarm.CORRUPT.name())) {
-      throw new RefusedException("it is corrupt");
+      throw new RefusedException("the peer has the alarm CORRUPT");
     }
     if (alarms.contains(Alarm.DISPUTED.name()) && status.getRole() != NodeStatus.Role.LEADER) {
-      throw new RefusedException("the nodes' states differ, and it does not lead");
+      throw new RefusedException("the peer has the alarm DISPUTED and is not the leader");
     }
   }
 
@@ -154,7 +154,7 @@ final class RemoteCheckpoint implements AutoCloseable {
     } catch (StatusRuntimeException e) {
       throw new IOException(e.getMessage(), e);
     } catch (IllegalArgumentException e) {
-      throw new IOException("it gives a manifest that can't be: " + e.getMessage(), e);
+      throw new IOException("the peer sent an invalid manifest: " + e.getMessage(), e);
     }
   }
 
@@ -255,7 +255,7 @@ final class RemoteCheckpoint implements AutoCloseable {
 
     private void put(Piece piece) {
       if (!arrived.offer(piece)) {
-        throw new IllegalStateException("more came than was asked for");
+        throw new IllegalStateException("the peer sent more data than requested");
       }
     }
 
@@ -267,7 +267,7 @@ final class RemoteCheckpoint implements AutoCloseable {
     Optional<byte[]> next() throws IOException, InterruptedException {
       Piece piece = arrived.poll(SILENCE_MAX.toMillis(), TimeUnit.MILLISECONDS);
       if (piece == null) {
-        throw new IOException("nothing came for " + SILENCE_MAX.toSeconds() + " s");
+        throw new IOException("the peer sent no data for " + SILENCE_MAX.toSeconds() + " s");
       }
       if (piece.failure().isPresent()) {
         throw new IOException(piece.failure().get().getMessage(), piece.failure().get());

@@ -87,7 +87,7 @@ public final class CorruptionAlarm {
       LOG.atError()
           .addKeyValue("alarm", Alarm.DISPUTED)
           .setCause(e)
-          .log("can't delete the record of an alarm");
+          .log("cannot delete the file of alarm {}", Alarm.DISPUTED);
     }
   }
 
@@ -110,7 +110,10 @@ public final class CorruptionAlarm {
       notes.write(alarm, why);
       return true;
     } catch (IOException e) {
-      LOG.atError().addKeyValue("alarm", alarm).setCause(e).log("can't record an alarm");
+      LOG.atError()
+          .addKeyValue("alarm", alarm)
+          .setCause(e)
+          .log("cannot save alarm {} to disk", alarm);
       return false;
     }
   }

@@ -81,7 +81,7 @@ public final class IntegrityMonitor implements AutoCloseable {
   }
 
   private static WorkerThread thread(String name, WorkerThread.Work work, Setup setup) {
-    return new WorkerThread(name, work, setup.faults(), "looking after the state failed");
+    return new WorkerThread(name, work, setup.faults(), "the integrity check failed to run");
   }
 
   private boolean rest(long nanos) {

@@ -82,7 +82,7 @@ public final class Scrubber {
       damage = data.damage(this::pace);
     } catch (StoreFault e) {
       meters.ended(ScrubMeters.Outcome.FAILED);
-      LOG.atError().setCause(e).log("the store's files can't be read; it is tried again");
+      LOG.atError().setCause(e).log("the disk scrub cannot read the store's files; will retry");
       return;
     }
     if (stopped) {
@@ -95,7 +95,7 @@ public final class Scrubber {
       LOG.atInfo()
           .addKeyValue("bytes", readBytes)
           .addKeyValue("millis", Duration.ofNanos(ticker.nanos() - beganNanos).toMillis())
-          .log("the store's files are sound");
+          .log("the disk scrub found no corruption");
     }
   }
 
@@ -121,7 +121,7 @@ public final class Scrubber {
     public ScrubSettings {
       if (interval.isNegative() || interval.compareTo(INTERVAL_MAX) > 0) {
         throw new IllegalArgumentException(
-            "interval: " + interval + " is not 0 to " + INTERVAL_MAX);
+            "interval must be between 0 and " + INTERVAL_MAX + ", but is " + interval);
       }
       if (bytesPerSecond < 1) {
         throw new IllegalArgumentException(

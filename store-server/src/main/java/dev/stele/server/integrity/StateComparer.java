@@ -130,7 +130,7 @@ final class StateComparer {
                 .addKeyValue("index", before.index())
                 .addKeyValue("first", before.finding().why())
                 .addKeyValue("then", finding)
-                .log("a difference between nodes was not found again"));
+                .log("a state hash mismatch at index {} did not recur", before.index()));
     suspicion = Optional.empty();
     return PAUSE;
   }
@@ -143,7 +143,7 @@ final class StateComparer {
       return SECOND_LOOK;
     }
     suspicion = Optional.empty();
-    String why = "at index " + index + " of the log " + finding.why();
+    String why = "at log index " + index + ", " + finding.why();
     if (finding.kind() == Finding.Kind.DIFFERS) {
       corruptionAlarm.corrupt(why);
     } else {
@@ -189,7 +189,7 @@ final class StateComparer {
       }
       Set<String> own = camp(self, camps);
       if (own.isEmpty()) {
-        return new Finding(Kind.UNPROVEN, "this node does not know its hash there");
+        return new Finding(Kind.UNPROVEN, "this node no longer has its state hash");
       }
       for (Set<String> camp : camps.values()) {
         if (isMajority(camp, electorates)) {
@@ -204,7 +204,7 @@ final class StateComparer {
       }
       return camps.size() > 1
           ? new Finding(Kind.DISPUTED, "the nodes' states differ: " + text(camps))
-          : new Finding(Kind.UNPROVEN, "too few nodes answered");
+          : new Finding(Kind.UNPROVEN, "too few nodes responded");
     }
 
     private static Set<String> camp(String node, Map<Long, Set<String>> camps) {

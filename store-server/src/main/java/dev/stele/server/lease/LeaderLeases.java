@@ -23,9 +23,10 @@ import java.util.concurrent.TimeUnit;
  */
 final class LeaderLeases {
   private static final Renewal NOT_LEADER =
-      new Renewal.NotConfirmed(Reason.NOT_LEADER, "this node does not lead any more");
+      new Renewal.NotConfirmed(Reason.NOT_LEADER, "this node is no longer the leader");
   private static final Renewal LEFT_OPEN =
-      new Renewal.NotConfirmed(Reason.NO_QUORUM, "it was not decided in time what becomes of it");
+      new Renewal.NotConfirmed(
+          Reason.NO_QUORUM, "timed out while a change to the lease was pending");
 
   private final long term;
   private final LeaseTime time;
@@ -186,7 +187,7 @@ final class LeaderLeases {
 
   private static Renewal lost(LeaseRef lease) {
     return new Renewal.Lost(
-        "the lease " + lease.name() + " is not held with the token " + lease.token());
+        "lease " + lease.name() + " is not held with fencing token " + lease.token());
   }
 
   private void tellHeldBack(GrantedLease held, Renewal answer) {

@@ -63,7 +63,7 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   private static final long LONGEST_WAITED_NANOS = Duration.ofDays(1).toNanos();
 
   private static final Renewal TOO_MANY =
-      new Renewal.NotConfirmed(Reason.OVERLOADED, "too many renewals wait");
+      new Renewal.NotConfirmed(Reason.OVERLOADED, "too many lease renewals are queued");
 
   private final Setup setup;
   private final Lessor lessor;
@@ -110,7 +110,7 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
             new StoredLeases(setup.store()),
             LeaseTimings.STANDARD,
             metrics);
-    thread = new WorkerThread("stele-leases", this::work, this::failed, "the leases failed");
+    thread = new WorkerThread("stele-leases", this::work, this::failed, "the lease manager failed");
     setup.feed().open(thread::wake);
   }
 
@@ -383,12 +383,14 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
       LOG.atInfo()
           .addKeyValue("term", term)
           .addKeyValue("leases", leases)
-          .log("started to count the time of leases");
+          .log("started tracking lease expiry as the leader");
     }
 
     @Override
     public void ended(long term) {
-      LOG.atInfo().addKeyValue("term", term).log("stopped counting the time of leases");
+      LOG.atInfo()
+          .addKeyValue("term", term)
+          .log("stopped tracking lease expiry: no longer the leader");
     }
 
     @Override
@@ -398,14 +400,16 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
           .addKeyValue("lease", lease.name())
           .addKeyValue("token", lease.token())
           .addKeyValue("reason", loss.name().toLowerCase(Locale.ROOT))
-          .log("a lease ended");
+          .log("lease {} ended: {}", lease.name(), loss.name().toLowerCase(Locale.ROOT));
     }
 
     @Override
     public void stalled(Duration stall) {
       LOG.atWarn()
           .addKeyValue("millis", stall.toMillis())
-          .log("this node was paused; its leases live longer by that time");
+          .log(
+              "this node was paused for {} ms; all leases are extended by that time",
+              stall.toMillis());
     }
 
     @Override
@@ -414,7 +418,7 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
           .addKeyValue("lease", lease.name())
           .addKeyValue("token", lease.token())
           .addKeyValue("why", message)
-          .log("the outcome of ending a lease is unknown");
+          .log("unknown whether lease {} has ended: {}", lease.name(), message);
     }
   }
 }

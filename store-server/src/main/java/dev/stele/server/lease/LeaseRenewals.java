@@ -31,7 +31,7 @@ final class LeaseRenewals {
   private boolean underWay;
   private boolean resting;
   private Renewal notConfirmed =
-      new Renewal.NotConfirmed(Reason.NO_QUORUM, "no majority confirmed this leader in time");
+      new Renewal.NotConfirmed(Reason.NO_QUORUM, "the leader did not reach a quorum in time");
 
   LeaseRenewals(
       long term,

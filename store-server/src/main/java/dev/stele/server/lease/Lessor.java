@@ -74,7 +74,8 @@ import java.util.OptionalLong;
  */
 public final class Lessor {
   private static final Renewal NOT_LEADER =
-      new Renewal.NotConfirmed(Reason.NOT_LEADER, "this node does not lead, or is not ready to");
+      new Renewal.NotConfirmed(
+          Reason.NOT_LEADER, "this node is not the leader, or is not ready yet");
 
   private final LeaseEffects effects;
   private final Leadership leadership;

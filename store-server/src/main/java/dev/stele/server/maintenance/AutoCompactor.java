@@ -194,7 +194,7 @@ public final class AutoCompactor implements LeaderTask {
       LOG.atWarn()
           .addKeyValue("floor", floor)
           .addKeyValue("outcome", proposal)
-          .log("history could not be compacted; it is tried again");
+          .log("compaction to revision {} failed; will retry", floor);
     }
     LOG.atDebug()
         .addKeyValue("floor", floor)

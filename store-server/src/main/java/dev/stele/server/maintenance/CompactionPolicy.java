@@ -30,7 +30,7 @@ public record CompactionPolicy(Duration keepAge, long keepRevisions, long keepBy
       throw new IllegalArgumentException(
           String.format(
               Locale.ROOT,
-              "keepAge: %d ms is not within 0 to %d ms",
+              "keepAge is %d ms, but must be between 0 and %d ms",
               keepAge.toMillis(),
               AGE_MAX.toMillis()));
     }

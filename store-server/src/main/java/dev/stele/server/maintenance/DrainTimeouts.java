@@ -230,7 +230,9 @@ final class DrainTimeouts implements LeaderTask {
         LOG.atError()
             .addKeyValue("claim", fact.key())
             .setCause(e)
-            .log("a claim can't be read; if it is draining, its deadline is not enforced");
+            .log(
+                "cannot parse claim {}; if it is draining, its deadline is not enforced",
+                fact.key());
         return;
       }
       // A claim without a pool may drain without a deadline.
@@ -244,8 +246,7 @@ final class DrainTimeouts implements LeaderTask {
           LOG.atWarn()
               .addKeyValue("counted", drains.size())
               .log(
-                  "too many claims are draining; the deadlines of the others start when there is "
-                      + "room");
+                  "too many claims are draining; the deadlines of the rest start as others finish");
         }
         return;
       }
@@ -297,7 +298,7 @@ final class DrainTimeouts implements LeaderTask {
         LOG.atInfo()
             .addKeyValue("claim", drain.key())
             .addKeyValue("epoch", drain.epoch())
-            .log("a claim was taken away because its drain took too long");
+            .log("revoked claim {}, because its drain timed out", drain.key());
         return;
       }
       if (proposal instanceof Decided decided && decided.result() instanceof Refusal refusal) {
@@ -318,7 +319,7 @@ final class DrainTimeouts implements LeaderTask {
               .addKeyValue("claim", drain.key())
               .addKeyValue("epoch", drain.epoch())
               .addKeyValue("outcome", proposal)
-              .log("a claim whose drain took too long could not be taken away; it is tried again");
+              .log("cannot revoke claim {} after its drain timed out; will retry", drain.key());
         }
         drains.again(drain, now + retryNanos(drain.tries()));
       }

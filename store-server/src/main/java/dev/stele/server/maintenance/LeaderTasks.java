@@ -72,7 +72,7 @@ public final class LeaderTasks implements AutoCloseable {
             "stele-janitor",
             () -> (round() ? BREATH : REST).toNanos(),
             setup.faults(),
-            "the tasks of the leader failed");
+            "background maintenance on the leader failed");
     CommandLog log = setup.log();
     StateStore store = setup.store();
     Ticker ticker = setup.ticker();
@@ -231,14 +231,14 @@ public final class LeaderTasks implements AutoCloseable {
         failing.set(false);
         LOG.atInfo()
             .addKeyValue("sessions", gone.count())
-            .log("forgot sessions that nobody had used for an hour of store time");
+            .log("expired {} client sessions that were idle for an hour", gone.count());
       } else {
         meters.failed(sessions);
         if (failing.compareAndSet(false, true)) {
           LOG.atWarn()
               .addKeyValue("sessions", sessions)
               .addKeyValue("outcome", proposal)
-              .log("expired sessions could not be forgotten; it is tried again");
+              .log("cannot expire idle client sessions; will retry");
         }
       }
       proposing.set(false);

@@ -97,15 +97,15 @@ public final class SnapshotRestore implements AutoCloseable {
   private static void requireRestorable(SnapshotHeader header) throws RestoreException {
     if (!header.isWhole()) {
       throw new RestoreException(
-          "the snapshot holds only the kinds %s: restore one that was taken of all"
+          "the snapshot contains only the kinds %s. Restore a snapshot of all kinds"
               .formatted(header.kinds()));
     }
     if (header.featureLevel() > Limits.FEATURE_LEVEL_MAX) {
       throw new RestoreException(
           String.format(
               Locale.ROOT,
-              "the snapshot is of a store that ran by feature level %d, and this release knows"
-                  + " levels up to %d: use a newer one",
+              "the snapshot has feature level %d, but this release supports levels up to %d."
+                  + " Use a newer release",
               header.featureLevel(),
               Limits.FEATURE_LEVEL_MAX));
     }
@@ -177,13 +177,14 @@ public final class SnapshotRestore implements AutoCloseable {
       // Leases can't be put, so their kind has no policy.
       if (!kind.equals(KindNames.LEASE) && Kinds.policy(view, kind).isEmpty()) {
         throw new RestoreException(
-            "the snapshot holds facts of kind %s, and not the fact kind/%s".formatted(kind, kind));
+            "the snapshot contains facts of kind %s, but not its policy kind/%s"
+                .formatted(kind, kind));
       }
     }
     for (String lease : contents.leaseStates().keySet()) {
       if (view.fact(Leases.key(lease)).isEmpty()) {
         throw new RestoreException(
-            "the snapshot holds facts that are bound to %s, which it does not hold"
+            "the snapshot contains facts that are bound to %s, but not that lease"
                 .formatted(Leases.key(lease)));
       }
     }
@@ -259,15 +260,16 @@ public final class SnapshotRestore implements AutoCloseable {
         throw new RestoreException(
             String.format(
                 Locale.ROOT,
-                "epoch %d is not beyond what the snapshot's cluster may have used: it is of epoch"
-                    + " %d and revision %d, so that %d is the first",
+                "cluster epoch %d may already have been used: the snapshot has epoch %d and"
+                    + " revision %d, so the epoch must be at least %d",
                 epoch,
                 header.epoch(),
                 header.revision(),
                 least));
       }
       if (epoch > MAX_EPOCH) {
-        throw new RestoreException("there is no epoch " + epoch + ": the last one is " + MAX_EPOCH);
+        throw new RestoreException(
+            "the cluster epoch must be at most " + MAX_EPOCH + ", but is " + epoch);
       }
       return epoch;
     }
@@ -362,7 +364,8 @@ public final class SnapshotRestore implements AutoCloseable {
             saved,
             String.format(
                 Locale.ROOT,
-                "revisions %d and %d and version %d don't go with revision %d of the snapshot",
+                "its revisions %d and %d and its version %d are inconsistent with the"
+                    + " snapshot's revision %d",
                 saved.createRevision(),
                 saved.modRevision(),
                 saved.version(),
@@ -389,7 +392,7 @@ public final class SnapshotRestore implements AutoCloseable {
     private static String by(SnapshotFact saved) throws RestoreException {
       int bytes = Bytes.utf8(saved.by()).length();
       if (bytes > Limits.CALLER_NAME_MAX_BYTES) {
-        throw wrong(saved, "the name of who put it has " + bytes + " bytes");
+        throw wrong(saved, "its writer's name is too long: " + bytes + " bytes");
       }
       return saved.by();
     }
@@ -411,7 +414,7 @@ public final class SnapshotRestore implements AutoCloseable {
         throw wrong(saved, "its " + violation.get().field() + " " + violation.get().message());
       }
       if (fact.lease().isPresent()) {
-        throw wrong(saved, "no permission can be bound to a lease");
+        throw wrong(saved, "a permission cannot be bound to a lease");
       }
       permissions = permissions.after(fact);
     }
@@ -430,14 +433,12 @@ public final class SnapshotRestore implements AutoCloseable {
       }
       SnapshotLease lease = saved.lease().get();
       if (UNBOUND.contains(key.kind()) || lease.token() < 1) {
-        throw wrong(saved, "it can't be bound to lease " + lease.name() + ":" + lease.token());
+        throw wrong(saved, "it cannot be bound to lease " + lease.name() + ":" + lease.token());
       }
       leaseStates.merge(
           lease.name(), LeaseState.NONE.plusBound(1), (one, more) -> one.plusBound(1));
       if (leaseStates.size() > Limits.LEASES_MAX) {
-        throw wrong(
-            saved,
-            "it is bound to one more lease than the " + Limits.LEASES_MAX + " that there can be");
+        throw wrong(saved, "its lease exceeds the limit of " + Limits.LEASES_MAX + " leases");
       }
       return Optional.of(new LeaseRef(lease.name(), lease.token()));
     }
@@ -476,8 +477,7 @@ public final class SnapshotRestore implements AutoCloseable {
     }
 
     static RestoreException wrong(SnapshotFact saved, String what) {
-      return new RestoreException(
-          "the fact '%s' can't be restored: %s".formatted(saved.key(), what));
+      return new RestoreException("cannot restore fact '%s': %s".formatted(saved.key(), what));
     }
   }
 }

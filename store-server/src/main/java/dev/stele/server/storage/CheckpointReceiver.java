@@ -109,7 +109,7 @@ final class CheckpointReceiver implements Receiver {
       throw new RefusedException(
           String.format(
               Locale.ROOT,
-              "the checkpoint is of format %d, and this build reads formats %d to %d",
+              "the snapshot has format %d, but this version supports formats %d to %d",
               manifest.storeFormat(),
               MetaCodec.FORMAT,
               MetaCodec.FORMAT_MAX));
@@ -120,7 +120,7 @@ final class CheckpointReceiver implements Receiver {
       throw new RefusedException(
           String.format(
               Locale.ROOT,
-              "the checkpoint is of cluster %s, epoch %d, and this node belongs to %s, epoch %d",
+              "the snapshot is from cluster %s, epoch %d, but this node belongs to %s, epoch %d",
               other.clusterId(),
               other.epoch(),
               own.get().clusterId(),
@@ -131,7 +131,7 @@ final class CheckpointReceiver implements Receiver {
       throw new RefusedException(
           String.format(
               Locale.ROOT,
-              "the checkpoint is of term %d, and this node has applied term %d",
+              "the snapshot is from term %d, but this node has already applied term %d",
               manifest.applied().term(),
               applied.term()));
     }
@@ -139,7 +139,7 @@ final class CheckpointReceiver implements Receiver {
       throw new RefusedException(
           String.format(
               Locale.ROOT,
-              "the checkpoint is of entry %d, and this node has applied %d",
+              "the snapshot is at index %d, but this node has already applied index %d",
               manifest.applied().index(),
               applied.index()));
     }
@@ -153,8 +153,7 @@ final class CheckpointReceiver implements Receiver {
       throw new IOException(
           String.format(
               Locale.ROOT,
-              "the checkpoint takes %d bytes more, and the disk has %d left, %d of them to stay"
-                  + " free",
+              "the snapshot needs %d more bytes, but the disk has %d free, of which %d are reserved",
               bytes,
               usable,
               spare));
@@ -177,13 +176,14 @@ final class CheckpointReceiver implements Receiver {
     try {
       standing = CopiedState.verified(layout.database(number));
     } catch (IOException e) {
-      throw new RefusedException("the checkpoint's files are no whole database: " + e.getMessage());
+      throw new RefusedException(
+          "the snapshot's files are not a complete database: " + e.getMessage());
     }
     ClusterIdentity told = new ClusterIdentity(manifest.clusterId(), manifest.epoch());
     if (!standing.applied().equals(manifest.applied())
         || standing.meta().revision() != manifest.revision()
         || !standing.meta().identity().equals(Optional.of(told))) {
-      throw new RefusedException("the checkpoint holds another state than it says");
+      throw new RefusedException("the snapshot's contents do not match its manifest");
     }
   }
 
@@ -219,7 +219,7 @@ final class CheckpointReceiver implements Receiver {
         throw new Receiver.RefusedException(
             String.format(
                 Locale.ROOT,
-                "%d of the checkpoint's %d files came damaged, %s first",
+                "%d of the snapshot's %d files arrived damaged, starting with %s",
                 damaged.size(),
                 manifest.files().size(),
                 damaged.get(0)));
@@ -324,11 +324,11 @@ final class CheckpointReceiver implements Receiver {
 
     void add(Missing gap, byte[] bytes) throws IOException {
       if (!missing().equals(Optional.of(gap))) {
-        throw new IllegalArgumentException("at: " + gap + " is not what is missing next");
+        throw new IllegalArgumentException("at: " + gap + " is not the next missing range");
       }
       if (bytes.length > gap.bytes()) {
         throw new IllegalArgumentException(
-            "bytes: " + bytes.length + " of them, and " + gap.bytes() + " are missing");
+            "bytes: got " + bytes.length + ", but " + gap.bytes() + " are missing");
       }
       boolean isWhole = bytes.length == gap.bytes();
       try {

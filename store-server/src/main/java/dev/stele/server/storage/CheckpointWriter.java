@@ -81,7 +81,7 @@ final class CheckpointWriter implements Checkpoints {
   @Override
   public Checkpoint take() throws IOException {
     if (!free.tryAcquire()) {
-      throw new IOException(MAX_OPEN + " checkpoints are open, and no more are allowed");
+      throw new IOException("the maximum of " + MAX_OPEN + " checkpoints is already open");
     }
     String id = UUID.randomUUID().toString();
     Path folder = layout.copies().resolve(id);
@@ -102,7 +102,7 @@ final class CheckpointWriter implements Checkpoints {
         standing
             .meta()
             .identity()
-            .orElseThrow(() -> new IOException("the cluster was not formed yet"));
+            .orElseThrow(() -> new IOException("the cluster has not been formed yet"));
     List<Manifest.File> files = files(folder);
     hashed =
         files.stream()
@@ -140,7 +140,7 @@ final class CheckpointWriter implements Checkpoints {
     } catch (IOException e) {
       LOG.atWarn()
           .setCause(e)
-          .log("can't delete a checkpoint; its disk space is freed at the next start");
+          .log("cannot delete a checkpoint; its disk space is freed at the next start");
     }
     free.release();
   }
@@ -171,11 +171,11 @@ final class CheckpointWriter implements Checkpoints {
       }
       if (offset < 0 || offset > size) {
         throw new IllegalArgumentException(
-            "offset: " + offset + ", and the file has " + size + " bytes");
+            "offset: " + offset + " is outside the file, which has " + size + " bytes");
       }
       if (length < 0 || length > MAX_READ_BYTES) {
         throw new IllegalArgumentException(
-            "length: " + length + ", 0 to " + MAX_READ_BYTES + " are allowed");
+            "length: must be between 0 and " + MAX_READ_BYTES + ", but is " + length);
       }
       if (closed.get()) {
         throw new IOException("the checkpoint is closed");
@@ -184,7 +184,7 @@ final class CheckpointWriter implements Checkpoints {
       try (FileChannel file = FileChannel.open(folder.resolve(name), StandardOpenOption.READ)) {
         while (bytes.hasRemaining()) {
           if (file.read(bytes, offset + bytes.position()) < 0) {
-            throw new IOException(name + " of a checkpoint was cut off");
+            throw new IOException("checkpoint file " + name + " is truncated");
           }
         }
       }
@@ -243,7 +243,7 @@ final class CheckpointWriter implements Checkpoints {
               RocksDB.openReadOnly(options, copy.toString(), families(family), handles)) {
         byte[] row = metaRow(rocks, handles, verify);
         if (row == null) {
-          throw new IOException("nothing was ever applied to what " + copy + " holds");
+          throw new IOException(copy + " contains no applied log entry");
         }
         return MetaCodec.read(row);
       } catch (RocksDBException | MalformedException e) {

@@ -72,7 +72,7 @@ public final class FlushScheduler implements AutoCloseable {
     LOG.atDebug()
         .addKeyValue("term", durable.term())
         .addKeyValue("index", durable.index())
-        .log("flushed");
+        .log("flushed the store");
     durableListener.accept(durable);
   }
 

@@ -112,7 +112,7 @@ final class HistoryPruner {
       byte[] end = ChangeCodec.key(Position.behind(through));
       database.dropFiles(ColumnFamily.HISTORY, new byte[0], end);
       dropped = through;
-      LOG.atDebug().addKeyValue("through", through).log("deleted files of history");
+      LOG.atDebug().addKeyValue("through", through).log("deleted files of compacted history");
     }
 
     private static boolean isWorthwhile(long revisions) {

@@ -184,7 +184,7 @@ final class MergedView {
       before = base.keptBefore(change.at());
     }
     if (before.isEmpty()) {
-      throw new IllegalStateException("history has a hole at " + previous);
+      throw new IllegalStateException("history has a gap at revision " + previous);
     }
     return before;
   }

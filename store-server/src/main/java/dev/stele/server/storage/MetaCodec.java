@@ -229,7 +229,7 @@ final class MetaCodec {
         return MetaCodec.read(row);
       } catch (MalformedException e) {
         throw new StoreFault(
-            "damaged row of meta in " + database.directory() + ": " + e.getMessage(), e);
+            "damaged metadata row in " + database.directory() + ": " + e.getMessage(), e);
       }
     }
 
@@ -240,7 +240,10 @@ final class MetaCodec {
         return row == null ? Position.NONE : ReclaimedCodec.read(row);
       } catch (MalformedException e) {
         throw new StoreFault(
-            "damaged row of what was reclaimed in " + database.directory() + ": " + e.getMessage(),
+            "damaged row of the reclaimed revision in "
+                + database.directory()
+                + ": "
+                + e.getMessage(),
             e);
       }
     }
@@ -250,8 +253,8 @@ final class MetaCodec {
         throw new StoreFault(
             String.format(
                 Locale.ROOT,
-                "cannot open %s: its format is %d, this version reads %d to %d: %s wrote it, run"
-                    + " that one",
+                "cannot open %s: it has format %d, but this version supports formats %d to %d."
+                    + " Run the version that wrote it: %s",
                 database.directory(),
                 format,
                 MetaCodec.FORMAT,
@@ -272,7 +275,10 @@ final class MetaCodec {
           database.check(family, iterator);
           if (iterator.isValid()) {
             throw new StoreFault(
-                database.directory() + " holds " + family.label() + " but no meta: it is damaged");
+                database.directory()
+                    + " is damaged: it contains "
+                    + family.label()
+                    + ", but no metadata");
           }
         }
       }

@@ -52,7 +52,9 @@ public final class NativeLibrary {
       LOG.atInfo()
           .addKeyValue("directory", directory)
           .setCause(e)
-          .log("can't keep RocksDB's library there; it is unpacked at each start");
+          .log(
+              "cannot cache RocksDB's native library in {}; it is unpacked at every start",
+              directory);
     }
     RocksDB.loadLibrary();
   }

@@ -108,7 +108,7 @@ final class RocksDatabase implements AutoCloseable {
       refuseStrangeFamilies(directory);
       return new RocksDatabase(directory, settings);
     } catch (IOException e) {
-      throw new StoreFault("cannot make " + directory, e);
+      throw new StoreFault("cannot create " + directory, e);
     } catch (RocksDBException e) {
       throw fault("open", directory, e);
     }
@@ -128,7 +128,8 @@ final class RocksDatabase implements AutoCloseable {
     Arrays.stream(ColumnFamily.values()).map(ColumnFamily::label).forEach(strange::remove);
     if (!strange.isEmpty()) {
       throw new StoreFault(
-          "cannot open %s: it holds families that this version does not know, %s: a newer version wrote it, run that one"
+          ("cannot open %s: it has the unknown column families %s. Run the version that"
+                  + " wrote it: a newer version")
               .formatted(directory, strange));
     }
   }
@@ -343,7 +344,7 @@ final class RocksDatabase implements AutoCloseable {
     try {
       return Files.getFileStore(directory).getUsableSpace();
     } catch (IOException e) {
-      throw new StoreFault("cannot measure the room under " + directory, e);
+      throw new StoreFault("cannot read the free space of " + directory, e);
     }
   }
 

@@ -104,7 +104,9 @@ final class RocksView {
     for (StoredReply reply : session.replies()) {
       if (reply.isApart() && !reply.is(reply(session.id(), reply.sequence()))) {
         throw damagedReply(
-            session.id(), reply.sequence(), new MalformedException("it is not what was answered"));
+            session.id(),
+            reply.sequence(),
+            new MalformedException("it does not match the session's record"));
       }
     }
   }

@@ -61,7 +61,7 @@ final class RowCodec {
       return readStanding(key, modified, named ? in.readText() : "", in);
     }
     if (tag != TOMBSTONE) {
-      throw new MalformedException("tag " + tag + " is not known");
+      throw new MalformedException("unknown tag " + tag);
     }
     in.requireEnd();
     return new Tombstone(key, modified);
@@ -70,7 +70,8 @@ final class RowCodec {
   static void requireVersion(BinaryReader in, int known) throws MalformedException {
     int version = in.readByte();
     if (version != known) {
-      throw new MalformedException("its version is " + version + ", only " + known + " is known");
+      throw new MalformedException(
+          "its version is " + version + ", but only " + known + " is supported");
     }
   }
 
@@ -80,7 +81,7 @@ final class RowCodec {
     int version = in.readByte();
     if (version != plain && version != named) {
       throw new MalformedException(
-          "its version is " + version + ", only " + plain + " and " + named + " are known");
+          "its version is " + version + ", but only " + plain + " and " + named + " are supported");
     }
     return version == named;
   }
@@ -240,10 +241,10 @@ final class RowCodec {
       int kind = tag & (PUT + DELETED);
       int over = tag & ~(PUT + DELETED);
       if (over != 0 && over != OVER_FACT && over != OVER_TOMBSTONE) {
-        throw new MalformedException("what stood before has tag " + over + ", which is not known");
+        throw new MalformedException("its previous value has the unknown tag " + over);
       }
       if (kind != PUT && kind != DELETED) {
-        throw new MalformedException("tag " + kind + " is not known");
+        throw new MalformedException("unknown tag " + kind);
       }
       return new Head(kind, over, key, previous, named, by);
     }
@@ -379,7 +380,7 @@ final class RowCodec {
         }
         if (version != VERSION && version != VERSION_APART) {
           throw new MalformedException(
-              "its version is " + version + ", only 1 to " + VERSION_OWNED + " are known");
+              "its version is " + version + ", but only 1 to " + VERSION_OWNED + " are supported");
         }
         return new Start(owner, version == VERSION_APART);
       }

@@ -170,7 +170,7 @@ public final class SpaceReclaimer implements AutoCloseable {
         .addKeyValue("reclaimed", reclaimed)
         .addKeyValue("bytesBefore", bytesBefore)
         .addKeyValue("bytes", store.sizeBytes())
-        .log("the disk is low: freed the space of deleted rows");
+        .log("disk space is low; reclaimed the space of deleted rows");
   }
 
   /** Takes half of one thread's time for the files. Returns false when the thread is to end. */

@@ -55,7 +55,7 @@ public record StorageSettings(
   private static void require(String setting, long value, long least, long most) {
     if (value < least || value > most) {
       throw new IllegalArgumentException(
-          setting + " is " + value + ", " + least + " to " + most + " are allowed");
+          setting + " must be between " + least + " and " + most + ", but is " + value);
     }
   }
 

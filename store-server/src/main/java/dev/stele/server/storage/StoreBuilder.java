@@ -61,10 +61,10 @@ public final class StoreBuilder implements AutoCloseable {
     try {
       Files.createDirectories(directory);
       if (!layout.databases().isEmpty()) {
-        throw new StoreFault(directory + " holds a store");
+        throw new StoreFault(directory + " already contains a store");
       }
     } catch (IOException e) {
-      throw new StoreFault("cannot make " + directory, e);
+      throw new StoreFault("cannot create " + directory, e);
     }
     return new StoreBuilder(layout, RocksDatabase.open(layout.database(FIRST), settings));
   }

@@ -253,12 +253,13 @@ final class StoreDirectory {
       try {
         Files.createDirectories(layout.directory());
       } catch (IOException e) {
-        throw new StoreFault("cannot make " + layout.directory(), e);
+        throw new StoreFault("cannot create " + layout.directory(), e);
       }
       try {
         if (layout.isOfOldLayout()) {
           throw new StoreFault(
-              "cannot open %s: a build from before the first release wrote it, run that one"
+              ("cannot open %s: its layout is not supported. Run the version that wrote it: a"
+                      + " build from before the first release")
                   .formatted(layout.directory()));
         }
         OptionalInt live = layout.live();
@@ -279,7 +280,7 @@ final class StoreDirectory {
       List<Integer> found = layout.databases();
       if (!found.isEmpty() && !found.equals(List.of(1))) {
         throw new StoreFault(
-            "%s is damaged: it holds databases, and nothing tells which one is in use"
+            "%s is damaged: it contains databases, but no record of which one is current"
                 .formatted(layout.directory()));
       }
       RocksDatabase database = RocksDatabase.open(layout.database(1), settings);
@@ -313,7 +314,8 @@ final class StoreDirectory {
     private static RocksDatabase openThere(
         StoreDirectory layout, int number, StorageSettings settings) {
       if (!StoreDirectory.isDatabase(layout.database(number))) {
-        throw new StoreFault("cannot open " + layout.database(number) + ": no database is there");
+        throw new StoreFault(
+            "cannot open " + layout.database(number) + ": the database is missing");
       }
       return RocksDatabase.open(layout.database(number), settings);
     }
@@ -337,7 +339,7 @@ final class StoreDirectory {
       LOG.atInfo()
           .addKeyValue("from", applied.index())
           .addKeyValue("to", MetaRows.standing(copy.get()).applied().index())
-          .log("the state was replaced by a copy of another node's");
+          .log("installed a snapshot from a peer");
       return new LiveDatabase(copy.get(), next);
     }
 
@@ -358,11 +360,11 @@ final class StoreDirectory {
         LOG.atInfo()
             .addKeyValue("applied", applied.index())
             .addKeyValue("copy", reached.index())
-            .log("a copy of another node's state is dropped: this node has reached its position");
+            .log("discarded a downloaded snapshot: this node has already caught up");
       } catch (StoreFault e) {
         LOG.atWarn()
             .addKeyValue("damage", e.getMessage())
-            .log("a copy of another node's state is dropped: it is damaged");
+            .log("discarded a downloaded snapshot, because it is damaged: {}", e.getMessage());
       }
       if (copy != null) {
         copy.close();
@@ -392,8 +394,8 @@ final class StoreDirectory {
             .addKeyValue("store", layout.directory())
             .setCause(e)
             .log(
-                "can't delete files that are left from before the restart; they keep their disk"
-                    + " space");
+                "cannot delete leftover files in {}; they still use disk space",
+                layout.directory());
       }
     }
 

@@ -75,7 +75,7 @@ final class StoreVerifier {
           : Optional.of(
               String.format(
                   Locale.ROOT,
-                  "the rows in %s add up to %016x, and what was written to %016x at revision %d",
+                  "the content hash of %s is %016x, but should be %016x at revision %d",
                   database.directory(),
                   sum,
                   meta.contentHash(),
@@ -171,7 +171,7 @@ final class StoreVerifier {
         }
         if (isCorruption(e) || Files.notExists(file.path())) {
           return Optional.of(
-              "the file %s of %s is damaged: %s"
+              "file %s of column family %s is damaged: %s"
                   .formatted(file.path(), file.family(), e.getMessage()));
         }
         throw new StoreFault("cannot read " + file.path() + ": " + e.getMessage(), e);

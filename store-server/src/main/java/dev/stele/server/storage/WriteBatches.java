@@ -266,7 +266,7 @@ final class WriteBatches {
         format = least;
         LOG.atInfo()
             .addKeyValue("format", format)
-            .log("the store has a new format, which the previous release can't read");
+            .log("upgraded the store to format {}, which the previous release cannot read", format);
       }
     }
 

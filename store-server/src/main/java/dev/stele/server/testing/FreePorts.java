@@ -60,7 +60,7 @@ public final class FreePorts {
       }
       next++;
     }
-    throw new IllegalStateException("no " + count + " free ports in a row on loopback");
+    throw new IllegalStateException("cannot find " + count + " consecutive free ports on loopback");
   }
 
   /**
@@ -84,7 +84,8 @@ public final class FreePorts {
               .mapToObj(number -> listen(FIRST + number % blocks * BLOCK))
               .flatMap(Optional::stream)
               .findFirst()
-              .orElseThrow(() -> new IllegalStateException("too many processes look for ports"));
+              .orElseThrow(
+                  () -> new IllegalStateException("too many processes are reserving ports"));
       keeper = held;
     }
     return held.getLocalPort();

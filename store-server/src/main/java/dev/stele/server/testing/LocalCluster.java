@@ -145,7 +145,7 @@ public final class LocalCluster implements AutoCloseable {
       restart(i);
     }
     if (!awaitReady(START_TIMEOUT)) {
-      throw NodeStates.late(this, "did not come up", START_TIMEOUT);
+      throw NodeStates.late(this, "did not become ready", START_TIMEOUT);
     }
   }
 
@@ -236,7 +236,7 @@ public final class LocalCluster implements AutoCloseable {
       }
       TimeUnit.MILLISECONDS.sleep(POLL.toMillis());
     }
-    throw new IllegalStateException("nobody put the permission " + name);
+    throw new IllegalStateException("cannot write the permission " + name);
   }
 
   /** The addresses of a node. */
@@ -247,7 +247,7 @@ public final class LocalCluster implements AutoCloseable {
   /** Asks the leader for the change, whoever that is, until it is done. */
   private void change(Membership.Change change, Duration timeout) throws InterruptedException {
     long deadlineNanos = Ticker.SYSTEM.nanos() + timeout.toNanos();
-    Object last = "nobody leads";
+    Object last = "the cluster has no leader";
     while (Ticker.SYSTEM.nanos() - deadlineNanos < 0) {
       OptionalInt leader = leader();
       if (leader.isPresent()) {
@@ -322,7 +322,8 @@ public final class LocalCluster implements AutoCloseable {
         return leader.getAsInt();
       }
       if (Ticker.SYSTEM.nanos() - deadlineNanos >= 0) {
-        throw new IllegalStateException("no node led within " + timeout.toMillis() + " ms");
+        throw new IllegalStateException(
+            "no leader was elected within " + timeout.toMillis() + " ms");
       }
       TimeUnit.MILLISECONDS.sleep(POLL.toMillis());
     }
@@ -379,7 +380,7 @@ public final class LocalCluster implements AutoCloseable {
   /** Restarts a node with a changed configuration, for this run only. */
   public void restart(int node, UnaryOperator<StoreConfig> change) {
     if (isRunning(node)) {
-      throw new IllegalStateException(id(node) + " runs");
+      throw new IllegalStateException(id(node) + " is already running");
     }
     StoreServer.Options options =
         StoreServer.Options.embedded().withNetwork(network).withApplied(applied.apply(node));
@@ -422,7 +423,7 @@ public final class LocalCluster implements AutoCloseable {
       }
     }
     if (!awaitReady(START_TIMEOUT)) {
-      throw NodeStates.late(this, "was not whole again", START_TIMEOUT);
+      throw NodeStates.late(this, "did not recover", START_TIMEOUT);
     }
   }
 
@@ -598,7 +599,7 @@ public final class LocalCluster implements AutoCloseable {
       StoreServer server = cluster.node(node);
       return server
           .fault()
-          .map(fault -> "stopped by itself: " + fault.what() + ": " + fault.cause())
+          .map(fault -> "stopped after a fatal error: " + fault.what() + ": " + fault.cause())
           .orElseGet(() -> server.leadership().standing().toString());
     }
   }

@@ -87,7 +87,8 @@ final class SimulatedNetwork implements Network {
   void hold(LinkQueue lane) {
     if (held.incrementAndGet() > heldMax) {
       held.decrementAndGet();
-      throw new RejectedExecutionException(heldMax + " steps of calls wait already");
+      throw new RejectedExecutionException(
+          "the maximum of " + heldMax + " messages is already held back");
     }
     waiting.add(lane);
   }

@@ -179,7 +179,8 @@ public final class StoreExtension
   public LocalCluster cluster() {
     LocalCluster running = cluster;
     if (running == null) {
-      throw new IllegalStateException("the cluster runs while tests do, and none does");
+      throw new IllegalStateException(
+          "the cluster is not running: use it only inside a test or its lifecycle methods");
     }
     return running;
   }

@@ -118,7 +118,7 @@ final class HistoryReader implements AutoCloseable {
     private final long floor;
 
     ReclaimedException(long floor) {
-      super("reclaimed, the floor is " + floor, null, false, false);
+      super("the history was compacted to revision " + floor, null, false, false);
       this.floor = floor;
     }
 

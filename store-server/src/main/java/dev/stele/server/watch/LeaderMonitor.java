@@ -16,7 +16,7 @@ final class LeaderMonitor {
 
   /** Refuses a watch that does not want to stay without a leader. */
   static final WatchError NONE_KNOWN =
-      WatchError.of(Reason.NO_QUORUM, "", "this node hears of no leader");
+      WatchError.of(Reason.NO_QUORUM, "", "this node has no contact with a leader");
 
   private final Leadership leadership;
   private final Ticker ticker;

@@ -23,7 +23,7 @@ public record Selector(List<String> kinds, KeyRange range, List<Bytes> prefixes)
   public Selector {
     kinds = List.copyOf(new TreeSet<>(kinds));
     if (!kinds.isEmpty() && !range.equals(KeyRange.ALL)) {
-      throw new IllegalArgumentException("kinds go without a range");
+      throw new IllegalArgumentException("a selector cannot have both kinds and a key range");
     }
     prefixes = outermost(prefixes);
   }

@@ -19,7 +19,11 @@ public record WatchError(Reason reason, String field, String message, long floor
     return new WatchError(
         Reason.COMPACTED,
         field,
-        "revision " + revision + " is compacted, the changes behind " + floor + " can be read",
+        "revision "
+            + revision
+            + " is compacted; only changes after revision "
+            + floor
+            + " are available",
         floor);
   }
 }

@@ -296,7 +296,7 @@ final class WatchLifecycle {
                 FROM,
                 String.format(
                     Locale.ROOT,
-                    "%s is revision %d, the store stands at %d, so at most %d is allowed",
+                    "%s is revision %d, but the current revision is %d, so it must be at most %d",
                     FROM,
                     from.revision(),
                     meta.revision(),
@@ -333,7 +333,7 @@ final class WatchLifecycle {
           String kind = spec.kinds().get(i);
           if (!isBuiltIn(kind) && Kinds.policy(snapshot, kind).isEmpty()) {
             String field = "create.selector.kinds[" + i + "]";
-            String message = field + " is " + kind + ", a kind that nobody declared";
+            String message = field + " is " + kind + ", which is not a declared kind";
             return Optional.of(WatchError.of(Reason.UNKNOWN_KIND, field, message));
           }
         }

@@ -70,7 +70,8 @@ public final class WatchManager implements AutoCloseable {
   /** Makes a manager without a thread, for tests that call {@link #step} themselves. */
   WatchManager(Setup setup, Executor pool) {
     Ticker ticker = setup.ticker();
-    thread = new WorkerThread("stele-watch", this::work, setup.faults(), "the watches failed");
+    thread =
+        new WorkerThread("stele-watch", this::work, setup.faults(), "the watch manager failed");
     context =
         new WatchContext(
             setup.feed(),
@@ -130,7 +131,7 @@ public final class WatchManager implements AutoCloseable {
         });
     try {
       if (!told.await(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
-        throw new IllegalStateException("the watches do not end");
+        throw new IllegalStateException("the watch manager did not stop in time");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

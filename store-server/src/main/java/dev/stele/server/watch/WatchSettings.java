@@ -30,10 +30,11 @@ public record WatchSettings(long ringBytes, int ringRevisions, int watchesPerStr
 
   public WatchSettings {
     if (ringBytes < 1 || watchesPerStream < 1 || watches < 1) {
-      throw new IllegalArgumentException("at least 1 of everything is needed");
+      throw new IllegalArgumentException("every limit must be at least 1");
     }
     if (Integer.bitCount(ringRevisions) != 1) {
-      throw new IllegalArgumentException("ringRevisions: " + ringRevisions + ", no power of two");
+      throw new IllegalArgumentException(
+          "ringRevisions must be a power of two, but is " + ringRevisions);
     }
   }
 

@@ -73,7 +73,8 @@ public final class WatchStream {
     }
     if (watchers.containsKey(spec.id())) {
       return Optional.of(
-          WatchError.of(Reason.INVALID_FIELD, field, field + " is that of a watch that goes on"));
+          WatchError.of(
+              Reason.INVALID_FIELD, field, field + " is already used by an active watch"));
     }
     if (watchers.size() >= context.settings().watchesPerStream()) {
       return Optional.of(limit("a stream", context.settings().watchesPerStream()));
@@ -103,7 +104,7 @@ public final class WatchStream {
 
   private static WatchError limit(String place, int most) {
     return WatchError.of(
-        Reason.LIMIT_REACHED, "", place + " has " + most + " watches, the most that it may");
+        Reason.LIMIT_REACHED, "", place + " already has the maximum of " + most + " watches");
   }
 
   /** Refuses an invalid request. */
@@ -145,11 +146,15 @@ public final class WatchStream {
           WatchError.of(
               Reason.INVALID_FIELD,
               "report.watch_id",
-              "report.watch_id is that of a watch without a name"));
+              "report.watch_id refers to a watch without a watcher name"));
     }
     long told = watcher.told();
     if (revision > told) {
-      String message = "report.revision is " + revision + ", no more was sent than through " + told;
+      String message =
+          "report.revision is "
+              + revision
+              + ", but the watch has only been sent revisions up to "
+              + told;
       return Optional.of(WatchError.of(Reason.INVALID_FIELD, "report.revision", message));
     }
     return watcher
@@ -165,7 +170,7 @@ public final class WatchStream {
           WatchError.of(
               Reason.INVALID_FIELD,
               field,
-              field + " is " + watchId + ", there is no such watch on this stream");
+              field + " is " + watchId + ", but this stream has no such watch");
       sink.send(watchId, new WatchMessage.Refused(problem));
       return Optional.empty();
     }

@@ -19,11 +19,11 @@ public record WatcherName(String name, long incarnation) {
     }
     if (name.length() > MAX_CHARS) {
       return Optional.of(
-          "has " + name.length() + " characters, at most " + MAX_CHARS + " are allowed");
+          "has " + name.length() + " characters, but at most " + MAX_CHARS + " are allowed");
     }
     return name.chars().allMatch(WatcherName::allowed)
         ? Optional.empty()
-        : Optional.of("holds more than letters, digits, and - _ . /");
+        : Optional.of("may contain only letters, digits and - _ . /");
   }
 
   private static boolean allowed(int c) {

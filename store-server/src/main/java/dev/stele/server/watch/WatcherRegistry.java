@@ -96,7 +96,7 @@ public final class WatcherRegistry implements NamedWatchers {
         return fenced(
             String.format(
                 Locale.ROOT,
-                "incarnation %d of watcher %s is here, newer than %d",
+                "incarnation %d of watcher %s is already registered, and is newer than %d",
                 before.incarnation,
                 name.name(),
                 name.incarnation()));
@@ -104,7 +104,7 @@ public final class WatcherRegistry implements NamedWatchers {
       if (before == null && !hasRoom()) {
         return new Turned(
             Reason.LIMIT_REACHED,
-            "this node knows " + NAMES_MAX + " named watchers, the most that may be");
+            "this node already has the maximum of " + NAMES_MAX + " named watchers");
       }
       chair = new WatcherSession(name, selector);
       if (before == null) {
@@ -292,7 +292,7 @@ public final class WatcherRegistry implements NamedWatchers {
               fenced(
                   String.format(
                       Locale.ROOT,
-                      "this is not the stream of watcher %s any more (incarnation %d)",
+                      "watcher %s (incarnation %d) is no longer registered on this stream",
                       name,
                       incarnation)));
         }

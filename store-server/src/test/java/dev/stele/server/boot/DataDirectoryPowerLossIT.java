@@ -25,7 +25,7 @@ final class DataDirectoryPowerLossIT {
       disk.restart();
       assertThatThrownBy(() -> DataDirectory.open(data, "stele", "n1"))
           .isInstanceOf(DataDirectoryException.class)
-          .hasMessageContaining("belongs to the node \"n0\"");
+          .hasMessageContaining("belongs to node \"n0\"");
       assertThatThrownBy(() -> DataDirectory.open(data, "stele", "n0"))
           .isInstanceOf(DataDirectoryException.class)
           .hasMessageContaining("raft was wiped: this node has run here before");
@@ -43,7 +43,7 @@ final class DataDirectoryPowerLossIT {
       DataDirectory.open(data, "stele", "n0").close();
       assertThatThrownBy(() -> DataDirectory.open(data, "stele", "n1"))
           .isInstanceOf(DataDirectoryException.class)
-          .hasMessageContaining("belongs to the node \"n0\"");
+          .hasMessageContaining("belongs to node \"n0\"");
     }
   }
 }

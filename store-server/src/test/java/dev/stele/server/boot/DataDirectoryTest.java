@@ -48,7 +48,7 @@ final class DataDirectoryTest {
     open().close();
     assertThatThrownBy(() -> DataDirectory.open(data, "stele", "n1"))
         .isInstanceOf(DataDirectoryException.class)
-        .hasMessageContaining("belongs to the node \"n0\", and node.id is \"n1\"");
+        .hasMessageContaining("belongs to node \"n0\", but node.id is \"n1\"");
     open().close();
   }
 
@@ -57,7 +57,7 @@ final class DataDirectoryTest {
     open().close();
     assertThatThrownBy(() -> DataDirectory.open(data, "other", "n0"))
         .isInstanceOf(DataDirectoryException.class)
-        .hasMessageContaining("belongs to the cluster \"stele\", and cluster.name is \"other\"");
+        .hasMessageContaining("belongs to cluster \"stele\", but cluster.name is \"other\"");
   }
 
   @Test
@@ -66,8 +66,8 @@ final class DataDirectoryTest {
     String marker = Files.readString(marker());
     Files.writeString(marker(), marker.replace("\"formatVersion\" : 1", "\"formatVersion\" : 2"));
     refused()
-        .hasMessageContaining("is of format 2, and this build knows formats up to 1")
-        .hasMessageContaining("Start that build");
+        .hasMessageContaining("has format 2, but this version supports formats up to 1")
+        .hasMessageContaining("Run that version");
   }
 
   @ParameterizedTest
@@ -84,7 +84,7 @@ final class DataDirectoryTest {
   void aDamagedMarkerIsRefused(String marker) throws IOException {
     open().close();
     Files.writeString(marker(), marker);
-    refused().hasMessageContaining("can't be understood");
+    refused().hasMessageContaining("node.json is invalid");
     assertThat(Files.readString(marker())).isEqualTo(marker);
   }
 
@@ -100,7 +100,9 @@ final class DataDirectoryTest {
   void dataWithoutAMarkerAreRefused(String part) throws IOException {
     Files.createDirectories(data.resolve(part).resolve("deep"));
     Files.writeString(data.resolve(part).resolve("deep/file"), "x");
-    refused().hasMessageContaining("has data, but node.json beside it is missing");
+    refused()
+        .hasMessageContaining(
+            "has data, but node.json, which identifies its node and cluster, is missing");
   }
 
   @Test
@@ -119,8 +121,8 @@ final class DataDirectoryTest {
     Files.delete(data.resolve(essential));
     refused()
         .hasMessageContaining(essential.split("/", -1)[0] + " was wiped")
-        .hasMessageContaining("A wiped voter must not come back under its old name")
-        .hasMessageContaining("under a new node.id");
+        .hasMessageContaining("A voter that lost data must not rejoin with the same id")
+        .hasMessageContaining("with a new node.id");
   }
 
   @ParameterizedTest
@@ -153,8 +155,8 @@ final class DataDirectoryTest {
     Files.move(data.resolve(part), temporary.resolve("aside"));
     Files.move(other.resolve(part), data.resolve(part));
     refused()
-        .hasMessageContaining(data.toRealPath().resolve(part) + " belongs to other data than")
-        .hasMessageContaining("under a new node.id");
+        .hasMessageContaining(data.toRealPath().resolve(part) + " does not match")
+        .hasMessageContaining("with a new node.id");
   }
 
   @ParameterizedTest
@@ -163,10 +165,10 @@ final class DataDirectoryTest {
     run(data, "n0");
     for (String owner : new String[] {"", "x".repeat(10_000)}) {
       Files.writeString(data.resolve(part).resolve("owner"), owner);
-      refused().hasMessageContaining("belongs to other data than");
+      refused().hasMessageContaining("does not match");
     }
     Files.delete(data.resolve(part).resolve("owner"));
-    refused().hasMessageContaining("belongs to other data than");
+    refused().hasMessageContaining("does not match");
   }
 
   @Test
@@ -200,7 +202,7 @@ final class DataDirectoryTest {
     Path file = Files.writeString(temporary.resolve("file"), "x");
     assertThatThrownBy(() -> DataDirectory.open(file.resolve("data"), "stele", "n0"))
         .isInstanceOf(DataDirectoryException.class)
-        .hasMessageContaining("can't be used");
+        .hasMessageContaining("cannot use node.data-dir");
   }
 
   private AbstractThrowableAssert<?, ? extends Throwable> refused() {

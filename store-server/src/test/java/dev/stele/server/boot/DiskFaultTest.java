@@ -27,7 +27,7 @@ final class DiskFaultTest {
     assertThat(told(words, 900 * MIB).orElseThrow())
         .startsWith(
             "the disk is full: the log failed (No space left on device; /data/raft: 900 MiB free)")
-        .contains("start this node again");
+        .contains("restart this node");
     assertThat(told(new IOException("in another language"), 7 * MIB).orElseThrow())
         .startsWith("the disk is full");
   }
@@ -35,7 +35,7 @@ final class DiskFaultTest {
   @Test
   void aDiskWithRoomThatTakesNoWriteFails() {
     assertThat(told(new IOException("Input/output error"), 900 * MIB).orElseThrow())
-        .startsWith("the disk fails: the log failed (Input/output error; ")
+        .startsWith("the disk failed: the log failed (Input/output error; ")
         .contains("replace the node");
   }
 
@@ -49,8 +49,8 @@ final class DiskFaultTest {
             DiskFault.of("the log failed", new IOException("Read-only"), DATA, broken)
                 .orElseThrow()
                 .what())
-        .startsWith("the disk fails")
-        .contains("its room can't be read");
+        .startsWith("the disk failed")
+        .contains("free space unknown");
   }
 
   @Test

@@ -47,7 +47,7 @@ final class EmbeddedOnFullDiskIT {
           acknowledged = putUntilRefused(fleet, acknowledged);
           node.whenStopped().toCompletableFuture().get(60, TimeUnit.SECONDS);
           assertThat(node.fault().orElseThrow().what())
-              .contains("the disk is full", "Make room and start this node again");
+              .contains("the disk is full", "Free some space and restart this node");
           Files.delete(ballast);
         }
       }

@@ -19,7 +19,7 @@ final class FailingDiskIT {
   @TempDir private Path directory;
 
   @ParameterizedTest
-  @CsvSource({"/raft/, the Raft log can't be written", "/store/, the background flush failed"})
+  @CsvSource({"/raft/, cannot write the Raft log", "/store/, the background flush failed"})
   void theNodeEndsWithWhatFailedAndNothingAcknowledgedIsLost(String part, String what)
       throws Exception {
     FaultyDisk disk = FaultyDisk.buildOrSkip(directory);
@@ -33,10 +33,10 @@ final class FailingDiskIT {
       int acknowledged = 10 + putUntilItEnds(fleet, node);
       assertThat(node.awaitExit()).isEqualTo(ProcessFaults.DISK_EXIT_CODE);
       assertThat(node.lines())
-          .filteredOn(line -> line.contains("the process ends"))
+          .filteredOn(line -> line.contains("exiting because"))
           .singleElement()
           .asString()
-          .contains("the disk fails: " + what, "Input/output error", directory.toString());
+          .contains("the disk failed: " + what, "Input/output error", directory.toString());
 
       disk.heal();
       TestProcess again = fleet.start(disk.environment(), 0, "storage.reserve=0B");

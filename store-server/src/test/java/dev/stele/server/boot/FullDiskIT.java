@@ -80,10 +80,10 @@ final class FullDiskIT {
       }
       assertThat(full.awaitExit()).isEqualTo(ProcessFaults.DISK_EXIT_CODE);
       assertThat(full.lines())
-          .filteredOn(line -> line.contains("the process ends"))
+          .filteredOn(line -> line.contains("exiting because"))
           .singleElement()
           .asString()
-          .contains("the disk is full", "KiB free", "Make room and start this node again");
+          .contains("the disk is full", "KiB free", "Free some space and restart this node");
       assertThat(fleet.put(0, put)).isPositive();
 
       Files.delete(ballast);

@@ -176,7 +176,7 @@ final class ReopeningNodeTest {
 
     try (ServerSocket taken = thief.join()) {
       assertThat(taken.isBound()).isTrue();
-      assertThat(faults).singleElement().asString().contains("can't be opened again");
+      assertThat(faults).singleElement().asString().contains("could not restart");
       assertThat(node.isOpen()).isFalse();
       node.end(NodeComponents::close);
     }

@@ -28,13 +28,13 @@ final class StartFailureTest {
                 "raft.listen",
                 ADDRESS,
                 () -> {
-                  throw new IOException("consensus can't start", new IOException("no", cause));
+                  throw new IOException("cannot start Raft", new IOException("no", cause));
                 }));
   }
 
   private static void says(StartException trouble, int exitCode, String... words) {
     assertThat(trouble).hasMessageContainingAll(words);
-    assertThat(trouble.getMessage()).startsWith("node n0 can't start: ").hasLineCount(1);
+    assertThat(trouble.getMessage()).startsWith("node n0 cannot start: ").hasLineCount(1);
     assertThat(trouble.exitCode()).isEqualTo(exitCode);
   }
 
@@ -51,9 +51,9 @@ final class StartFailureTest {
     says(
         listening(new BindException("Cannot assign requested address")),
         2,
-        "raft.listen 10.1.2.3:7401 is no address of this machine");
-    says(listening(new BindException("Permission denied")), 2, "Set a port from 1024 on");
-    says(listening(new UnresolvedAddressException()), 2, "a host that is not known: 10.1.2.3");
+        "raft.listen 10.1.2.3:7401 is not an address of this machine");
+    says(listening(new BindException("Permission denied")), 2, "Use a port of 1024 or higher");
+    says(listening(new UnresolvedAddressException()), 2, "an unknown host: 10.1.2.3");
   }
 
   /** These were reported as disk failures. */
@@ -78,14 +78,14 @@ final class StartFailureTest {
         opening(new UncheckedIOException(new IOException("No space left on device"))),
         74,
         "the disk is full",
-        "Make room");
-    says(opening(new IOException("Input/output error")), 74, "the disk fails");
+        "Free some space");
+    says(opening(new IOException("Input/output error")), 74, "the disk failed");
     says(
         opening(new IOException("can't open", new AccessDeniedException("/data/raft"))),
         2,
         "node.data-dir ",
         "/data/raft (permission denied)",
-        "a folder that it can write to");
+        "a directory that this process can write to");
     says(
         opening(
             new IllegalStateException("x", new IOException("/data/store: Read-only file system"))),
@@ -101,6 +101,6 @@ final class StartFailureTest {
         3,
         "not opened: the marker is gone");
     assertThat(opening(new IllegalStateException("x", cause)).getMessage())
-        .isEqualTo("node n0 can't start: x: the marker is gone");
+        .isEqualTo("node n0 cannot start: x: the marker is gone");
   }
 }

@@ -108,7 +108,7 @@ final class ClusterBootstrapTest {
         .singleElement()
         .extracting(ILoggingEvent::getMessage)
         .asString()
-        .startsWith("cluster.auth has no effect");
+        .startsWith("cluster.auth is {}, but has no effect");
     assertThat(proposed).hasSize(1);
   }
 }

@@ -107,7 +107,7 @@ final class RaftLogTest {
       fillUntilItStops(node);
 
       assertThat(node.faults).hasSize(1);
-      assertThat(node.faults.get(0)).contains("the Raft log can't be written");
+      assertThat(node.faults.get(0)).contains("cannot write the Raft log");
       assertThat(now(node.write("config/after", "1"))).isNotInstanceOf(Proposal.Decided.class);
     }
   }
@@ -122,7 +122,7 @@ final class RaftLogTest {
       fillUntilItStops(node);
 
       assertThat(node.faults).hasSize(1);
-      assertThat(node.faults.get(0)).contains("Ratis closed itself");
+      assertThat(node.faults.get(0)).contains("Ratis shut down unexpectedly");
     }
   }
 

@@ -123,7 +123,7 @@ final class VoteOrderTest {
       disk.broken = true;
       assertThatThrownBy(() -> candidate.askForVote(7)).isInstanceOf(UncheckedIOException.class);
       assertThat(node.faults).hasSize(1);
-      assertThat(node.faults.get(0)).contains("the vote can't be made durable");
+      assertThat(node.faults.get(0)).contains("cannot sync the vote to disk");
       disk.broken = false;
       assertThatThrownBy(() -> candidate.askForVote(7)).isInstanceOf(UncheckedIOException.class);
     }
@@ -141,7 +141,7 @@ final class VoteOrderTest {
       Leadership leadership = leader.lead(9).heartbeat().heartbeat();
 
       await().atMost(TestNode.PATIENCE).until(() -> !node.faults.isEmpty());
-      assertThat(node.faults.get(0)).contains("term 9 was not written");
+      assertThat(node.faults.get(0)).contains("expected term 9 on disk");
       assertThat(leadership.answers).noneMatch(AppendEntriesReplyProto.class::isInstance);
     }
   }

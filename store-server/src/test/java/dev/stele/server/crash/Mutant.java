@@ -40,7 +40,7 @@ enum Mutant {
           "NO_BINDINGS", At.entry("storage.WriteBatches$MemTableBatch", "putBinding"), "RETURN")),
   // The store may notice the hole itself, when it writes a change behind it.
   RECLAIMS_BEYOND_THE_FLOOR(
-      "is not what the twin holds|history has a hole",
+      "is not what the twin holds|history has a gap",
       Rules.rule(
           "TOO_FAR", At.entry("storage.HistoryPruner$TombstonePruner", "next"), "$2 = $2 + 40")),
   // What comes back behind a crash has an older floor then, and changes behind it are gone.

@@ -125,7 +125,7 @@ final class StateComparerTest {
     entry();
     comparer.round();
     assertThat(asked).containsExactly(5L, 5L);
-    assertThat(alarms.raised().get(Alarm.CORRUPT)).startsWith("at index 5 of the log");
+    assertThat(alarms.raised().get(Alarm.CORRUPT)).startsWith("at log index 5");
     assertThat(renounced).isEqualTo(1);
   }
 
@@ -163,7 +163,7 @@ final class StateComparerTest {
 
     start();
     role = Role.FOLLOWER;
-    assertThat(alarms.raised().get(Alarm.CORRUPT)).startsWith("at index 5 of the log");
+    assertThat(alarms.raised().get(Alarm.CORRUPT)).startsWith("at log index 5");
     comparer.round();
     assertThat(renounced).isEqualTo(3);
     assertThat(asked).hasSize(2);
@@ -212,6 +212,6 @@ final class StateComparerTest {
     Files.delete(blocked.resolve("x"));
     Files.delete(blocked);
     comparer.round();
-    assertThat(Files.readString(notes.resolve("CORRUPT"))).startsWith("at index 5 of the log");
+    assertThat(Files.readString(notes.resolve("CORRUPT"))).startsWith("at log index 5");
   }
 }

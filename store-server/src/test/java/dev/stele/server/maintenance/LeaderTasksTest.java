@@ -114,7 +114,9 @@ final class LeaderTasksTest {
     claims.owned(3, 1);
     await()
         .atMost(Duration.ofSeconds(10))
-        .untilAsserted(() -> assertThat(faults).containsExactly("the tasks of the leader failed"));
+        .untilAsserted(
+            () ->
+                assertThat(faults).containsExactly("background maintenance on the leader failed"));
     leaderTasks.close();
   }
 

@@ -23,7 +23,7 @@ final class NewEpochTest {
     assertThat(after(0, 12, OptionalLong.of(9))).isEqualTo(9);
     assertThatThrownBy(() -> after(4, 4L << 40, OptionalLong.of(4)))
         .isInstanceOf(RestoreException.class)
-        .hasMessageContaining("5 is the first");
+        .hasMessageContaining("must be at least 5");
   }
 
   @Test
@@ -41,7 +41,7 @@ final class NewEpochTest {
     assertThat(NewEpoch.revision(8191) + (1L << 40) - 1).isEqualTo((1L << 53) - 1);
     assertThatThrownBy(() -> after(8191, 8191L << 40, OptionalLong.empty()))
         .isInstanceOf(RestoreException.class)
-        .hasMessageContaining("the last one is 8191");
+        .hasMessageContaining("must be at most 8191");
     assertThatThrownBy(() -> after(0, 1, OptionalLong.of(8192)))
         .isInstanceOf(RestoreException.class);
   }

@@ -155,7 +155,7 @@ final class SnapshotRestoreTest {
   void aSnapshotOfSomeKindsOrOfNewerRulesIsRefusedBeforeAnythingIsMade() {
     assertThatThrownBy(() -> open(header(0, 10, 1, List.of("desired"))))
         .isInstanceOf(RestoreException.class)
-        .hasMessageContaining("holds only the kinds [desired]");
+        .hasMessageContaining("contains only the kinds [desired]");
     int newer = Limits.FEATURE_LEVEL_MAX + 1;
     assertThatThrownBy(() -> open(header(0, 10, newer, List.of())))
         .isInstanceOf(RestoreException.class)
@@ -171,7 +171,7 @@ final class SnapshotRestoreTest {
     refused("desired/", "'desired/'", fact("desired/", ""));
     refused("revision", "'desired/a'", late("desired/a"));
     refused("body", "'lease/x'", fact("lease/x", "\u0001nonsense"));
-    refused("can't be bound", "'pool/x'", bound("pool/x", "y", 1));
+    refused("cannot be bound", "'pool/x'", bound("pool/x", "y", 1));
     refused("kind/strange", "strange", fact("strange/a", ""));
     refused("lease/x", "bound", bound("desired/a", "x", 1));
   }

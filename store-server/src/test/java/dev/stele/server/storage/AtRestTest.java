@@ -106,7 +106,7 @@ final class AtRestTest {
           .apply(put("config/a", "x"));
       store.flush();
       assertThat(store.atRest().damage(AT_ONCE))
-          .hasValueSatisfying(why -> assertThat(why).contains("add up to", "revision 1"));
+          .hasValueSatisfying(why -> assertThat(why).contains("but should be", "revision 1"));
     }
   }
 
@@ -126,7 +126,7 @@ final class AtRestTest {
       assertThat(store.atRest().damage(AT_ONCE)).isEmpty();
     }
     overwrite(row, Optional.of(Bytes.utf8("another")));
-    assertDamaged("reply 9 in sessions", "it is not what was answered");
+    assertDamaged("reply 9 in sessions", "it does not match the session's record");
     overwrite(row, Optional.empty());
     assertDamaged("reply 9 in sessions", "it is missing");
   }

@@ -179,7 +179,7 @@ final class CheckpointIntakeTest {
     Copying.follow(store, AHEAD);
     assertThatThrownBy(() -> Copying.copy(ahead, store.intake()))
         .isInstanceOf(RefusedException.class)
-        .hasMessage("the checkpoint is of entry 60, and this node has applied 60");
+        .hasMessage("the snapshot is at index 60, but this node has already applied index 60");
     Copying.follow(store, AHEAD + 1);
     store.flush();
     reopen();
@@ -192,19 +192,19 @@ final class CheckpointIntakeTest {
     Manifest good = ahead.manifest();
     assertRefused(
         with(good, MetaCodec.FORMAT_MAX + 1, "first", 0, good.applied()),
-        "the checkpoint is of format 8, and this build reads formats 4 to 7");
+        "the snapshot has format 8, but this version supports formats 4 to 7");
     assertRefused(
         with(good, MetaCodec.FORMAT, "other", 0, good.applied()),
-        "the checkpoint is of cluster other, epoch 0, and this node belongs to first, epoch 0");
+        "the snapshot is from cluster other, epoch 0, but this node belongs to first, epoch 0");
     assertRefused(
         with(good, MetaCodec.FORMAT, "first", 1, good.applied()),
-        "the checkpoint is of cluster first, epoch 1, and this node belongs to first, epoch 0");
+        "the snapshot is from cluster first, epoch 1, but this node belongs to first, epoch 0");
     assertRefused(
         with(good, MetaCodec.FORMAT, "first", 0, new LogPosition(3, OWN)),
-        "the checkpoint is of entry 20, and this node has applied 20");
+        "the snapshot is at index 20, but this node has already applied index 20");
     assertRefused(
         with(good, MetaCodec.FORMAT, "first", 0, new LogPosition(2, AHEAD)),
-        "the checkpoint is of term 2, and this node has applied term 3");
+        "the snapshot is from term 2, but this node has already applied term 3");
   }
 
   private void assertRefused(Manifest manifest, String message) {
@@ -225,7 +225,7 @@ final class CheckpointIntakeTest {
     Manifest moved = with(good, MetaCodec.FORMAT, "first", 0, new LogPosition(3, AHEAD + 1));
     assertThatThrownBy(() -> Copying.copy(new Copying.Image(moved, ahead.files()), store.intake()))
         .isInstanceOf(RefusedException.class)
-        .hasMessage("the checkpoint holds another state than it says");
+        .hasMessage("the snapshot's contents do not match its manifest");
     reopen();
     assertThat(store.applied().index()).isEqualTo(OWN);
   }
@@ -242,7 +242,7 @@ final class CheckpointIntakeTest {
       assertThatThrownBy(() -> Copying.copy(imageOf(files), store.intake()))
           .as(lost.name())
           .isInstanceOf(RefusedException.class)
-          .hasMessageContaining("the checkpoint's files are no whole database");
+          .hasMessageContaining("the snapshot's files are not a complete database");
     }
     reopen();
     assertThat(store.applied().index()).isEqualTo(OWN);
@@ -334,13 +334,13 @@ final class CheckpointIntakeTest {
     Path pointer = directory.resolve("store/live");
     Files.delete(pointer);
     assertThatThrownBy(() -> Copying.open(directory.resolve("store")))
-        .hasMessageContaining("it holds databases, and nothing tells which one is in use");
+        .hasMessageContaining("it contains databases, but no record of which one is current");
     Files.writeString(pointer, "../source/db-1\n");
     assertThatThrownBy(() -> Copying.open(directory.resolve("store")))
         .hasMessageContaining("live is damaged: it names no database");
     Files.writeString(pointer, "db-1\n");
     assertThatThrownBy(() -> Copying.open(directory.resolve("store")))
-        .hasMessageContaining("db-1: no database is there");
+        .hasMessageContaining("db-1: the database is missing");
     Files.writeString(pointer, "db-2\n");
     reopen();
     assertThat(StateDigest.of(store)).isEqualTo(aheadDigest);
@@ -352,7 +352,7 @@ final class CheckpointIntakeTest {
     Copying.copyFolder(directory.resolve("source/db-1"), old);
     assertThat(RocksStateStore.isIn(old)).isTrue();
     assertThatThrownBy(() -> Copying.open(old))
-        .hasMessageContaining("a build from before the first release wrote it, run that one");
+        .hasMessageContaining("the version that wrote it: a build from before the first release");
     assertThat(old.resolve("CURRENT")).exists();
     assertThat(old.resolve("live")).doesNotExist();
   }

@@ -185,7 +185,7 @@ final class CheckpointsTest {
     }
     assertThatThrownBy(checkpoints::take)
         .isInstanceOf(IOException.class)
-        .hasMessage("3 checkpoints are open, and no more are allowed");
+        .hasMessage("the maximum of 3 checkpoints is already open");
     open.remove(0).close();
     open.add(checkpoints.take());
     open.forEach(Checkpoint::close);
@@ -223,7 +223,7 @@ final class CheckpointsTest {
     assertThatThrownBy(checkpoints::take).isInstanceOf(IOException.class);
     new Writer(store).apply(put("desired/web", "1"));
     for (int i = 0; i <= CheckpointWriter.MAX_OPEN; i++) {
-      assertThatThrownBy(checkpoints::take).hasMessage("the cluster was not formed yet");
+      assertThatThrownBy(checkpoints::take).hasMessage("the cluster has not been formed yet");
     }
     assertThat(copies()).isEmpty();
   }

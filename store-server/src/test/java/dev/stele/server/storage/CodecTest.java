@@ -106,9 +106,9 @@ final class CodecTest {
     assertThat(ChangeCodec.readBefore(bytes(overTombstoneHex))).contains(TOMBSTONE);
     assertThat(ChangeCodec.readBefore(bytes(deletedHex))).contains(BOUND);
     assertThatThrownBy(() -> ChangeCodec.read(at, bytes("020d" + key + "0100")))
-        .hasMessage("what stood before has tag 12, which is not known");
+        .hasMessage("its previous value has the unknown tag 12");
     assertThatThrownBy(() -> ChangeCodec.read(at, bytes("0203" + key + "0100")))
-        .hasMessage("tag 3 is not known");
+        .hasMessage("unknown tag 3");
   }
 
   @Test
@@ -331,10 +331,9 @@ final class CodecTest {
     assertThatThrownBy(() -> RowCodec.read(KEY, bytes("0102ac020000")))
         .isInstanceOf(MalformedException.class)
         .hasMessage("1 bytes too many");
-    assertThatThrownBy(() -> RowCodec.read(KEY, bytes("0103ac0200")))
-        .hasMessage("tag 3 is not known");
+    assertThatThrownBy(() -> RowCodec.read(KEY, bytes("0103ac0200"))).hasMessage("unknown tag 3");
     assertThatThrownBy(() -> RowCodec.read(KEY, bytes("03")))
-        .hasMessage("its version is 3, only 1 and 2 are known");
+        .hasMessage("its version is 3, but only 1 and 2 are supported");
     assertThatThrownBy(() -> RowCodec.read(KEY, bytes("0102" + "ff".repeat(11))))
         .hasMessage("a number does not end");
   }

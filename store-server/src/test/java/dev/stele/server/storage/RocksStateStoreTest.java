@@ -58,11 +58,12 @@ final class RocksStateStoreTest extends StateStoreContract {
         .isInstanceOf(StoreFault.class)
         .hasMessageContaining(directory.toString())
         .hasMessageContaining(
-            "its format is 8, this version reads 4 to 7: a newer version wrote it");
+            "it has format 8, but this version supports formats 4 to 7. Run the version that"
+                + " wrote it: a newer version");
     // The failed opening released the directory and changed nothing.
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("format is 8");
+        .hasMessageContaining("has format 8");
   }
 
   @Test
@@ -71,7 +72,8 @@ final class RocksStateStoreTest extends StateStoreContract {
     writeMeta(new byte[] {3, 1, 1, 1, 1});
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("its format is 3, this version reads 4 to 7: a build from before");
+        .hasMessageContaining("it has format 3, but this version supports formats 4 to 7")
+        .hasMessageContaining("a build from before");
   }
 
   @Test
@@ -80,7 +82,7 @@ final class RocksStateStoreTest extends StateStoreContract {
     writeMeta(new byte[] {4, 1});
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("damaged row of meta");
+        .hasMessageContaining("damaged metadata row");
   }
 
   @Test
@@ -95,7 +97,7 @@ final class RocksStateStoreTest extends StateStoreContract {
     }
     assertThatThrownBy(() -> RocksStateStore.open(strange, SETTINGS))
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("families that this version does not know, [new]");
+        .hasMessageContaining("the unknown column families [new]");
   }
 
   @Test
@@ -107,7 +109,7 @@ final class RocksStateStoreTest extends StateStoreContract {
     }
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("holds facts but no meta");
+        .hasMessageContaining("contains facts, but no metadata");
   }
 
   @Test
@@ -123,7 +125,7 @@ final class RocksStateStoreTest extends StateStoreContract {
     Path file = Files.createFile(directory.resolve("file"));
     assertThatThrownBy(() -> RocksStateStore.open(file.resolve("state"), SETTINGS))
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("cannot make");
+        .hasMessageContaining("cannot create");
   }
 
   @Test

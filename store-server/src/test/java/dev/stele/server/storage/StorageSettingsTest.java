@@ -36,7 +36,7 @@ final class StorageSettingsTest {
     for (long wrong : new long[] {least - 1, most + 1}) {
       assertThatIllegalArgumentException()
           .isThrownBy(() -> with.apply(wrong))
-          .withMessage("%s is %d, %d to %d are allowed", name, wrong, least, most);
+          .withMessage("%s must be between %d and %d, but is %d", name, least, most, wrong);
     }
   }
 

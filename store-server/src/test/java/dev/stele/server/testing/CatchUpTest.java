@@ -45,7 +45,8 @@ final class CatchUpTest {
 
   private static final long KEPT_BYTES = 1 << 20;
   private static final int BODY_BYTES = 11_000;
-  private static final Pattern COPYING = Pattern.compile("copies the state of n\\d: (\\d+) %");
+  private static final Pattern COPYING =
+      Pattern.compile("installing a snapshot from n\\d: (\\d+)%");
 
   /** Enough writes for eight files of the log. */
   private static final int MANY = 560;

@@ -78,7 +78,7 @@ final class DifferingNodesTest {
 
     assertRefused(() -> clients.get(odd).getLocal("config/odd/a"));
     assertRefused(() -> clients.get(odd).put("config/b", "x"));
-    assertThat(ready(odd)).startsWith("503 not ready: CORRUPT, at index ");
+    assertThat(ready(odd)).startsWith("503 not ready: CORRUPT, at log index ");
     assertThat(status(leader, odd).getHealthy()).isFalse();
     clients.get(leader).put("config/b", "x");
     assertThat(clients.get(3 - leader - odd).get("config/b").hasFact()).isTrue();
@@ -125,7 +125,7 @@ final class DifferingNodesTest {
     assertRefused(() -> clients.get(odd).put("config/b", "x"));
     assertRefused(() -> clients.get(leader).get("config/odd/a"));
     assertThat(clients.get(leader).getLocal("config/odd/a").hasFact()).isTrue();
-    assertThat(ready(leader)).startsWith("503 not ready: DISPUTED, at index ");
+    assertThat(ready(leader)).startsWith("503 not ready: DISPUTED, at log index ");
 
     cluster.restart(away);
     awaitAlarm(odd, "CORRUPT", PATIENCE);
@@ -201,7 +201,7 @@ final class DifferingNodesTest {
     await().atMost(PATIENCE).until(() -> dataFile(store).isPresent());
     flip(dataFile(store).orElseThrow());
     awaitAlarm(damaged, "CORRUPT", PATIENCE);
-    assertThat(ready(damaged)).contains("CORRUPT, the file ", ".sst of ", " is damaged");
+    assertThat(ready(damaged)).contains("CORRUPT, file ", ".sst of ", " is damaged");
     assertRefused(() -> clients.get(damaged).get("config/a"));
     clients.get((damaged + 1) % 3).put("config/b", "x");
   }

@@ -170,11 +170,11 @@ final class CheckpointServiceTest {
 
   @Test
   void aNodeThatCopiesSaysSo() {
-    node.copying = Optional.of("copies the state of n2: 43 %");
+    node.copying = Optional.of("installing a snapshot from n2: 43%");
     assertThat(
             peer.node(NodeRequest.newBuilder().setGroupId(TestNode.GROUP).build())
                 .getStatus()
                 .getDetail())
-        .isEqualTo("copies the state of n2: 43 %");
+        .isEqualTo("installing a snapshot from n2: 43%");
   }
 }

@@ -14,7 +14,7 @@ public final class ConfigException extends RuntimeException {
     super(
         problems.stream()
             .map(ConfigProblem::toString)
-            .collect(Collectors.joining("\n", "the configuration can't be used:\n", "")));
+            .collect(Collectors.joining("\n", "invalid configuration:\n", "")));
     this.problems = List.copyOf(problems);
   }
 

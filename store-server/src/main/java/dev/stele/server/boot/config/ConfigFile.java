@@ -63,7 +63,7 @@ final class ConfigFile {
       }
       text = SavedText.of(Files.readAllBytes(file));
     } catch (FileSystemException e) {
-      reader.problem("--config", "\"" + file + "\" can't be read: " + e);
+      reader.problem("--config", "\"" + file + "\" cannot be read: " + e);
       return;
     } catch (IOException e) {
       reader.problem("--config", "\"" + file + "\" " + e.getMessage());

@@ -87,14 +87,15 @@ public final class ConfigLoader {
 
   private static ConfigProblem unknownVariable(String variable, String near) {
     return new ConfigProblem(
-        List.of(variable), "is no variable of the configuration; did you mean " + near + "?");
+        List.of(variable), "is not a configuration variable; did you mean " + near + "?");
   }
 
   private void override(String keyValue) {
     int equals = keyValue.indexOf('=');
     if (equals < 0) {
       problems.add(
-          new ConfigProblem(List.of("--set"), "\"" + keyValue + "\" is wrong; right is key=value"));
+          new ConfigProblem(
+              List.of("--set"), "\"" + keyValue + "\" is invalid; expected key=value"));
       return;
     }
     String key = keyValue.substring(0, equals).strip();

@@ -12,7 +12,7 @@ public record Endpoint(String host, int port) {
 
   public Endpoint {
     if (host.isEmpty() || port < 0 || port > MAX_PORT) {
-      throw new IllegalArgumentException("no endpoint: host \"" + host + "\", port " + port);
+      throw new IllegalArgumentException("invalid endpoint: host \"" + host + "\", port " + port);
     }
   }
 

@@ -80,7 +80,7 @@ final class KindsFile {
       }
       return reader.parse(SavedText.of(Files.readAllBytes(file)));
     } catch (FileSystemException e) {
-      reader.problem("can't be read: " + e);
+      reader.problem("cannot be read: " + e);
     } catch (IOException e) {
       reader.problem(String.valueOf(e.getMessage()));
     }

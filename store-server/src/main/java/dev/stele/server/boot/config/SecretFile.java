@@ -59,7 +59,7 @@ public final class SecretFile {
     } catch (NoSuchFileException e) {
       throw new IOException("cluster.secret-file " + file + " does not exist", e);
     } catch (IOException e) {
-      throw new IOException("cluster.secret-file " + file + " can't be read: " + e, e);
+      throw new IOException("cluster.secret-file " + file + " cannot be read: " + e, e);
     }
     // Not UTF-8: a secret is ASCII, and any other byte is to be found in its line.
     List<String> lines = new String(content, StandardCharsets.ISO_8859_1).lines().toList();

@@ -194,15 +194,17 @@ public final class Settings {
           size(MIB, GIB),
           8 * MIB,
           "The size of a Raft log segment. A segment is deleted as a whole, once all its"
-              + " entries are flushed to the store.");
+              + " entries are flushed to the store. A size above both 8MiB and 1/32 of the"
+              + " heap is reduced to the larger of the two, with a warning.");
 
   static final Setting<Long> RAFT_KEEP_LOG =
       new Setting<>(
           "raft.keep-log",
           size(0, 1024 * GIB),
           256 * MIB,
-          "How much Raft log to keep for nodes that are down or lagging. A node that is"
-              + " further behind installs a snapshot from a peer, which takes longer.");
+          "How much Raft log to keep for nodes that are down or lagging. The heap also"
+              + " limits it, to about 120,000 entries per 256MiB. A node that is further"
+              + " behind installs a snapshot from a peer, which takes longer.");
 
   static final Setting<Long> RAFT_CHECKPOINT_RATE =
       new Setting<>(
@@ -247,7 +249,8 @@ public final class Settings {
               + " change; a relative path starts at the configuration file's directory.");
 
   static final Setting<String> TLS_KEY =
-      new Setting<>("tls.key", file(), "", "The certificate's private key (PEM, PKCS #8).");
+      new Setting<>(
+          "tls.key", file(), "", "The certificate's private key (PEM: PKCS #8, PKCS #1 or SEC 1).");
 
   static final Setting<String> TLS_CA =
       new Setting<>("tls.ca", file(), "", "CA certificates to trust for nodes and clients.");

@@ -129,7 +129,7 @@ final class CallerCodec {
       int size = in.readRawVarint32();
       int start = in.getTotalBytesRead();
       if (size != length - start) {
-        throw new CorruptEntryException("its commands have another size than it says");
+        throw new CorruptEntryException("its commands do not have the declared size");
       }
       DecodedEntry bare = EntryCodec.decodeBare(array, offset + start, size);
       return Optional.of(new DecodedEntry(bare.stamp(), named(bare.commands(), callers)));
@@ -152,7 +152,7 @@ final class CallerCodec {
   private static Principal caller(BinaryReader in) throws MalformedException {
     int kind = in.readByte();
     if (kind > WITH_JWT) {
-      throw new MalformedException("a caller is of kind " + kind);
+      throw new MalformedException("a caller has the unknown kind " + kind);
     }
     String name = in.readText();
     String credential = in.readText();

@@ -97,7 +97,7 @@ final class CommandCodec {
     try {
       return new IdempotentWrite(tag, write);
     } catch (IllegalArgumentException e) {
-      throw new CorruptEntryException("a session's tag on what is no write", e);
+      throw new CorruptEntryException("a session tag on a command that is not a write", e);
     }
   }
 

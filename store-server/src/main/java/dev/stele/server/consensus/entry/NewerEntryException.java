@@ -9,6 +9,6 @@ public final class NewerEntryException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   NewerEntryException(String what) {
-    super("the log entry comes from a newer release, which this node needs to go on: " + what);
+    super("the log entry was written by a newer release, so this node must be upgraded: " + what);
   }
 }

@@ -241,7 +241,7 @@ final class RecordCommandCodec {
     try {
       return MemberCodec.decode(bytes(body));
     } catch (MalformedException e) {
-      throw new CorruptEntryException("the member of a registration can't be read", e);
+      throw new CorruptEntryException("the member of a registration cannot be parsed", e);
     }
   }
 

@@ -15,10 +15,10 @@ public final class UnsupportedLevelException extends RuntimeException {
     super(
         String.format(
                 Locale.ROOT,
-                "the cluster runs by feature level %d, and this node knows levels up to %d.",
+                "the cluster is at feature level %d, but this node supports levels up to %d.",
                 level,
                 known)
-            + " Run the version that the other nodes run: a raised level never goes down again");
+            + " Run the same version as the other nodes: the feature level cannot be lowered");
   }
 
   /**

@@ -467,7 +467,8 @@ final class ProposalQueue {
         return;
       }
       long next = nowNanos + Long.MAX_VALUE / 2;
-      Proposal unknown = new Proposal.Unknown("proposed, and not decided by the deadline");
+      Proposal unknown =
+          new Proposal.Unknown("the write was proposed, but not committed before the deadline");
       for (Pending command : commands) {
         if (command.isLate(nowNanos)) {
           command.complete(unknown);

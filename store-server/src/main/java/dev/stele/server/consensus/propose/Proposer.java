@@ -203,7 +203,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
     }
     Pending pending = new Pending(command, bytes, deadlineNanos, entriesDecided.get(), origin);
     for (Pending displaced : queue.offer(pending)) {
-      displaced.complete(overloaded("too many commands wait"));
+      displaced.complete(overloaded("too many writes are queued"));
     }
     queued();
     return pending;
@@ -213,9 +213,9 @@ public final class Proposer implements CommandLog, AutoCloseable {
     String field = EntryCodec.largestField(command);
     String message =
         (field.isEmpty() ? "" : field + ": ")
-            + "the request takes "
+            + "the request needs "
             + bytes
-            + " bytes of a log entry, which has "
+            + " bytes in the Raft log, but the limit is "
             + COMMAND_MAX_BYTES;
     return Refusal.of(Reason.BODY_TOO_LARGE, field, message);
   }
@@ -245,7 +245,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
       Thread.currentThread().interrupt();
     }
     refuseWaiting();
-    Proposal unknown = new Proposal.Unknown("this node stopped before it was decided");
+    Proposal unknown = new Proposal.Unknown("this node stopped before the outcome was known");
     inFlight.forEach(entry -> entry.tellAll(unknown));
   }
 
@@ -341,8 +341,8 @@ public final class Proposer implements CommandLog, AutoCloseable {
     try {
       log.submit(batch);
     } catch (RuntimeException e) {
-      LOG.atWarn().setCause(e).addKeyValue("term", term).log("the log refused an entry");
-      batch.failed("the log refused the entry: " + e.getMessage());
+      LOG.atWarn().setCause(e).addKeyValue("term", term).log("the Raft log rejected an entry");
+      batch.failed("the Raft log rejected the entry: " + e.getMessage());
     }
   }
 
@@ -392,9 +392,11 @@ public final class Proposer implements CommandLog, AutoCloseable {
     boolean othersWereDecided = entriesDecided.get() > late.decidedBefore();
     late.complete(
         othersWereDecided
-            ? overloaded("the deadline passed in the queue")
+            ? overloaded("the deadline expired while the write was queued")
             : new Proposal.NotProposed(
-                Reason.NO_QUORUM, "the deadline passed, the log stands still", Duration.ZERO));
+                Reason.NO_QUORUM,
+                "the deadline expired while the Raft log was stalled",
+                Duration.ZERO));
   }
 
   private void refuseWaiting() {
@@ -409,7 +411,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
             : standing
                 .leader()
                 .map(leader -> "the leader is " + leader)
-                .orElse("this node does not lead, and knows nobody who does");
+                .orElse("this node is not the leader, and no leader is known");
     return new Proposal.NotProposed(Reason.NOT_LEADER, message, Duration.ZERO);
   }
 

@@ -81,21 +81,27 @@ public record ConsensusSettings(
     require(
         electionTimeoutMax.compareTo(electionTimeoutMin) > 0,
         "electionTimeoutMax",
-        electionTimeoutMax.toMillis()
-            + " ms is not longer than electionTimeoutMin, "
+        "must be longer than electionTimeoutMin ("
             + electionTimeoutMin.toMillis()
+            + " ms), but is "
+            + electionTimeoutMax.toMillis()
             + " ms");
     require(
         segmentBytes >= SMALLEST_SEGMENT && segmentBytes <= LARGEST_SEGMENT,
         "segmentBytes",
-        segmentBytes + " is not within " + SMALLEST_SEGMENT + " to " + LARGEST_SEGMENT);
+        "must be between "
+            + SMALLEST_SEGMENT
+            + " and "
+            + LARGEST_SEGMENT
+            + ", but is "
+            + segmentBytes);
     require(laggardLogBytes >= 0, "laggardLogBytes", laggardLogBytes + " is negative");
     require(minFreeBytes >= 0, "minFreeBytes", minFreeBytes + " is negative");
     requireWithin("handoverTimeout", handoverTimeout, Duration.ZERO, LONGEST_HANDOVER);
     require(
         maxFeatureLevel >= 1 && maxFeatureLevel <= Limits.FEATURE_LEVEL_MAX,
         "maxFeatureLevel",
-        maxFeatureLevel + " is not within 1 to " + Limits.FEATURE_LEVEL_MAX);
+        "must be between 1 and " + Limits.FEATURE_LEVEL_MAX + ", but is " + maxFeatureLevel);
   }
 
   /** What fits a cluster whose nodes stand close to each other. */
@@ -237,7 +243,7 @@ public record ConsensusSettings(
     require(
         !nodes.isEmpty() && nodes.size() <= MAX_NODES,
         "nodes",
-        nodes.size() + " of them, 1 to " + MAX_NODES + " are allowed");
+        "must have 1 to " + MAX_NODES + " nodes, but has " + nodes.size());
     Set<String> ids = new HashSet<>();
     Set<String> listeners = new HashSet<>();
     for (NodeAddress node : nodes) {
@@ -246,7 +252,7 @@ public record ConsensusSettings(
       require(listeners.add(node.raft()), "nodes", "two have the Raft listener " + node.raft());
       requireHostAndPort("nodes", node.raft());
     }
-    require(ids.contains(selfId), "selfId", selfId + " is none of the nodes " + ids);
+    require(ids.contains(selfId), "selfId", selfId + " is not among the nodes " + ids);
   }
 
   private static void requireHostAndPort(String setting, String address) {
@@ -266,7 +272,13 @@ public record ConsensusSettings(
     require(
         value.compareTo(min) >= 0 && value.compareTo(max) <= 0,
         setting,
-        value.toMillis() + " ms is not within " + min.toMillis() + " to " + max.toMillis() + " ms");
+        "must be between "
+            + min.toMillis()
+            + " and "
+            + max.toMillis()
+            + " ms, but is "
+            + value.toMillis()
+            + " ms");
   }
 
   private static void require(boolean holds, String setting, String problem) {

@@ -13,8 +13,9 @@ public final class DamagedLogException extends IOException {
   private static final long serialVersionUID = 1L;
 
   private static final String ADVICE =
-      ". A node must not go on with less than it acknowledged. Put its data back as they were at"
-          + " its last stop, or remove them and let the node join under a new node.id.";
+      ". The node may have lost acknowledged writes, so it must not start. Put its"
+          + " data back as it was at the last shutdown, or delete the data and add the"
+          + " node with a new node.id.";
 
   private DamagedLogException(String message) {
     super(message + ADVICE);
@@ -28,6 +29,6 @@ public final class DamagedLogException extends IOException {
 
   /** Each file of {@code directory} is whole, but they don't fit together, or to the store. */
   static DamagedLogException in(Path directory, String problem) {
-    return new DamagedLogException("the Raft log in " + directory + " is not whole: " + problem);
+    return new DamagedLogException("the Raft log in " + directory + " is incomplete: " + problem);
   }
 }

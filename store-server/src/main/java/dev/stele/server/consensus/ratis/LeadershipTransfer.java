@@ -73,7 +73,7 @@ final class LeadershipTransfer {
         LOG.atInfo()
             .addKeyValue("node", division.getId())
             .addKeyValue("leader", successor)
-            .log("handed leadership over");
+            .log("transferred leadership to {}", successor);
         return;
       }
     }
@@ -140,6 +140,6 @@ final class LeadershipTransfer {
         .addKeyValue("node", division.getId())
         .addKeyValue("successor", successor)
         .addKeyValue("why", why)
-        .log("leadership was not taken");
+        .log("leadership transfer failed: {}", why.toString());
   }
 }

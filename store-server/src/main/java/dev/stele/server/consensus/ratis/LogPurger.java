@@ -91,7 +91,7 @@ final class LogPurger {
         .addKeyValue("upTo", last)
         .addKeyValue("durable", durable.index())
         .addKeyValue("slowestMember", needed)
-        .log("purging the log");
+        .log("purging the Raft log up to index {}", last);
     // A failed purge is logged by Ratis, and its files stay until the next start.
     CompletableFuture<Long> unused = division.getRaftLog().purge(last);
   }
@@ -196,7 +196,7 @@ final class LogPurger {
       LOG.atInfo()
           .addKeyValue("follower", follower)
           .addKeyValue("from", first)
-          .log("a follower copies a state: the entries after it are kept for a while");
+          .log("keeping the Raft log from index {} while {} installs a snapshot", first, follower);
     }
 
     /**

@@ -57,7 +57,8 @@ public final class RaftDirectory {
     } catch (NoSuchFileException byName) {
       return groupId(settings.clusterName());
     } catch (IllegalArgumentException e) {
-      throw new IOException(settings.raftDirectory().resolve(FILE) + " names no Raft group", e);
+      throw new IOException(
+          settings.raftDirectory().resolve(FILE) + " does not contain a Raft group id", e);
     }
   }
 

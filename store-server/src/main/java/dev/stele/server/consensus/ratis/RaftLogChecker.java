@@ -75,14 +75,16 @@ public final class RaftLogChecker {
     List<Segment> segments = segments();
     if (!Files.exists(current.resolve(VoteFile.NAME))) {
       if (durable.index() >= 0 || !segments.isEmpty()) {
-        throw DamagedLogException.in(current, "the file of this node's votes is missing");
+        throw DamagedLogException.in(current, "the file with this node's term and vote is missing");
       }
       return;
     }
     if (VoteFile.restore(current, durable)) {
       LOG.atWarn()
           .addKeyValue("node", node)
-          .log("the disk had no room for this node's last vote: the one before it is back");
+          .log(
+              "restored the previous term and vote, because the disk was full when the last"
+                  + " ones were saved");
     }
     Optional<Installed> copy = Installed.at(raft, durable);
     if (copy.isPresent()) {
@@ -115,7 +117,7 @@ public final class RaftLogChecker {
         .addKeyValue("node", node)
         .addKeyValue("index", durable.index())
         .addKeyValue("files", segments.size())
-        .log("the log starts again after a state that was copied from another node");
+        .log("restarting the Raft log after the snapshot at index {}", durable.index());
     return List.of();
   }
 
@@ -160,7 +162,7 @@ public final class RaftLogChecker {
               .filter(folder -> !folder.getFileName().toString().equals(group))
               .findFirst();
       if (other.isPresent()) {
-        throw DamagedLogException.in(raft, other.get() + " is the log of another cluster");
+        throw DamagedLogException.in(raft, other.get() + " is the Raft log of another cluster");
       }
     }
   }
@@ -213,7 +215,7 @@ public final class RaftLogChecker {
           throw DamagedLogException.at(
               segment.path(),
               offset,
-              "entry " + whole.get().index() + " stands where " + next + " should");
+              "expected entry " + next + ", but found entry " + whole.get().index());
         }
         offset = whole.get().end();
         next++;
@@ -223,7 +225,7 @@ public final class RaftLogChecker {
         file.writeAgain(offset);
       } else if (next <= segment.last()) {
         throw DamagedLogException.at(
-            segment.path(), offset, "entry " + next + " is not whole, in a file that was closed");
+            segment.path(), offset, "entry " + next + " is incomplete in a closed segment");
       }
       return next == segment.first()
           ? Optional.empty()
@@ -238,7 +240,7 @@ public final class RaftLogChecker {
   private static Optional<Segment> withoutHeader(Segment segment, RaftLogSegment file)
       throws IOException {
     if (!segment.open() || file.contentEnd(0) >= RaftLogSegment.HEADER_BYTES) {
-      throw DamagedLogException.at(segment.path(), 0, "the file does not begin as one of a log");
+      throw DamagedLogException.at(segment.path(), 0, "the file has no valid segment header");
     }
     return Optional.empty();
   }
@@ -250,12 +252,12 @@ public final class RaftLogChecker {
     }
     if (index <= durable.index()) {
       throw DamagedLogException.at(
-          file.path(), offset, "entry " + index + " is not whole, and the store has applied it");
+          file.path(), offset, "entry " + index + " is incomplete, but the store has applied it");
     }
     Optional<String> damage = tail.damage();
     if (damage.isPresent()) {
       throw DamagedLogException.at(
-          file.path(), offset, "entry " + index + " is not whole; " + damage.get());
+          file.path(), offset, "entry " + index + " is invalid: " + damage.get());
     }
     LOG.atWarn()
         .addKeyValue("node", node)
@@ -263,7 +265,7 @@ public final class RaftLogChecker {
         .addKeyValue("offset", offset)
         .addKeyValue("bytes", tail.length())
         .addKeyValue("index", index)
-        .log("the last record of the log is incomplete: it is removed");
+        .log("truncating an incomplete record at the end of the Raft log");
     file.cut(offset);
   }
 
@@ -297,7 +299,7 @@ public final class RaftLogChecker {
       LOG.atWarn()
           .addKeyValue("node", node)
           .addKeyValue("file", leftOver.path())
-          .log("a purge of the log was not completed: this file is removed now");
+          .log("deleting {}, which an interrupted log purge left behind", leftOver.path());
       Files.delete(leftOver.path());
     }
     return kept;
@@ -307,7 +309,7 @@ public final class RaftLogChecker {
     if (segments.isEmpty()) {
       if (durable.index() >= 0 && !copied) {
         throw DamagedLogException.in(
-            current, "it is empty, and the store has applied entry " + durable.index());
+            current, "it is empty, but the store has applied entry " + durable.index());
       }
       return;
     }
@@ -316,12 +318,12 @@ public final class RaftLogChecker {
     if (first > durable.index() + 1) {
       throw DamagedLogException.in(
           current,
-          "it begins with entry " + first + ", and the store has not applied those before");
+          "it starts at entry " + first + ", but the store has not applied all earlier entries");
     }
     if (last < durable.index()) {
       throw DamagedLogException.in(
           current,
-          "it ends with entry " + last + ", and the store has applied entry " + durable.index());
+          "it ends at entry " + last + ", but the store has applied entry " + durable.index());
     }
   }
 }

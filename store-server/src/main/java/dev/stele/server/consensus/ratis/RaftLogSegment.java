@@ -254,7 +254,7 @@ final class RaftLogSegment implements AutoCloseable {
     }
     window.flip();
     if (window.limit() < length) {
-      throw new IOException(path + " became shorter while it was read");
+      throw new IOException(path + " was truncated while it was being read");
     }
   }
 
@@ -308,34 +308,34 @@ final class RaftLogSegment implements AutoCloseable {
     Optional<String> damage() throws IOException {
       Optional<Long> whole = wholeBehind();
       if (whole.isPresent()) {
-        return Optional.of("a whole record follows at offset " + whole.get());
+        return Optional.of("a valid record follows at offset " + whole.get());
       }
       if (file.at(from) == 0) {
         long sectorEnd = sectorAfter(from);
         return contentEnd > sectorEnd && file.zeros(from, sectorEnd)
             ? Optional.empty()
-            : Optional.of("the record begins with zeros, and its sector goes on without");
+            : Optional.of("the record starts with zeros, but the rest of its sector has data");
       }
       Optional<Stated> stated = file.stated(from);
       if (wholeButForItsLength()) {
-        return Optional.of("the length of the record is wrong, and all else is right");
+        return Optional.of("only the record's length field is wrong");
       }
       if (stated.isEmpty()) {
         return endsWithinLength()
             ? Optional.empty()
-            : Optional.of("no record has the length that this one states");
+            : Optional.of("the record's length is out of range");
       }
       return damage(stated.get().end());
     }
 
     private Optional<String> damage(long end) throws IOException {
       if (contentEnd > end) {
-        return Optional.of("the checksum is wrong, and more follows");
+        return Optional.of("the checksum is wrong, and more data follows");
       }
       if (end > file.size() || endsBefore(end) || lacksSector(end)) {
         return Optional.empty();
       }
-      return Optional.of("all of the record was written, and its checksum is wrong");
+      return Optional.of("the record is complete, but its checksum is wrong");
     }
 
     /** Only zeros, or the end of the file, behind what may be the first bytes of a length. */

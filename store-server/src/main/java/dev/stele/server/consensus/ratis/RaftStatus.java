@@ -207,7 +207,7 @@ final class RaftStatus implements RaftView, Leadership {
             .addKeyValue("node", node)
             .addKeyValue("leader", now.get().leader())
             .addKeyValue("term", now.get().term())
-            .log("a leader was elected");
+            .log("{} was elected leader in term {}", now.get().leader(), now.get().term());
       }
     }
   }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
-import dev.stele.server.consensus.ratis.patch.CommitSignal;
-import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.consensus.propose.EntryLog;
 import dev.stele.server.consensus.propose.ProposedEntry;
@@ -11,6 +9,8 @@ import dev.stele.server.consensus.ratis.RaftDirectory.Installed;
 import dev.stele.server.consensus.ratis.RaftStatus.LeaderLog;
 import dev.stele.server.consensus.ratis.RaftStatus.StateAge;
 import dev.stele.server.consensus.ratis.StoreStateMachine.BatchMessage;
+import dev.stele.server.consensus.ratis.patch.CommitSignal;
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.LearnerVotes;
 import dev.stele.server.consensus.ratis.transport.TransportSettings;
 import dev.stele.server.consensus.ratis.transport.TransportType;
@@ -31,8 +31,6 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.reflect.Field;
-import java.lang.reflect.Method;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -46,7 +44,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -66,7 +63,6 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.storage.RaftStorage;
-import org.apache.ratis.util.AwaitForSignal;
 import org.apache.ratis.util.ExitUtils;
 import org.apache.ratis.util.LifeCycle;
 import org.slf4j.Logger;
@@ -238,7 +234,7 @@ public final class RatisNode implements EntryLog {
       throw e;
     } catch (IOException | RuntimeException e) {
       close();
-      throw new IOException("consensus can't start at " + settings.raftListen(), e);
+      throw new IOException("cannot start Raft on " + settings.raftListen(), e);
     }
     status.started();
     started = true;
@@ -435,7 +431,7 @@ public final class RatisNode implements EntryLog {
       LOG.atError()
           .addKeyValue("node", server.getId())
           .setCause(e)
-          .log("Ratis did not close in an orderly way");
+          .log("Ratis did not shut down cleanly");
     }
   }
 
@@ -469,5 +465,4 @@ public final class RatisNode implements EntryLog {
       return new Hooks(properties -> {}, network, DurableFiles.REAL);
     }
   }
-
 }

@@ -173,7 +173,8 @@ final class StoreStateMachine extends BaseStateMachine {
     if (context.getStateMachineContext() instanceof ProposedEntry batch
         && !batch.reachingLog(division.get().getInfo().getCurrentTerm())) {
       boolean leaderShouldStepDown = false;
-      throw new StateMachineException("stamped in an earlier term", leaderShouldStepDown);
+      throw new StateMachineException(
+          "the entry was proposed in an earlier term", leaderShouldStepDown);
     }
     return context;
   }
@@ -294,7 +295,7 @@ final class StoreStateMachine extends BaseStateMachine {
 
   @Override
   public void notifyLogFailed(Throwable cause, LogEntryProto failedEntry) {
-    faults.fatal("the Raft log can't be written", cause);
+    faults.fatal("cannot write the Raft log", cause);
   }
 
   /** Comes before a new leader makes its first entry. */

@@ -65,7 +65,7 @@ final class VoteFile {
     String votes = Files.exists(kept) ? Files.readString(kept) : "";
     Matcher term = TERM.matcher(votes);
     if (!term.find() || Long.parseLong(term.group(1)) < durable.term()) {
-      throw DamagedLogException.in(current, "the file of this node's votes is empty");
+      throw DamagedLogException.in(current, "the file with this node's term and vote is empty");
     }
     DurableFiles.REAL.replace(file, votes.getBytes(StandardCharsets.UTF_8));
     return true;

@@ -85,16 +85,16 @@ final class VoteSync {
   void beforeTelling(long term) {
     StoreFault earlier = failed;
     if (earlier != null) {
-      throw new StoreFault("this node's vote could not be made durable", earlier);
+      throw new StoreFault("cannot sync this node's vote to disk", earlier);
     }
     Opened storage = opened;
     if (storage == null) {
-      throw new IllegalStateException("the storage of votes is not open yet");
+      throw new IllegalStateException("the Raft storage is not open yet");
     }
     try {
       RaftStorageMetadata last = storage.written().last();
       if (last.getTerm() < term) {
-        throw new IOException("term " + term + " was not written, but " + last);
+        throw new IOException("expected term " + term + " on disk, but found " + last);
       }
       if (!last.equals(durable)) {
         sync(storage);
@@ -157,9 +157,9 @@ final class VoteSync {
   }
 
   private StoreFault fatal(IOException cause) {
-    StoreFault fault = new StoreFault("this node's vote can't be made durable", cause);
+    StoreFault fault = new StoreFault("cannot sync this node's vote to disk", cause);
     failed = fault;
-    faults.fatal("the vote can't be made durable", cause);
+    faults.fatal("cannot sync the vote to disk", cause);
     return fault;
   }
 

@@ -33,8 +33,7 @@ public final class AppliedIndex {
 
   /** What those are told who wait for a state that this node will not reach before it closes. */
   static final Denied ENDED =
-      new Denied(
-          Reason.NO_QUORUM, "this node is closing, and applies nothing more: ask another one");
+      new Denied(Reason.NO_QUORUM, "this node is shutting down; try another node");
 
   private final DeadlineSweeper sweeper;
   private final Thresholds byIndex;
@@ -122,17 +121,19 @@ public final class AppliedIndex {
       }
       return;
     }
-    Admission denied = new Denied(Reason.OVERLOADED, "too many reads wait for this node to apply");
+    Admission denied =
+        new Denied(Reason.OVERLOADED, "too many reads are waiting for this node to catch up");
     reads.forEach(read -> read.complete(denied));
   }
 
   private boolean sweep(long nowNanos) {
     boolean waits =
         byIndex.sweep(
-            nowNanos, at -> "this node has applied index " + position.index() + ", not yet " + at);
+            nowNanos,
+            at -> "this node has applied index " + position.index() + ", but not yet " + at);
     waits |=
         byRevision.sweep(
-            nowNanos, at -> "this node has applied revision " + revision + ", not yet " + at);
+            nowNanos, at -> "this node has applied revision " + revision + ", but not yet " + at);
     return waits;
   }
 

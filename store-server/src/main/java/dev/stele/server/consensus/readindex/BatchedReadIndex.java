@@ -88,7 +88,8 @@ public final class BatchedReadIndex implements ReadIndex {
         .orElseGet(
             () ->
                 CompletableFuture.completedFuture(
-                    new Denied(Reason.OVERLOADED, "too many reads wait to be confirmed")));
+                    new Denied(
+                        Reason.OVERLOADED, "too many reads are waiting for a quorum check")));
   }
 
   @Override
@@ -162,7 +163,7 @@ public final class BatchedReadIndex implements ReadIndex {
   }
 
   private Admission late() {
-    return new Denied(Reason.NO_QUORUM, "the read was not confirmed in time: " + lastFailure);
+    return new Denied(Reason.NO_QUORUM, "the quorum check for the read timed out: " + lastFailure);
   }
 
   /** Asks the leader on behalf of a follower's reads. */

@@ -121,7 +121,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
     PeerLink link = link(member);
     if (link == null) {
       return CompletableFuture.failedFuture(
-          new IllegalStateException("no address is known of " + member));
+          new IllegalStateException("the address of " + member + " is unknown"));
     }
     ConfirmTermRequest request =
         ConfirmTermRequest.newBuilder()
@@ -141,7 +141,8 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
     PeerLink link = link(leader);
     if (link == null) {
       return CompletableFuture.completedFuture(
-          new NotConfirmed(Reason.NO_QUORUM, "no address is known of the leader " + leader));
+          new NotConfirmed(
+              Reason.NO_QUORUM, "the address of the leader " + leader + " is unknown"));
     }
     ConfirmedIndexRequest request =
         ConfirmedIndexRequest.newBuilder().setGroupId(groupId).setFrom(identity.memberId()).build();
@@ -154,12 +155,16 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
       String leader, ConfirmedIndexResponse answer, Throwable failure) {
     if (failure != null) {
       boolean silent = Status.fromThrowable(failure).getCode() == Status.Code.DEADLINE_EXCEEDED;
-      String what = silent ? " does not answer" : " did not confirm: " + failure.getMessage();
+      String what =
+          silent
+              ? " is not responding"
+              : " did not confirm its leadership: " + failure.getMessage();
       return new NotConfirmed(Reason.NO_QUORUM, "the leader " + leader + what);
     }
     if (!answer.getMember().equals(leader)) {
       return new NotConfirmed(
-          Reason.NO_QUORUM, "asked " + leader + ", but " + answer.getMember() + " answered");
+          Reason.NO_QUORUM,
+          "sent the request to " + leader + ", but " + answer.getMember() + " responded");
     }
     return new ConfirmedIndex(answer.getTerm(), answer.getIndex());
   }
@@ -340,7 +345,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
       public void onCompleted() {
         future.completeExceptionally(
             Status.INTERNAL
-                .withDescription("the peer ended the call without an answer")
+                .withDescription("the peer closed the call without a response")
                 .asException());
       }
     }

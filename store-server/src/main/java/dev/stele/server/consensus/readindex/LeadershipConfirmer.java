@@ -94,13 +94,14 @@ public final class LeadershipConfirmer {
         .orElseGet(
             () ->
                 CompletableFuture.completedFuture(
-                    new NotConfirmed(Reason.OVERLOADED, "too many wait for a confirm round")));
+                    new NotConfirmed(
+                        Reason.OVERLOADED, "too many requests are waiting for a quorum check")));
   }
 
   private void begin(RequestCoalescer<IndexAnswer>.Batch batch) {
     RoundRule.Start start = rule.start(raft);
     if (!start.ready()) {
-      batch.answered(notLeader("this node does not lead, or is not ready to"));
+      batch.answered(notLeader("this node is not the leader, or is not ready yet"));
       return;
     }
     Round round = new Round(rule, start, memberId, groupId);
@@ -129,7 +130,7 @@ public final class LeadershipConfirmer {
       case CARRIED -> carried(batch, round.start(), nanos);
       case DEPOSED -> {
         deposed.record(nanos, TimeUnit.NANOSECONDS);
-        batch.answered(notLeader("another node is in a later term"));
+        batch.answered(notLeader("another node has a higher term"));
       }
       default -> {
         failed.record(nanos, TimeUnit.NANOSECONDS);
@@ -144,7 +145,7 @@ public final class LeadershipConfirmer {
     // present leader.
     if (raft.term() != start.term()) {
       deposed.record(nanos, TimeUnit.NANOSECONDS);
-      batch.answered(notLeader("this node is in a later term by now"));
+      batch.answered(notLeader("this node has moved to a higher term"));
       return;
     }
     confirmed.record(nanos, TimeUnit.NANOSECONDS);
@@ -156,7 +157,7 @@ public final class LeadershipConfirmer {
   }
 
   private static IndexAnswer late() {
-    return new NotConfirmed(Reason.NO_QUORUM, "no majority confirmed this leader in time");
+    return new NotConfirmed(Reason.NO_QUORUM, "the leader did not reach a quorum in time");
   }
 
   private static Timer timer(MeterRegistry meters, String outcome) {

@@ -80,7 +80,7 @@ public final class StateHashes {
       }
     }
     if (high < oldest) {
-      return new HashUnknown("this node no longer knows its state at index " + index);
+      return new HashUnknown("this node no longer has its state hash for index " + index);
     }
     int at = (int) (high % REMEMBERED);
     return new StateHash(revisions[at], hashes[at]);

@@ -146,7 +146,7 @@ final class ConfigLoaderTest {
                 + " port 0 picks a free port: host:port, as in 127.0.0.1:7400 or [::1]:7400, port"
                 + " at most 65535",
             "api.listn: (--set) is an unknown key; did you mean api.listen?",
-            "--set: \"bare\" is wrong; right is key=value");
+            "--set: \"bare\" is invalid; expected key=value");
   }
 
   @Test
@@ -163,7 +163,7 @@ final class ConfigLoaderTest {
   void aSlipInAVariableIsAnErrorAndAnotherProgramsVariableIsNot() {
     assertThat(problems(ConfigSources.none().withEnvironment(Map.of("STELE_NODE_IDS", "n0"))))
         .containsExactly(
-            "STELE_NODE_IDS: is no variable of the configuration; did you mean STELE_NODE_ID?");
+            "STELE_NODE_IDS: is not a configuration variable; did you mean STELE_NODE_ID?");
     Map<String, String> strangers =
         Map.of(
             "STELE_TOKEN", "7",
@@ -314,7 +314,7 @@ final class ConfigLoaderTest {
     assertThat(problems(ConfigSources.none().withFile(directory.resolve("absent.yaml"))))
         .singleElement()
         .asString()
-        .contains("absent.yaml", "can't be read");
+        .contains("absent.yaml", "cannot be read");
   }
 
   @Test

@@ -4,6 +4,7 @@ package dev.stele.server.consensus.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.consensus.ratis.LogPurger.ClosedFile;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -12,6 +13,17 @@ import org.junit.jupiter.api.Test;
 final class LogMemoryTest {
   private static final long MIB = 1 << 20;
   private static final LogMemory DEFAULT_HEAP = new LogMemory(256 * MIB);
+
+  @Test
+  void theConfigurationReferenceStatesTheLimits() {
+    long heap = 256L << 20;
+    assertThat(new LogMemory(heap).laggardEntries()).isBetween(115_000L, 125_000L);
+    assertThat(new LogMemory(heap / 2).segmentBytes(Long.MAX_VALUE)).isEqualTo(8L << 20);
+    assertThat(new LogMemory(heap * 4).segmentBytes(Long.MAX_VALUE)).isEqualTo(heap * 4 / 32);
+    assertThat(Path.of("../docs/reference/configuration.md"))
+        .content()
+        .contains("both 8MiB and 1/32 of the heap", "about 120,000 entries per 256MiB");
+  }
 
   @Test
   void segmentsAreAsLargeAsConfiguredIfTheHeapHoldsThem() {

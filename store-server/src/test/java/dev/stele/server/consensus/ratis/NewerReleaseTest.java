@@ -76,7 +76,7 @@ final class NewerReleaseTest {
     assertThatThrownBy(
             () -> apply(1, PUT, new RaiseFeatureLevel(Limits.FEATURE_LEVEL_MAX + 1), PUT))
         .isInstanceOf(UnsupportedLevelException.class)
-        .hasMessageContaining("Run the version that the other nodes run");
+        .hasMessageContaining("Run the same version as the other nodes");
     assertStoppedBefore(1, UnsupportedLevelException.class);
   }
 

@@ -175,9 +175,9 @@ final class RaftLogCheckerTest {
           Files.write(log.file(), damaged);
           refused(-1)
               .hasMessageContaining(log.file() + " at offset " + log.offset(1))
-              .hasMessageContaining("entry 1 is not whole")
-              .hasMessageContaining("a whole record follows at offset " + log.offset(2))
-              .hasMessageContaining("join under a new node.id");
+              .hasMessageContaining("entry 1 is invalid")
+              .hasMessageContaining("a valid record follows at offset " + log.offset(2))
+              .hasMessageContaining("add the node with a new node.id");
           assertThat(log.bytes()).isEqualTo(damaged);
         }
       }
@@ -190,7 +190,7 @@ final class RaftLogCheckerTest {
     byte[] damaged = log.bytes();
     Arrays.fill(damaged, 1024, 1536, (byte) 0);
     Files.write(log.file(), damaged);
-    refused(-1).hasMessageContaining("a whole record follows at offset " + log.offset(2));
+    refused(-1).hasMessageContaining("a valid record follows at offset " + log.offset(2));
   }
 
   /** Ratis by itself takes this for a record that was cut by the end of the file. */
@@ -201,14 +201,14 @@ final class RaftLogCheckerTest {
     damaged[log.offset(1) + 1] = 0x7f;
     Files.write(log.file(), Arrays.copyOf(damaged, log.end()));
     assertThat(LogFiles.readByRatis(log.file())).isEqualTo(1);
-    refused(-1).hasMessageContaining("a whole record follows at offset " + log.offset(2));
+    refused(-1).hasMessageContaining("a valid record follows at offset " + log.offset(2));
   }
 
   @Test
   void aTornRecordThatTheStoreHasAppliedIsRefused() throws IOException {
     Written log = files.open(0, 100, 700, 300);
     Files.write(log.file(), Arrays.copyOf(log.bytes(), log.end() - 20));
-    refused(2).hasMessageContaining("entry 2 is not whole, and the store has applied it");
+    refused(2).hasMessageContaining("entry 2 is incomplete, but the store has applied it");
     check(1);
   }
 
@@ -216,7 +216,7 @@ final class RaftLogCheckerTest {
   void aRecordThatMaskedAsAnotherEntryIsRefused() throws IOException {
     Written log = files.open(5, 10, 20);
     Files.move(log.file(), files.current().resolve("log_inprogress_4"));
-    refused(-1).hasMessageContaining("entry 5 stands where 4 should");
+    refused(-1).hasMessageContaining("expected entry 4, but found entry 5");
   }
 
   @Test
@@ -244,7 +244,7 @@ final class RaftLogCheckerTest {
       assertThat(LogFiles.readByRatis(log.file())).isEqualTo(2);
       refused(-1)
           .hasMessageContaining(log.file() + " at offset " + log.offset(2))
-          .hasMessageContaining("entry 2 is not whole, in a file that was closed");
+          .hasMessageContaining("entry 2 is incomplete in a closed segment");
     }
   }
 
@@ -291,28 +291,28 @@ final class RaftLogCheckerTest {
   void aLogThatBeginsAfterWhatTheStoreHasIsRefused() throws IOException {
     files.open(5, 10);
     check(4);
-    refused(3).hasMessageContaining("it begins with entry 5");
+    refused(3).hasMessageContaining("it starts at entry 5");
   }
 
   @Test
   void aLogThatEndsBeforeWhatTheStoreHasIsRefused() throws IOException {
     files.open(0, 10, 10);
     check(1);
-    refused(2).hasMessageContaining("it ends with entry 1, and the store has applied entry 2");
+    refused(2).hasMessageContaining("it ends at entry 1, but the store has applied entry 2");
   }
 
   @Test
   void aStoreWithoutALogIsRefused() throws IOException {
     check(-1);
-    refused(0).hasMessageContaining("it is empty, and the store has applied entry 0");
+    refused(0).hasMessageContaining("it is empty, but the store has applied entry 0");
   }
 
   @Test
   void aLogOrAStoreWithoutTheFileOfVotesIsRefused() throws IOException {
     Files.delete(files.current().resolve("raft-meta"));
-    refused(0).hasMessageContaining("the file of this node's votes is missing");
+    refused(0).hasMessageContaining("the file with this node's term and vote is missing");
     files.open(0, 10);
-    refused(-1).hasMessageContaining("the file of this node's votes is missing");
+    refused(-1).hasMessageContaining("the file with this node's term and vote is missing");
   }
 
   /** Ratis leaves an empty file when the disk is full, and the node could not start any more. */
@@ -336,7 +336,7 @@ final class RaftLogCheckerTest {
     files.open(0, 10);
     String told = Files.readString(votes);
     replace(votes, "");
-    refused(-1).hasMessageContaining("the file of this node's votes is empty");
+    refused(-1).hasMessageContaining("the file with this node's term and vote is empty");
     assertThatThrownBy(() -> VoteFile.keep(files.current())).isInstanceOf(IOException.class);
     // An earlier release has gone on to another term since then.
     replace(votes, told);
@@ -353,7 +353,7 @@ final class RaftLogCheckerTest {
     Files.delete(votes);
     VoteFile.keep(files.current());
     Files.createFile(votes);
-    refused(-1).hasMessageContaining("the file of this node's votes is empty");
+    refused(-1).hasMessageContaining("the file with this node's term and vote is empty");
   }
 
   /** As Ratis does: under a new name first. */
@@ -366,7 +366,7 @@ final class RaftLogCheckerTest {
   void theLogOfAnotherClusterIsRefused() throws IOException {
     files.open(0, 10);
     Path other = Files.createDirectory(raft.resolve(RaftDirectory.groupId("other")));
-    refused(-1).hasMessageContaining(other + " is the log of another cluster");
+    refused(-1).hasMessageContaining(other + " is the Raft log of another cluster");
   }
 
   private void assertCutOff(Written log, byte[] torn, byte[] whole) throws IOException {

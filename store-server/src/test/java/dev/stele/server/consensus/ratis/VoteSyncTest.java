@@ -123,7 +123,7 @@ final class VoteSyncTest {
     VoteSync votes = opened();
     failure = new IOException("no such luck");
     assertThatThrownBy(votes::beforeTelling).isInstanceOf(StoreFault.class).hasCause(failure);
-    assertThat(faults).containsExactly("the vote can't be made durable");
+    assertThat(faults).containsExactly("cannot sync the vote to disk");
     failure = null;
     assertThatThrownBy(votes::beforeTelling).isInstanceOf(StoreFault.class);
     assertThat(synced).isEmpty();
@@ -135,7 +135,7 @@ final class VoteSyncTest {
     VoteSync votes = opened();
     assertThatThrownBy(() -> votes.beforeTelling(2))
         .isInstanceOf(StoreFault.class)
-        .hasRootCauseMessage("term 2 was not written, but " + written);
+        .hasRootCauseMessage("expected term 2 on disk, but found " + written);
     assertThat(faults).hasSize(1);
   }
 

@@ -154,7 +154,7 @@ final class BatchedReadIndexTest {
     assertThat(waiting).as("the leader may send what it waits for").isNotDone();
     raft.leader = Optional.empty();
     pass(1);
-    assertDenied(waiting, Reason.NO_QUORUM, "ask another one");
+    assertDenied(waiting, Reason.NO_QUORUM, "try another node");
   }
 
   @Test
@@ -169,7 +169,7 @@ final class BatchedReadIndexTest {
     pass(RequestCoalescer.RETRY_MILLIS);
     for (CompletableFuture<Admission> read :
         List.of(confirmed, asking, atLeast, late, reads.atLeast(3, ticker.in(60_000)))) {
-      assertDenied(read, Reason.NO_QUORUM, "ask another one");
+      assertDenied(read, Reason.NO_QUORUM, "try another node");
     }
   }
 

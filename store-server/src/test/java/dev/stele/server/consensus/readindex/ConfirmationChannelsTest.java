@@ -93,7 +93,7 @@ final class ConfirmationChannelsTest {
         .isInstanceOf(ExecutionException.class)
         .hasMessageContaining("DEADLINE_EXCEEDED");
     assertThat(links.confirmedIndex("n1", in(50)).get())
-        .isEqualTo(new NotConfirmed(Reason.NO_QUORUM, "the leader n1 does not answer"));
+        .isEqualTo(new NotConfirmed(Reason.NO_QUORUM, "the leader n1 is not responding"));
   }
 
   @Test

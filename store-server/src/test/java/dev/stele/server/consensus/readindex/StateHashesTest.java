@@ -67,7 +67,7 @@ final class StateHashesTest {
     assertThat(at(1)).isCompletedWithValue(hashOf(1));
     apply(StateHashes.REMEMBERED + 1, StateHashes.REMEMBERED + 1);
     assertThat(at(1).join())
-        .isEqualTo(new HashUnknown("this node no longer knows its state at index 1"));
+        .isEqualTo(new HashUnknown("this node no longer has its state hash for index 1"));
     assertThat(at(2)).isCompletedWithValue(hashOf(2));
     assertThat(at(StateHashes.REMEMBERED + 1))
         .isCompletedWithValue(hashOf(StateHashes.REMEMBERED + 1));

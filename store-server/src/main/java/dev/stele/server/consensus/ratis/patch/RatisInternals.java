@@ -122,7 +122,9 @@ public final class RatisInternals {
     call(startAsPeer, division, role);
   }
 
-  /** Changes only the role, and leaves its threads running. The caller holds the division's lock. */
+  /**
+   * Changes only the role, and leaves its threads running. The caller holds the division's lock.
+   */
   public void setRole(Division division, RaftPeerRole role) throws IOException {
     call(transitionRole, call(getRole, division), role);
   }
@@ -142,7 +144,8 @@ public final class RatisInternals {
   }
 
   /** Replaces the current configuration in memory, if {@code update} returns a new one. */
-  public void updateConfiguration(Division division, Function<RaftConfiguration, Optional<RaftConfiguration>> update)
+  public void updateConfiguration(
+      Division division, Function<RaftConfiguration, Optional<RaftConfiguration>> update)
       throws IOException {
     Object manager = read(configurationManager, call(getState, division));
     // Ratis changes configurations under this lock.

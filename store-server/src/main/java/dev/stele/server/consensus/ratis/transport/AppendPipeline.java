@@ -234,7 +234,7 @@ final class AppendPipeline {
 
   private void giveUpOnSilence(long now) {
     if ((heartbeatsOpen > 0 || !inFlight.isEmpty()) && now - openSinceNanos > silenceNanos) {
-      wire.drop("it does not answer");
+      wire.drop("the peer is not responding");
     } else if (!inFlight.isEmpty() && now - inFlight.peek().nanos > RESEND_NANOS) {
       startOver();
     }

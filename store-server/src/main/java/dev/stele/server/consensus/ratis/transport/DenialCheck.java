@@ -35,7 +35,7 @@ record DenialCheck(Predicate<Principal> denied, List<Principal> peers) {
       throws IOException {
     DenialCheck check = new DenialCheck(settings.denied(), names(settings.tls(), node, engine));
     if (check.fails()) {
-      throw new IOException("the node " + node + " is denied");
+      throw new IOException("node " + node + " is denied");
     }
     check.repeat(channel);
   }

@@ -49,7 +49,7 @@ final class FrameCodec extends ByteToMessageDecoder {
     int length = in.getInt(in.readerIndex());
     if (length < HEADER_BYTES || length > maxBytes) {
       throw new CorruptedFrameException(
-          "a frame of " + length + " bytes is not within " + HEADER_BYTES + " to " + maxBytes);
+          "a frame must have " + HEADER_BYTES + " to " + maxBytes + " bytes, but has " + length);
     }
     if (in.readableBytes() < Integer.BYTES + length) {
       return;

@@ -125,7 +125,7 @@ record Handshake(PeerIdentity identity, String group) {
   String readClaim(byte[] claim, ByteString ownNonce) throws IOException {
     Claim read = parse(claim, ownNonce);
     if (!matches(Part.CALLER, read.parties(), read.proof().toByteArray())) {
-      throw new IOException("the caller does not prove to know the cluster's secret");
+      throw new IOException("the peer failed authentication: wrong cluster secret");
     }
     return read.parties().caller();
   }
@@ -136,7 +136,7 @@ record Handshake(PeerIdentity identity, String group) {
     // The caller knows the secret that it has used, and perhaps no other.
     String shared =
         provedWith(Part.CALLER, read.parties(), read.proof().toByteArray())
-            .orElseThrow(() -> new IOException("the caller's secret is not valid any more"));
+            .orElseThrow(() -> new IOException("the peer's cluster secret is no longer valid"));
     return proof(shared, Part.CALLED, read.parties());
   }
 
@@ -163,10 +163,10 @@ record Handshake(PeerIdentity identity, String group) {
           ByteString nonce = readNonce(in);
           byte[] proof = in.readNBytes(Mac.getInstance(ALGORITHM).getMacLength());
           if (!theirGroup.equals(group)) {
-            throw new IOException("the caller is of another cluster");
+            throw new IOException("the peer belongs to another cluster");
           }
           if (!called.equals(identity.memberId())) {
-            throw new IOException("the caller looks for " + called);
+            throw new IOException("the peer meant to connect to node " + called);
           }
           return new Claim(
               new Parties(caller, called, nonce, ownNonce), ByteString.copyFrom(proof));
@@ -198,14 +198,14 @@ record Handshake(PeerIdentity identity, String group) {
   private static ByteString readNonce(DataInputStream in) throws IOException {
     byte[] nonce = in.readNBytes(NONCE_BYTES);
     if (nonce.length != NONCE_BYTES) {
-      throw new IOException("a random number is too short");
+      throw new IOException("the handshake's nonce is too short");
     }
     return ByteString.copyFrom(nonce);
   }
 
   private static void checkVersion(int version) throws IOException {
     if (version != VERSION) {
-      throw new IOException("version " + version + " of the protocol, where " + VERSION + " is");
+      throw new IOException("unsupported protocol version " + version + "; expected " + VERSION);
     }
   }
 
@@ -236,7 +236,7 @@ record Handshake(PeerIdentity identity, String group) {
       throw new LinkageError("every JDK has " + ALGORITHM, e);
     }
     if (in.read() >= 0) {
-      throw new IOException("something follows where nothing should");
+      throw new IOException("unexpected data after the handshake message");
     }
     return value;
   }
@@ -335,13 +335,16 @@ record Handshake(PeerIdentity identity, String group) {
         context.pipeline().addBefore(context.name(), "answers", connection.answers());
         connection.welcomed(this, context.channel(), number == TERM_ANSWERED);
       } else {
-        throw new IOException(peer + " does not prove to be a node of the cluster");
+        throw new IOException(
+            "peer "
+                + peer
+                + " failed authentication: it did not prove that it knows the cluster secret");
       }
     }
 
     private boolean wantsTls(boolean offered) throws IOException {
       if (tls.mode() == Mode.REQUIRE && !offered) {
-        throw new IOException(peer + " answers without TLS");
+        throw new IOException("peer " + peer + " answers without TLS, but tls.mode is require");
       }
       return tls.mode() == Mode.REQUIRE || (tls.mode() == Mode.ALLOW && offered && !avoidsTls);
     }
@@ -434,7 +437,7 @@ record Handshake(PeerIdentity identity, String group) {
         } else if (kind == FrameKind.CLAIM) {
           claimed(context, frame);
         } else {
-          throw new IOException("asked for " + kind + " before it said who asks");
+          throw new IOException("the peer sent " + kind + " before it authenticated");
         }
       } finally {
         ReferenceCountUtil.release(frame);
@@ -449,7 +452,10 @@ record Handshake(PeerIdentity identity, String group) {
 
     private void encrypt(ChannelHandlerContext context) throws IOException {
       TlsContext own =
-          settings.tls().context().orElseThrow(() -> new IOException("this node has no TLS"));
+          settings
+              .tls()
+              .context()
+              .orElseThrow(() -> new IOException("TLS is not configured on this node"));
       Io.send(context.channel(), FrameCodec.of(context.alloc(), FrameKind.TLS, 0, new byte[0]));
       SSLEngine begun = own.serverEngine();
       engine = begun;
@@ -462,7 +468,7 @@ record Handshake(PeerIdentity identity, String group) {
       SSLEngine own = engine;
       if (own == null) {
         if (settings.tls().mode() == Mode.REQUIRE) {
-          throw new IOException(node + " uses no TLS");
+          throw new IOException("peer " + node + " does not use TLS, but tls.mode is require");
         }
         return;
       }
@@ -470,7 +476,7 @@ record Handshake(PeerIdentity identity, String group) {
           settings.tls().context().flatMap(context -> context.peer(own.getSession()));
       if (!shown.flatMap(Peer::node).equals(Optional.of(node))) {
         throw new IOException(
-            "the certificate is for %s; needed is that of the node %s"
+            "the certificate is for %s, not for node %s"
                 .formatted(shown.map(peer -> peer.name().uri()).orElse("nobody"), node));
       }
     }
@@ -482,7 +488,7 @@ record Handshake(PeerIdentity identity, String group) {
       checkCertificate(node);
       DenialCheck.begin(settings, node, engine, context.channel());
       if (!inbound.admit(context.channel(), node)) {
-        throw new IOException("there is no place for " + node);
+        throw new IOException("cannot admit peer " + node + ": too many inbound connections");
       }
       frames.proved();
       InboundConnection known = new InboundConnection(settings, node, context.channel());
@@ -508,7 +514,7 @@ record Handshake(PeerIdentity identity, String group) {
           .addKeyValue("node", settings.selfId())
           .addKeyValue("from", context.channel().remoteAddress())
           .setCause(why)
-          .log("connection refused or lost");
+          .log("an inbound Raft connection was rejected or lost");
       Io.close(context.channel());
     }
   }

@@ -10,26 +10,21 @@ import dev.stele.server.port.Network;
 import dev.stele.server.port.Network.Delivery;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.reflect.Field;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
-import java.util.concurrent.AbstractExecutorService;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -53,7 +48,6 @@ import org.apache.ratis.thirdparty.io.netty.channel.ChannelInboundHandler;
 import org.apache.ratis.thirdparty.io.netty.channel.ChannelInboundHandlerAdapter;
 import org.apache.ratis.thirdparty.io.netty.channel.EventLoop;
 import org.apache.ratis.thirdparty.io.netty.util.ReferenceCountUtil;
-import org.apache.ratis.thirdparty.io.netty.util.concurrent.EventExecutor;
 import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -325,7 +319,7 @@ final class InboundConnections {
           caller.arrive(() -> work(caller, call, () -> settings.installs().told(request)));
         }
         case TERM -> caller.arrive(() -> caller.answer(call, term()));
-        default -> throw new IOException(kind + " is not for nodes to ask");
+        default -> throw new IOException(kind + " is not a valid request");
       }
     }
 
@@ -339,7 +333,7 @@ final class InboundConnections {
      */
     private MessageLite stand(StartLeaderElectionRequestProto request) throws IOException {
       if (!settings.votes().mayStand()) {
-        throw new IOException("this node stands for no election");
+        throw new IOException("this node does not take part in elections as a candidate");
       }
       return server.startLeaderElection(request);
     }
@@ -350,7 +344,10 @@ final class InboundConnections {
       if (!request.getRequestorId().toStringUtf8().equals(caller.node())
           || !request.getReplyId().equals(self)
           || !request.getRaftGroupId().getId().equals(groupId.toByteString())) {
-        throw new IOException(caller.node() + " speaks for others, to others, or of another group");
+        throw new IOException(
+            "peer "
+                + caller.node()
+                + " sent a request with the wrong sender, recipient or Raft group");
       }
     }
 
@@ -387,7 +384,9 @@ final class InboundConnections {
       try {
         boolean unused = loop.submit(() -> {}).await(RETIRE_SECONDS, TimeUnit.SECONDS);
       } catch (RejectedExecutionException e) {
-        LOG.atDebug().addKeyValue("node", settings.selfId()).log("retired after the end");
+        LOG.atDebug()
+            .addKeyValue("node", settings.selfId())
+            .log("the event loop had already stopped");
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
@@ -429,7 +428,9 @@ final class InboundConnections {
             });
       } catch (RejectedExecutionException e) {
         // The node is closed: the appends that wait are dropped.
-        LOG.atDebug().addKeyValue("node", settings.selfId()).log("closed while appends waited");
+        LOG.atDebug()
+            .addKeyValue("node", settings.selfId())
+            .log("closed while appends were queued");
       }
     }
 
@@ -479,7 +480,9 @@ final class InboundConnections {
       }
       boolean taken = reply.getResult() == AppendResult.SUCCESS;
       if (taken && reply.getMatchIndex() > division().getRaftLog().getFlushIndex()) {
-        append.caller().fail(append.call(), new IOException("it is not on the disk"));
+        append
+            .caller()
+            .fail(append.call(), new IOException("the entries are not yet synced to disk"));
         return;
       }
       long term = taken ? leaderTerm : 0;
@@ -556,5 +559,4 @@ final class InboundConnections {
       return known;
     }
   }
-
 }

@@ -165,7 +165,7 @@ final class LeaderFailureDetector {
     LOG.atInfo()
         .addKeyValue("leader", followed.leader())
         .addKeyValue("term", info.getCurrentTerm())
-        .log("the leader's process has ended: calling an election");
+        .log("leader {} has exited; starting an election", followed.leader());
     var unusedReply =
         server.startLeaderElection(
             StartLeaderElectionRequestProto.newBuilder()
@@ -215,13 +215,18 @@ final class LeaderFailureDetector {
             try {
               step.run();
             } catch (IOException | RuntimeException e) {
-              LOG.atDebug().addKeyValue("node", settings.selfId()).setCause(e).log("no look taken");
+              LOG.atDebug()
+                  .addKeyValue("node", settings.selfId())
+                  .setCause(e)
+                  .log("cannot probe the leader");
             } catch (InterruptedException closing) {
               Thread.currentThread().interrupt();
             }
           });
     } catch (RejectedExecutionException closing) {
-      LOG.atDebug().addKeyValue("node", settings.selfId()).log("no look taken: closed, or busy");
+      LOG.atDebug()
+          .addKeyValue("node", settings.selfId())
+          .log("skipped probing the leader: closed or busy");
     }
   }
 }

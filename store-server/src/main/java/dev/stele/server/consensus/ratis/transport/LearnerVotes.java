@@ -3,8 +3,6 @@ package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import java.io.IOException;
-import java.lang.reflect.Field;
-import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -150,7 +148,10 @@ public final class LearnerVotes {
       if (!division.getInfo().isListener()) {
         return null;
       }
-      AtomicInteger held = RatisInternals.get().followerOperations(division).orElseThrow(() -> new IOException("this learner is starting or stopping"));
+      AtomicInteger held =
+          RatisInternals.get()
+              .followerOperations(division)
+              .orElseThrow(() -> new IOException("this learner is starting or stopping"));
       // With an operation under way, it does not stand for election itself.
       held.incrementAndGet();
       RatisInternals.get().setRole(division, RaftPeerRole.FOLLOWER);

@@ -193,7 +193,9 @@ final class OutboundConnection {
                 reply);
             flush();
           } else {
-            reply.failed(new IOException(peer + " can't be asked for its term here"));
+            reply.failed(
+                new IOException(
+                    "peer " + peer + " does not support term queries on this connection"));
           }
         };
     if (!onLoop(question)) {
@@ -229,7 +231,7 @@ final class OutboundConnection {
         () -> {
           pending.values().removeIf(call -> !call.answer().isWanted());
           if (isUp() && settings.ticker().nanos() - heardNanos > settings.silenceNanos()) {
-            drop("it does not answer");
+            drop("the peer is not responding");
           }
         });
   }
@@ -250,7 +252,9 @@ final class OutboundConnection {
       call(kind, request, asked.parser(), asked.answer());
       flush();
     } else if (state == State.CLOSED || waiting.size() >= MAX_WAITING) {
-      asked.answer().failed(new IOException("no room to wait for a connection to " + peer));
+      asked
+          .answer()
+          .failed(new IOException("too many requests are waiting for a connection to " + peer));
     } else {
       waiting.add(() -> call(kind, request, asked.parser(), asked.answer()));
       refusable.add(asked);
@@ -262,7 +266,10 @@ final class OutboundConnection {
   void drop(String why) {
     Channel open = channel;
     if (open != null) {
-      LOG.atInfo().addKeyValue("peer", peer).addKeyValue("why", why).log("connection dropped");
+      LOG.atInfo()
+          .addKeyValue("peer", peer)
+          .addKeyValue("why", why)
+          .log("closed the connection to peer {}: {}", peer, why);
       Io.close(open);
       lost(attempt, null);
     }
@@ -330,7 +337,7 @@ final class OutboundConnection {
     heardNanos = settings.ticker().nanos();
     if (unreachable) {
       unreachable = false;
-      LOG.atInfo().addKeyValue("peer", peer).log("reached again");
+      LOG.atInfo().addKeyValue("peer", peer).log("peer {} is reachable again", peer);
     }
     refusable.clear();
     for (Runnable call = waiting.poll(); call != null; call = waiting.poll()) {
@@ -364,9 +371,11 @@ final class OutboundConnection {
     } else if (kind == FrameKind.FAILURE && asked != null) {
       byte[] text = new byte[frame.readableBytes()];
       frame.readBytes(text);
-      asked.answer().failed(new IOException(peer + " did not answer: " + Failures.read(text)));
+      asked
+          .answer()
+          .failed(new IOException("the request to " + peer + " failed: " + Failures.read(text)));
     } else {
-      throw new IOException(kind + " of " + peer + " answers nothing that was asked");
+      throw new IOException(kind + " from " + peer + " does not match any request");
     }
   }
 
@@ -388,8 +397,11 @@ final class OutboundConnection {
     if (!wasUp && !unreachable && failures > QUICK_ATTEMPTS) {
       unreachable = true;
       // Only the message: the stack trace is Netty's own, and helps nobody.
-      String words = why == null ? "it hung up" : why.getMessage();
-      LOG.atWarn().addKeyValue("peer", peer).addKeyValue("why", words).log("not reached");
+      String words = why == null ? "the peer closed the connection" : why.getMessage();
+      LOG.atWarn()
+          .addKeyValue("peer", peer)
+          .addKeyValue("why", words)
+          .log("peer {} is unreachable: {}", peer, words);
     }
     failAll(new IOException("no connection to " + peer, why));
     if (wasUp) {

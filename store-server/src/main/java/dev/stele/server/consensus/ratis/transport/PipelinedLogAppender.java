@@ -121,7 +121,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
         throw e;
       } catch (IOException | RuntimeException e) {
         if (isRunning()) {
-          LOG.warn("{} begins anew", this, e);
+          LOG.warn("{} restarts after an error", this, e);
         }
         broken = null;
         boolean unusedWoken = work.tryAcquire(settings.retryNanos(), TimeUnit.NANOSECONDS);
@@ -152,7 +152,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       try {
         return transport.connection(getFollowerId());
       } catch (IOException notYet) {
-        LOG.debug("{} waits for its link", this, notYet);
+        LOG.debug("{} is waiting for its connection", this, notYet);
         boolean unusedWoken = work.tryAcquire(tickMillis, TimeUnit.MILLISECONDS);
       }
     }
@@ -340,7 +340,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
         step.run();
       } catch (RuntimeException e) {
         if (isRunning()) {
-          broken = new IOException("appends to " + getFollowerId() + " went wrong", e);
+          broken = new IOException("appending to " + getFollowerId() + " failed", e);
           work.release();
         }
       }

@@ -77,7 +77,7 @@ final class RaftTransport implements RaftServerRpc {
   @Override
   public synchronized void start() {
     if (closed) {
-      throw new IllegalStateException("closed already");
+      throw new IllegalStateException("already closed");
     }
     TransportThreads started = new TransportThreads(settings.selfId());
     threads = started;
@@ -108,7 +108,7 @@ final class RaftTransport implements RaftServerRpc {
             .awaitUninterruptibly();
     if (!bound.isSuccess()) {
       throw new UncheckedIOException(
-          new IOException("can't listen at " + settings.listen(), bound.cause()));
+          new IOException("cannot listen on " + settings.listen(), bound.cause()));
     }
   }
 
@@ -163,7 +163,7 @@ final class RaftTransport implements RaftServerRpc {
     String address = addresses.get(id);
     if (running == null || address == null) {
       throw new IOException(
-          running == null ? "this node does not listen" : "node " + id + " is not known");
+          running == null ? "the Raft listener is not running" : "unknown node " + id);
     }
     return outbound.computeIfAbsent(
         id, any -> new OutboundConnection(settings, id.toString(), HostPort.of(address), running));
@@ -172,7 +172,7 @@ final class RaftTransport implements RaftServerRpc {
   @Override
   public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
     if (!settings.votes().mayStand()) {
-      throw new IOException("this node stands for no election");
+      throw new IOException("this node does not take part in elections as a candidate");
     }
     LearnerVotes.beforeStanding(server.getDivision(groupId));
     settings.votes().beforeTelling(request.getCandidateTerm());
@@ -199,7 +199,10 @@ final class RaftTransport implements RaftServerRpc {
         asked.put(
             connection, connection.ask(FrameKind.VOTE, question, RequestVoteReplyProto.parser()));
       } catch (IOException unknown) {
-        LOG.atDebug().addKeyValue("node", settings.selfId()).setCause(unknown).log("not asked");
+        LOG.atDebug()
+            .addKeyValue("node", settings.selfId())
+            .setCause(unknown)
+            .log("a Raft request was not sent");
       }
     }
     CompletableFuture<Void> all =
@@ -207,7 +210,10 @@ final class RaftTransport implements RaftServerRpc {
     try {
       all.get(nanos, TimeUnit.NANOSECONDS);
     } catch (ExecutionException | TimeoutException some) {
-      LOG.atDebug().addKeyValue("node", settings.selfId()).setCause(some).log("not all answered");
+      LOG.atDebug()
+          .addKeyValue("node", settings.selfId())
+          .setCause(some)
+          .log("not all peers responded");
     }
     List<RequestVoteReplyProto> answers = new ArrayList<>();
     asked.forEach(
@@ -234,7 +240,7 @@ final class RaftTransport implements RaftServerRpc {
   HostPort address(RaftPeerId id) throws IOException {
     String address = addresses.get(id);
     if (address == null) {
-      throw new IOException("node " + id + " is not known");
+      throw new IOException("unknown node " + id);
     }
     return HostPort.of(address);
   }
@@ -273,13 +279,13 @@ final class RaftTransport implements RaftServerRpc {
       return answer.get(settings.askNanos(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      InterruptedIOException interrupted = new InterruptedIOException(kind + " was given up");
+      InterruptedIOException interrupted = new InterruptedIOException(kind + " was cancelled");
       interrupted.initCause(e);
       throw interrupted;
     } catch (ExecutionException e) {
       throw new IOException(e.getCause());
     } catch (TimeoutException e) {
-      throw new IOException(peer.toStringUtf8() + " does not answer to " + kind, e);
+      throw new IOException(peer.toStringUtf8() + " did not respond to " + kind, e);
     } finally {
       if (!answer.isDone()) {
         connection.giveUp(answer);

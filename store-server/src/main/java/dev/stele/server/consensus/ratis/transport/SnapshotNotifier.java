@@ -79,7 +79,7 @@ final class SnapshotNotifier {
       LOG.atDebug()
           .addKeyValue("follower", appender.getFollowerId())
           .setCause(e)
-          .log("not notified");
+          .log("cannot tell a follower to install a snapshot");
     }
   }
 
@@ -95,7 +95,10 @@ final class SnapshotNotifier {
           LOG.atError()
               .addKeyValue("follower", appender.getFollowerId())
               .addKeyValue("result", reply.getResult())
-              .log("the follower gave an answer that this version does not know");
+              .log(
+                  "follower {} sent the unknown snapshot response {}",
+                  appender.getFollowerId(),
+                  reply.getResult());
     }
   }
 

@@ -53,7 +53,8 @@ final class HandshakeTest {
 
   @Test
   void aClaimToAnotherNodeIsNotBelieved() {
-    assertRefused(n1.claim(new Parties("n1", "n3", Handshake.nonce(), n2sNonce)), "looks for n3");
+    assertRefused(
+        n1.claim(new Parties("n1", "n3", Handshake.nonce(), n2sNonce)), "connect to node n3");
   }
 
   @Test
@@ -85,7 +86,7 @@ final class HandshakeTest {
       byte[] cut = Arrays.copyOf(claim, length);
       assertThatThrownBy(() -> n2.readClaim(cut, n2sNonce)).isInstanceOf(IOException.class);
     }
-    assertRefused(Arrays.copyOf(claim, claim.length + 1), "follows");
+    assertRefused(Arrays.copyOf(claim, claim.length + 1), "unexpected data");
   }
 
   @Test

@@ -168,7 +168,7 @@ final class RaftTransportTest {
       assertThat(voted.get(20, TimeUnit.SECONDS)).isEqualTo(7);
       assertThatThrownBy(() -> n1.askTerm("n2").get(20, TimeUnit.SECONDS))
           .hasCauseInstanceOf(IOException.class)
-          .hasMessageContaining("can't be asked for its term");
+          .hasMessageContaining("does not support term queries");
     }
   }
 
@@ -330,7 +330,7 @@ final class RaftTransportTest {
     leader.append(append(5));
     assertThatThrownBy(() -> answer(leader))
         .hasCauseInstanceOf(RawPeer.NotAnswered.class)
-        .hasMessageContaining("not on the disk");
+        .hasMessageContaining("not yet synced to disk");
   }
 
   private static AppendEntriesReplyProto answer(RawPeer leader) {
@@ -422,7 +422,7 @@ final class RaftTransportTest {
       denied.add(mode == Mode.OFF ? "node:n2" : "spiffe://test/node/n2");
       int before = votes.get();
       assertThatThrownBy(() -> n1.requestVote(vote("n1", "n2", 7)))
-          .hasStackTraceContaining("the node n2 is denied");
+          .hasStackTraceContaining("node n2 is denied");
       assertThatThrownBy(() -> n2.requestVote(vote("n2", "n1", 7))).isInstanceOf(IOException.class);
       assertThat(votes).as("mode %s", mode).hasValue(before);
       denied.clear();
