@@ -6,20 +6,29 @@ import static com.tngtech.archunit.core.domain.JavaClass.Predicates.assignableTo
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.AccessTarget.CodeUnitAccessTarget;
+import com.tngtech.archunit.core.domain.InstanceofCheck;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ImportOption.DoNotIncludeTests;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
+import dev.stele.server.core.command.CallerCommand;
+import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.IdempotentWrite;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.WeakHashMap;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -173,6 +182,28 @@ final class ArchitectureTest {
           .resideInAnyPackage(
               "dev.stele.client..", "dev.stele.cli..", "dev.stele.bench..", "dev.stele.jepsen..")
           .allowEmptyShould(true);
+
+  /** Commands declare what others need to know, so a new one cannot fall through a chain. */
+  @ArchTest
+  static void noClassTestsForSeveralCommands(JavaClasses classes) {
+    Map<String, Set<String>> tested = new TreeMap<>();
+    for (JavaClass type : classes) {
+      for (InstanceofCheck check : type.getInstanceofChecks()) {
+        JavaClass target = check.getRawType();
+        boolean isWrapper =
+            target.isEquivalentTo(CallerCommand.class)
+                || target.isEquivalentTo(IdempotentWrite.class);
+        if (target.isAssignableTo(Command.class) && !isWrapper) {
+          tested
+              .computeIfAbsent(type.getName().split("\\$", -1)[0], file -> new TreeSet<>())
+              .add(target.getSimpleName());
+        }
+      }
+    }
+    assertThat(tested)
+        .isNotEmpty()
+        .allSatisfy((file, commands) -> assertThat(commands).as(file).hasSize(1));
+  }
 
   private static ArchRule nothingIn(String home, String... strangers) {
     return noClasses()

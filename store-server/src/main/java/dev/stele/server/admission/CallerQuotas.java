@@ -7,11 +7,7 @@ import dev.stele.server.common.AccessGuard;
 import dev.stele.server.core.auth.CallerLimit;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
-import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.IdempotentWrite;
-import dev.stele.server.core.command.LeaseCommands.AcquireLease;
-import dev.stele.server.core.command.MemberCommands.RegisterMember;
-import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.command.Footprint;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Ticker;
 import io.github.bucket4j.Bucket;
@@ -61,12 +57,12 @@ public final class CallerQuotas {
   }
 
   /**
-   * Charges {@code caller} for {@code command}. Empty if it may be proposed.
+   * Charges {@code caller} for a command. Empty if it may be proposed.
    *
    * @param rights of the caller
    */
-  public Optional<Verdict.OverBudget> take(Principal caller, Rights rights, Command command) {
-    Optional<String> lease = acquired(command);
+  public Optional<Verdict.OverBudget> take(Principal caller, Rights rights, Footprint footprint) {
+    Optional<String> lease = footprint.acquiredLease();
     if (lease.isPresent() && rights.limit(CallerLimit.Of.LEASES).isPresent()) {
       int has = leases.of(caller.keptName(), lease.get());
       Optional<String> why = accesses.beyond(caller, rights, CallerLimit.Of.LEASES, has);
@@ -76,16 +72,6 @@ public final class CallerQuotas {
       }
     }
     return rights.limit(CallerLimit.Of.WRITES).flatMap(limit -> write(caller, rights, limit));
-  }
-
-  private static Optional<String> acquired(Command command) {
-    if (command instanceof IdempotentWrite once) {
-      return acquired(once.write());
-    }
-    if (command instanceof RegisterMember register) {
-      return Optional.of(KindNames.MEMBER + "/" + register.name());
-    }
-    return command instanceof AcquireLease acquire ? Optional.of(acquire.name()) : Optional.empty();
   }
 
   private Optional<Verdict.OverBudget> write(Principal caller, Rights rights, CallerLimit limit) {

@@ -3,17 +3,8 @@ package dev.stele.server.admission;
 
 import dev.stele.server.admission.DiskSpaceGuard.QuorumSpace.Disk;
 import dev.stele.server.admission.DiskSpaceGuard.QuorumSpace.Voter;
-import dev.stele.server.core.command.ClaimCommands.NextClaim;
-import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
-import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.FactCommands.Put;
-import dev.stele.server.core.command.IdempotentWrite;
-import dev.stele.server.core.command.MemberCommands.RegisterMember;
+import dev.stele.server.core.command.Footprint;
 import dev.stele.server.core.command.Refusal;
-import dev.stele.server.core.command.Txn;
-import dev.stele.server.core.command.Txn.Operation;
-import dev.stele.server.core.model.Key;
-import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
@@ -92,10 +83,10 @@ public final class DiskSpaceGuard {
     return report.low() ? Disk.LOW : Disk.FINE;
   }
 
-  /** A STORE_FULL refusal if {@code command} adds data and there is no room for it. */
-  public Optional<Refusal> refusal(Command command) {
+  /** A STORE_FULL refusal if the command adds data and there is no room for it. */
+  public Optional<Refusal> refusal(Footprint footprint) {
     Optional<String> reason = alarms.isRaised(Alarm.DISK_LOW) ? own() : obstacle;
-    return reason.isEmpty() || !Growth.of(command)
+    return reason.isEmpty() || !footprint.addsData()
         ? Optional.empty()
         : Optional.of(Refusal.of(Reason.STORE_FULL, "", message(reason.get())));
   }
@@ -113,49 +104,6 @@ public final class DiskSpaceGuard {
   }
 
   private record Report(boolean votes, boolean low, long atNanos) {}
-
-  /**
-   * Tells which commands add data. All others are allowed while a disk is low. They remove data, or
-   * are small and needed by a running cluster: leases, reports of members, compaction.
-   */
-  static final class Growth {
-    private Growth() {}
-
-    static boolean of(Command command) {
-      if (command instanceof IdempotentWrite once) {
-        return of(once.write());
-      }
-      if (command instanceof Put put) {
-        return adds(put.key());
-      }
-      if (command instanceof Txn txn) {
-        // It is not known yet which branch will run.
-        return adds(txn.then()) || adds(txn.orElse());
-      }
-      if (command instanceof TakeOverClaim takeover) {
-        // At epoch 0 there may be no claim yet.
-        return takeover.epoch() == 0;
-      }
-      return command instanceof RegisterMember || command instanceof NextClaim;
-    }
-
-    private static boolean adds(List<Operation> operations) {
-      for (Operation operation : operations) {
-        if (operation instanceof Operation.PutFact put && adds(put.key())) {
-          return true;
-        }
-      }
-      return false;
-    }
-
-    /**
-     * Policies and permissions are allowed: an operator may need one to stop the client that fills
-     * the disk.
-     */
-    private static boolean adds(Key key) {
-      return !key.kind().equals(KindNames.KIND) && !key.kind().equals(KindNames.AUTH);
-    }
-  }
 
   /**
    * Decides whether the cluster has room for more data. It is a function of the voters' reports.

@@ -5,27 +5,23 @@ import dev.stele.server.admission.JsonSchemaValidator.AbandonedException;
 import dev.stele.server.admission.JsonSchemaValidator.BadJsonException;
 import dev.stele.server.admission.JsonSchemaValidator.CompiledSchemas;
 import dev.stele.server.admission.KindPolicyCache.KnownKind;
-import dev.stele.server.admission.WriteAdmission.PendingWrite.Effort;
 import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.FactCommands.Delete;
-import dev.stele.server.core.command.FactCommands.Put;
+import dev.stele.server.core.command.Footprint;
+import dev.stele.server.core.command.Footprint.DeleteStep;
+import dev.stele.server.core.command.Footprint.PutStep;
+import dev.stele.server.core.command.Footprint.ReadStep;
+import dev.stele.server.core.command.Footprint.Step;
 import dev.stele.server.core.command.IdempotentWrite;
-import dev.stele.server.core.command.MemberCommands.RegisterMember;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Txn;
-import dev.stele.server.core.command.Txn.Compare;
-import dev.stele.server.core.command.Txn.Operation;
 import dev.stele.server.core.kind.BodyType;
 import dev.stele.server.core.kind.KindPolicy;
 import dev.stele.server.core.kind.KindPolicyCodec;
-import dev.stele.server.core.kind.MemberCodec;
 import dev.stele.server.core.kind.Session;
 import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.MalformedException;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.core.view.Members;
 import dev.stele.server.core.view.View;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
@@ -72,25 +68,17 @@ public final class WriteAdmission {
   }
 
   /**
-   * Decides whether {@code command} may be proposed. If so, it is charged to the budgets of the
-   * kinds that it writes: one write for each put and each delete. A transaction is charged for the
-   * more expensive branch.
+   * Decides whether a command may be proposed. If so, it is charged to the budgets of the kinds
+   * that it writes: one write for each put and each delete. A transaction is charged for the more
+   * expensive branch.
+   *
+   * @param isWanted polled during a long check, which ends when it returns false
    */
-  public Verdict admit(Command command) {
-    return examine(command).verdict(() -> true);
-  }
-
-  /** The same in two steps: the caller can choose a thread for the second one. */
-  public PendingWrite examine(Command command) {
-    Steps steps = Steps.of(command);
-    return new PendingWrite(this, command, steps, effort(steps));
-  }
-
-  Verdict verdict(Command command, Steps steps, BooleanSupplier isWanted) {
+  public Verdict admit(Footprint steps, BooleanSupplier isWanted) {
     try {
-      Optional<Refusal> refusal = refusal(steps, isWanted);
+      Optional<Refusal> refusal = refusal(steps.all(), isWanted);
       if (refusal.isEmpty()) {
-        refusal = disks.refusal(command);
+        refusal = disks.refusal(steps);
       }
       return refusal.isPresent() ? new Verdict.Refused(refusal.get()) : budgets.take(steps);
     } catch (AbandonedException e) {
@@ -99,21 +87,23 @@ public final class WriteAdmission {
     }
   }
 
-  private Effort effort(Steps steps) {
-    Effort always = effort(steps.always());
-    if (steps.then().isEmpty() && steps.orElse().isEmpty()) {
-      return always;
-    }
-    List<KindAccess> all = new ArrayList<>(steps.then());
-    all.addAll(steps.orElse());
-    return effort(all);
+  /** How long a check may take. */
+  public enum Effort {
+    /** Microseconds, which any thread can spend. */
+    LITTLE,
+    /** Up to a few milliseconds. */
+    SOME,
+    /** Much longer. */
+    MUCH
   }
 
-  private Effort effort(List<KindAccess> steps) {
+  /** How long {@link #admit} may take, so that the caller can choose a thread. */
+  public Effort effort(Footprint footprint) {
+    List<Step> steps = footprint.all();
     long bytes = 0;
     boolean anySchema = false;
     for (int i = 0; i < steps.size(); i++) {
-      if (!(steps.get(i) instanceof KindAccess.PutStep put)) {
+      if (!(steps.get(i) instanceof PutStep put)) {
         continue;
       }
       if (put.kind().equals(KindNames.KIND)) {
@@ -139,15 +129,7 @@ public final class WriteAdmission {
 
   /** Refuses {@code txn}, which writes nothing, if it names an unknown kind. */
   public Optional<Refusal> unknownKind(Txn txn) {
-    return refusal(Steps.of(txn), () -> true);
-  }
-
-  private Optional<Refusal> refusal(Steps steps, BooleanSupplier isWanted) {
-    Optional<Refusal> refusal = refusal(steps.always(), isWanted);
-    if (refusal.isEmpty()) {
-      refusal = refusal(steps.then(), isWanted);
-    }
-    return refusal.isEmpty() ? refusal(steps.orElse(), isWanted) : refusal;
+    return refusal(txn.footprint().all(), () -> true);
   }
 
   /**
@@ -165,8 +147,8 @@ public final class WriteAdmission {
             || session.get().reply(sequence).isPresent());
   }
 
-  private Optional<Refusal> refusal(List<KindAccess> steps, BooleanSupplier isWanted) {
-    // Without an iterator: this runs three times for each put.
+  private Optional<Refusal> refusal(List<Step> steps, BooleanSupplier isWanted) {
+    // Without an iterator: this runs for each put.
     for (int i = 0; i < steps.size(); i++) {
       Optional<Refusal> refusal = refusal(steps.get(i), isWanted);
       if (refusal.isPresent()) {
@@ -176,26 +158,24 @@ public final class WriteAdmission {
     return Optional.empty();
   }
 
-  private Optional<Refusal> refusal(KindAccess step, BooleanSupplier isWanted) {
-    boolean read = step instanceof KindAccess.ReadStep && step.kind().equals(KindNames.LEASE);
+  private Optional<Refusal> refusal(Step step, BooleanSupplier isWanted) {
+    boolean read = step instanceof ReadStep && step.kind().equals(KindNames.LEASE);
     if (read || step.kind().equals(KindNames.KIND)) {
-      return step instanceof KindAccess.PutStep put ? policyRefusal(put) : Optional.empty();
+      return step instanceof PutStep put ? policyRefusal(put) : Optional.empty();
     }
     Optional<KnownKind> kind = kinds.find(step.kind());
-    if (step instanceof KindAccess.PutStep put) {
+    if (step instanceof PutStep put) {
       return kind.isPresent()
           ? bodyRefusal(kind.get(), put, isWanted)
           : unknown(step.kind(), put.field() + "key");
     }
-    if (step instanceof KindAccess.DeleteStep delete) {
+    if (step instanceof DeleteStep delete) {
       // A delete outside of any kind is refused by the core.
       return kind.isPresent() || step.kind().isEmpty()
           ? Optional.empty()
           : unknown(step.kind(), delete.field());
     }
-    return kind.isPresent()
-        ? Optional.empty()
-        : unknown(step.kind(), ((KindAccess.ReadStep) step).field());
+    return kind.isPresent() ? Optional.empty() : unknown(step.kind(), step.field());
   }
 
   private static Optional<Refusal> unknown(String kind, String field) {
@@ -213,8 +193,7 @@ public final class WriteAdmission {
         .formatted(field, kind, kind);
   }
 
-  private Optional<Refusal> bodyRefusal(
-      KnownKind kind, KindAccess.PutStep put, BooleanSupplier isWanted) {
+  private Optional<Refusal> bodyRefusal(KnownKind kind, PutStep put, BooleanSupplier isWanted) {
     KindPolicy policy = kind.policy();
     Bytes body = put.body();
     if (body.length() > policy.maxBodyBytes()) {
@@ -238,7 +217,7 @@ public final class WriteAdmission {
   }
 
   /** Whether a policy fits the existing facts is left to the core. */
-  private static Optional<Refusal> policyRefusal(KindAccess.PutStep put) {
+  private static Optional<Refusal> policyRefusal(PutStep put) {
     try {
       String schema = KindPolicyCodec.decode(put.body()).jsonSchema();
       if (!schema.isEmpty()) {
@@ -267,7 +246,7 @@ public final class WriteAdmission {
       this.kinds = kinds;
     }
 
-    Verdict take(Steps steps) {
+    Verdict take(Footprint steps) {
       if (!kinds.anyBudget()) {
         return Verdict.Admitted.YES;
       }
@@ -312,7 +291,7 @@ public final class WriteAdmission {
     }
 
     /** The cost for each kind, in the order of their names. */
-    private static SortedMap<String, Cost> costs(Steps steps) {
+    private static SortedMap<String, Cost> costs(Footprint steps) {
       SortedMap<String, Cost> costs = new TreeMap<>();
       addUp(steps.always(), costs);
       SortedMap<String, Cost> then = new TreeMap<>();
@@ -325,11 +304,11 @@ public final class WriteAdmission {
       return costs;
     }
 
-    private static void addUp(List<KindAccess> steps, SortedMap<String, Cost> costs) {
-      for (KindAccess step : steps) {
-        if (step instanceof KindAccess.PutStep put) {
+    private static void addUp(List<Step> steps, SortedMap<String, Cost> costs) {
+      for (Step step : steps) {
+        if (step instanceof PutStep put) {
           costs.merge(put.kind(), new Cost(1, put.field() + "key"), Cost::plus);
-        } else if (step instanceof KindAccess.DeleteStep delete) {
+        } else if (step instanceof DeleteStep delete) {
           costs.merge(delete.kind(), new Cost(1, delete.field()), Cost::plus);
         }
       }
@@ -379,144 +358,5 @@ public final class WriteAdmission {
      */
     record OverBudget(Reason reason, String field, String message, Duration retryAfter)
         implements Verdict {}
-  }
-
-  /** One access of a command to a kind. */
-  sealed interface KindAccess {
-    String kind();
-
-    /**
-     * @param field prefix of the put's fields in the request, for instance {@code then[0].put.}
-     */
-    record PutStep(Key key, Bytes body, String field) implements KindAccess {
-      @Override
-      public String kind() {
-        return key.kind();
-      }
-    }
-
-    /**
-     * @param field of the request that names what is deleted
-     */
-    record DeleteStep(String kind, String field) implements KindAccess {}
-
-    /**
-     * @param field of the request that names the key
-     */
-    record ReadStep(String kind, String field) implements KindAccess {}
-  }
-
-  /**
-   * The accesses of a command, in their order.
-   *
-   * @param always happen whichever branch runs
-   * @param then happen if the compares hold
-   * @param orElse happen if they do not
-   */
-  record Steps(List<KindAccess> always, List<KindAccess> then, List<KindAccess> orElse) {
-    /** The accesses of {@code command}. Commands that only the store itself proposes have none. */
-    static Steps of(Command command) {
-      if (command instanceof IdempotentWrite once) {
-        return of(once.write());
-      }
-      if (command instanceof Put put) {
-        return only(new KindAccess.PutStep(put.key(), put.body(), ""));
-      }
-      if (command instanceof Delete delete) {
-        return only(new KindAccess.DeleteStep(kindOf(delete.range().from()), "target"));
-      }
-      if (command instanceof Txn txn) {
-        return new Steps(
-            compares(txn.compares()), branch(txn.then(), "then"), branch(txn.orElse(), "else"));
-      }
-      if (command instanceof RegisterMember registration) {
-        return new Steps(puts(registration), List.of(), List.of());
-      }
-      return new Steps(List.of(), List.of(), List.of());
-    }
-
-    private static List<KindAccess> puts(RegisterMember registration) {
-      List<KindAccess> steps = new ArrayList<>(1 + registration.endpoints().size());
-      Key member = Members.key(registration.name());
-      steps.add(
-          new KindAccess.PutStep(member, MemberCodec.encode(registration.member()), "member."));
-      for (int i = 0; i < registration.endpoints().size(); i++) {
-        RegisterMember.Endpoint endpoint = registration.endpoints().get(i);
-        steps.add(new KindAccess.PutStep(endpoint.key(), endpoint.body(), "endpoints[" + i + "]."));
-      }
-      return steps;
-    }
-
-    private static Steps only(KindAccess step) {
-      return new Steps(List.of(step), List.of(), List.of());
-    }
-
-    private static List<KindAccess> compares(List<Compare> compares) {
-      List<KindAccess> steps = new ArrayList<>(compares.size());
-      for (int i = 0; i < compares.size(); i++) {
-        steps.add(new KindAccess.ReadStep(compares.get(i).key().kind(), "compares[" + i + "].key"));
-      }
-      return steps;
-    }
-
-    private static List<KindAccess> branch(List<Operation> operations, String name) {
-      List<KindAccess> steps = new ArrayList<>(operations.size());
-      for (int i = 0; i < operations.size(); i++) {
-        Operation operation = operations.get(i);
-        String field = name + "[" + i + "].";
-        if (operation instanceof Operation.PutFact put) {
-          steps.add(new KindAccess.PutStep(put.key(), put.body(), field + "put."));
-        } else if (operation instanceof Operation.DeleteFacts delete) {
-          steps.add(
-              new KindAccess.DeleteStep(kindOf(delete.range().from()), field + "delete.target"));
-        } else if (operation instanceof Operation.GetFact get) {
-          steps.add(new KindAccess.ReadStep(get.key().kind(), field + "get.key"));
-        }
-      }
-      return steps;
-    }
-
-    /** The kind that a delete is in. The core refuses a delete that reaches into several. */
-    private static String kindOf(Bytes from) {
-      return from.indexOf((byte) '/') > 0 ? Key.trusted(from).kind() : "";
-    }
-  }
-
-  /** A write that is about to be checked. */
-  public static final class PendingWrite {
-    private final WriteAdmission admission;
-    private final Command command;
-    private final Steps steps;
-    private final Effort effort;
-
-    PendingWrite(WriteAdmission admission, Command command, Steps steps, Effort effort) {
-      this.admission = admission;
-      this.command = command;
-      this.steps = steps;
-      this.effort = effort;
-    }
-
-    /** How long the check may take. */
-    public enum Effort {
-      /** Some microseconds, which any thread can spend. */
-      LITTLE,
-      /** Up to some milliseconds. */
-      SOME,
-      /** Much longer. */
-      MUCH
-    }
-
-    public Effort effort() {
-      return effort;
-    }
-
-    /**
-     * Checks the write; see {@link WriteAdmission#admit}.
-     *
-     * @param isWanted asked regularly during a long check. When it is false, the check ends
-     */
-    public Verdict verdict(BooleanSupplier isWanted) {
-      return admission.verdict(command, steps, isWanted);
-    }
   }
 }

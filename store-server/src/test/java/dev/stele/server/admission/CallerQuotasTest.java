@@ -50,7 +50,7 @@ final class CallerQuotasTest {
   }
 
   private Optional<OverBudget> take(Principal caller, Command command) {
-    return quotas.take(caller, permissions.store.latest().rights(caller), command);
+    return quotas.take(caller, permissions.store.latest().rights(caller), command.footprint());
   }
 
   @Test

@@ -7,7 +7,7 @@ import static dev.stele.server.admission.DecidingStore.putStep;
 import static dev.stele.server.admission.DecidingStore.setPolicy;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.admission.WriteAdmission.PendingWrite.Effort;
+import dev.stele.server.admission.WriteAdmission.Effort;
 import dev.stele.server.admission.WriteAdmission.Verdict;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
@@ -144,7 +144,7 @@ final class WriteAdmissionTest {
   }
 
   private Effort effort(Command command) {
-    return admission.examine(command).effort();
+    return admission.effort(command.footprint());
   }
 
   private static String text(int bytes) {
@@ -159,9 +159,9 @@ final class WriteAdmissionTest {
         new KindPolicy(BodyType.JSON, 1 << 16, 100, Optional.empty(), schema, Optional.empty()));
     AtomicInteger looks = new AtomicInteger();
     Verdict verdict =
-        admission
-            .examine(put("deploys/a", "[" + "1,".repeat(5_000) + "1]"))
-            .verdict(() -> looks.incrementAndGet() < 3);
+        admission.admit(
+            put("deploys/a", "[" + "1,".repeat(5_000) + "1]").footprint(),
+            () -> looks.incrementAndGet() < 3);
     assertThat(looks).hasValue(3);
     assertThat(verdict)
         .isInstanceOfSatisfying(
@@ -385,11 +385,12 @@ final class WriteAdmissionTest {
   }
 
   private void assertAdmitted(Command command) {
-    assertThat(admission.admit(command)).isInstanceOf(Verdict.Admitted.class);
+    assertThat(admission.admit(command.footprint(), () -> true))
+        .isInstanceOf(Verdict.Admitted.class);
   }
 
   private void assertRefused(Command command, Reason reason, String field) {
-    assertThat(admission.admit(command))
+    assertThat(admission.admit(command.footprint(), () -> true))
         .isInstanceOfSatisfying(
             Verdict.Refused.class,
             refused -> {
@@ -400,7 +401,7 @@ final class WriteAdmissionTest {
   }
 
   private Verdict.OverBudget overBudget(Command command) {
-    Verdict verdict = admission.admit(command);
+    Verdict verdict = admission.admit(command.footprint(), () -> true);
     assertThat(verdict).isInstanceOf(Verdict.OverBudget.class);
     return (Verdict.OverBudget) verdict;
   }

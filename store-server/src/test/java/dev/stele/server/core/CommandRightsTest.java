@@ -51,7 +51,6 @@ import dev.stele.server.core.view.FactPage;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.storage.MapStateStore;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -212,7 +211,7 @@ final class CommandRightsTest {
     known.addAll(List.of(CallerCommand.class, IdempotentWrite.class));
     assertThat(known)
         .as("a new command needs a line here")
-        .containsExactlyInAnyOrderElementsOf(Arrays.asList(Command.class.getPermittedSubclasses()));
+        .containsExactlyInAnyOrderElementsOf(CommandTypes.all());
   }
 
   private boolean isForbidden(Command command) {

@@ -6,6 +6,7 @@ import dev.stele.server.core.command.ClaimCommands.EndDrain;
 import dev.stele.server.core.command.ClaimCommands.NextClaim;
 import dev.stele.server.core.command.ClaimCommands.ReleaseClaim;
 import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
@@ -208,7 +209,8 @@ public final class Commands {
             .as(
                 (id, sequence, mark, seen) ->
                     new SessionTag(id, sequence, Math.min(mark, sequence), seen));
-    return Combinators.combine(tags, writes).as(IdempotentWrite::new);
+    return Combinators.combine(tags, writes)
+        .as((tag, write) -> new IdempotentWrite(tag, (ClientWrite) write));
   }
 
   private static Arbitrary<Command> expiries() {
@@ -593,7 +595,7 @@ public final class Commands {
                     Math.max(1, view.fact(lease.key()).map(Fact::modRevision).orElse(0L)))
                 : lease;
     if (command instanceof IdempotentWrite once) {
-      return new IdempotentWrite(once.tag(), now(once.write(), view));
+      return new IdempotentWrite(once.tag(), (ClientWrite) now(once.write(), view));
     }
     if (command instanceof Put put) {
       return new Put(

@@ -3,6 +3,7 @@ package dev.stele.server.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.EntryApplier;
 import dev.stele.server.core.command.EntryApplier.Decided;
@@ -442,7 +443,8 @@ final class LeasesTest {
   }
 
   private static IdempotentWrite once(long sequence, Command write) {
-    return new IdempotentWrite(new SessionTag(new SessionId(1, 2), sequence, 1, 0), write);
+    return new IdempotentWrite(
+        new SessionTag(new SessionId(1, 2), sequence, 1, 0), (ClientWrite) write);
   }
 
   private static IdempotentWrite.Answered answered(Result result, boolean duplicate) {

@@ -3,6 +3,7 @@ package dev.stele.server.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.EntryApplier;
@@ -99,7 +100,8 @@ final class LocalesTest {
   /** Sends writes under a session, which keeps their results. */
   private static Command inSession(long sequence, Command command) {
     try {
-      return new IdempotentWrite(new SessionTag(new SessionId(1, 2), sequence, 1, 0), command);
+      return new IdempotentWrite(
+          new SessionTag(new SessionId(1, 2), sequence, 1, 0), (ClientWrite) command);
     } catch (IllegalArgumentException noWriteOfACallers) {
       return command;
     }

@@ -2,8 +2,8 @@
 package dev.stele.server.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.EntryApplier;
@@ -200,13 +200,6 @@ final class OnceTest {
     assertTakesEffect(once(2, 2, put("x")));
   }
 
-  @Test
-  void onlyWritesHaveASession() {
-    assertThatIllegalArgumentException()
-        .isThrownBy(() -> once(1, 1, new ExpireSessions(List.of())));
-    assertThatIllegalArgumentException().isThrownBy(() -> once(1, 1, once(1, 1, put("x"))));
-  }
-
   private static Txn reads(int count) {
     List<Operation> operations = new ArrayList<>();
     operations.add(
@@ -230,7 +223,7 @@ final class OnceTest {
   }
 
   private static IdempotentWrite tagged(long sequence, long mark, long seenMillis, Command write) {
-    return new IdempotentWrite(new SessionTag(ID, sequence, mark, seenMillis), write);
+    return new IdempotentWrite(new SessionTag(ID, sequence, mark, seenMillis), (ClientWrite) write);
   }
 
   private void assertTakesEffect(Command command) {

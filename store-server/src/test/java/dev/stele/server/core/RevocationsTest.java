@@ -9,6 +9,7 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Principal.Kind;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.command.CallerCommand;
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.EntryApplier;
@@ -131,7 +132,7 @@ final class RevocationsTest {
       long sequence = 1L + random.nextInt(50);
       write =
           new IdempotentWrite(
-              new SessionTag(new SessionId(1, sequence % 3), sequence, 1, 0), write);
+              new SessionTag(new SessionId(1, sequence % 3), sequence, 1, 0), (ClientWrite) write);
     }
     return new CallerCommand(new Principal(element(CALLERS, random), Kind.CLIENT, ""), write);
   }

@@ -3,6 +3,7 @@ package dev.stele.server.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.Deferred;
 import dev.stele.server.core.command.EntryApplier;
@@ -70,7 +71,8 @@ final class WorkLimitsTest {
   @Test
   void aSessionRemembersThatItsWriteWasOverBudget() {
     SessionTag tag = new SessionTag(new SessionId(1, 1), 1, 1, 0);
-    Decided decided = decide(Rows.deleted(4, 400_000), new IdempotentWrite(tag, lists()));
+    Decided decided =
+        decide(Rows.deleted(4, 400_000), new IdempotentWrite(tag, (ClientWrite) lists()));
     assertOverBudget(((IdempotentWrite.Answered) decided.results().get(0)).result(), "rows");
     assertThat(decided.effects().sessions()).hasSize(1);
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.crash;
 
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
@@ -165,7 +166,8 @@ final class Workload {
     long mark = Math.max(1, sequence - random.nextInt(200));
     long seenMillis = Math.max(0, (index - 3 - random.nextInt(20)) * STAMP_STEP_MILLIS);
     return new IdempotentWrite(
-        new SessionTag(session(number), sequence, mark, seenMillis), write(index, random));
+        new SessionTag(session(number), sequence, mark, seenMillis),
+        (ClientWrite) write(index, random));
   }
 
   /** A write that was sent before, or another one under its tag. */
@@ -177,7 +179,7 @@ final class Workload {
       if (opensWithTag(first)) {
         IdempotentWrite once = tagged(from, place, first);
         return random.nextInt(10) == 0
-            ? new IdempotentWrite(once.tag(), write(index, random))
+            ? new IdempotentWrite(once.tag(), (ClientWrite) write(index, random))
             : once;
       }
     }

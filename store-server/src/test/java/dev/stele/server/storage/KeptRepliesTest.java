@@ -4,6 +4,7 @@ package dev.stele.server.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.common.MoreInTheLongRun;
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.EntryApplier;
@@ -163,7 +164,7 @@ final class KeptRepliesTest {
             write.reads()
                 ? new Txn(List.of(), List.of(new Operation.GetFact(HOT)), List.of(), List.of())
                 : Writer.put(HOT.toString(), Long.toString(sequence % 10).repeat(4_000));
-        commands.add(new IdempotentWrite(tag, command));
+        commands.add(new IdempotentWrite(tag, (ClientWrite) command));
       }
       EntryEffects effects = append(commands, 0);
       List<Result> results = log.get(log.size() - 1).results();

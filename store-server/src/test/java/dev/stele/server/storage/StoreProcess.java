@@ -4,6 +4,7 @@ package dev.stele.server.storage;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.stele.server.common.ChildJvm;
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
@@ -150,7 +151,9 @@ final class StoreProcess {
   private static Command[] ofEachSession(long sequence, Command write) {
     return LongStream.range(0, SESSIONS)
         .mapToObj(
-            id -> new IdempotentWrite(new SessionTag(new SessionId(id, id), sequence, 1, 0), write))
+            id ->
+                new IdempotentWrite(
+                    new SessionTag(new SessionId(id, id), sequence, 1, 0), (ClientWrite) write))
         .toArray(Command[]::new);
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.Commands;
 import dev.stele.server.core.Tallies;
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.EntryApplier;
@@ -160,7 +161,8 @@ final class StoresAgreeTest {
         writes,
         Commands.ofLeases(),
         Commands.ofClaims(),
-        Combinators.combine(tags(), writes).as(IdempotentWrite::new));
+        Combinators.combine(tags(), writes)
+            .as((tag, write) -> new IdempotentWrite(tag, (ClientWrite) write)));
   }
 
   /** Few sessions and sequences, so that there are retries, conflicts and forgotten replies. */

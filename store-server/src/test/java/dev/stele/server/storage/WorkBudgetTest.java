@@ -5,6 +5,7 @@ import static dev.stele.server.storage.WorstCaseStore.STAMP;
 import static dev.stele.server.storage.WorstCaseStore.heapRetainedBy;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.core.CommandTypes;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.Deferred;
 import dev.stele.server.core.command.EntryEffects;
@@ -71,8 +72,8 @@ final class WorkBudgetTest {
     twin.close();
   }
 
-  static Class<?>[] commandTypes() {
-    return Command.class.getPermittedSubclasses();
+  static List<Class<?>> commandTypes() {
+    return CommandTypes.all();
   }
 
   @ParameterizedTest

@@ -10,6 +10,7 @@ import dev.stele.server.core.command.ClaimCommands.EndDrain;
 import dev.stele.server.core.command.ClaimCommands.NextClaim;
 import dev.stele.server.core.command.ClaimCommands.ReleaseClaim;
 import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
@@ -127,7 +128,7 @@ final class WorstCaseCommands {
     SessionId id = new SessionId(1, random.nextInt(2 * WorstCaseStore.SESSIONS));
     sequence++;
     return new IdempotentWrite(
-        new SessionTag(id, sequence, sequence, WorstCaseStore.NOW_MILLIS), write());
+        new SessionTag(id, sequence, sequence, WorstCaseStore.NOW_MILLIS), (ClientWrite) write());
   }
 
   private Command put() {

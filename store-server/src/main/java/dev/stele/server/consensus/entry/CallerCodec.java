@@ -2,6 +2,7 @@
 package dev.stele.server.consensus.entry;
 
 import static com.google.protobuf.CodedOutputStream.computeByteArraySize;
+import static com.google.protobuf.CodedOutputStream.computeStringSizeNoTag;
 import static com.google.protobuf.CodedOutputStream.computeUInt32Size;
 import static com.google.protobuf.WireFormat.WIRETYPE_LENGTH_DELIMITED;
 import static com.google.protobuf.WireFormat.WIRETYPE_VARINT;
@@ -24,8 +25,7 @@ import java.util.Optional;
 
 /**
  * Encodes who sent the commands of an entry. Format 2 of an entry has the callers first, and then
- * the same commands as an entry of format 1. So the quick way for puts stays the same, and each
- * caller is there once.
+ * the same commands as an entry of format 1. Each caller is stored once.
  *
  * <p>The outer fields are those of a message, so that an earlier release finds something that it
  * does not know, and not damage. Field 1 is the format. Field 4 has the callers in the encoding of
@@ -52,21 +52,25 @@ final class CallerCodec {
   /** The length of a SHA-256 in hexadecimal. */
   private static final int HASH_CHARS = 64;
 
+  /** The numbers of one caller, and the framing that an entry of format 2 has once. */
+  private static final int FIXED_MAX_BYTES = 64;
+
   private CallerCodec() {}
 
-  /** The commands without their callers. */
-  static List<Command> bare(List<Command> commands) {
-    List<Command> bare = new ArrayList<>(commands.size());
-    for (Command command : commands) {
-      bare.add(command instanceof CallerCommand sent ? sent.command() : command);
+  /** An upper bound on the bytes that {@code caller} adds to an entry. */
+  static int maxBytes(Principal caller) {
+    int bytes = FIXED_MAX_BYTES + computeStringSizeNoTag(caller.name());
+    bytes += computeStringSizeNoTag(caller.credential()) + caller.publicKey().length();
+    for (String group : caller.groups()) {
+      bytes += computeStringSizeNoTag(group);
     }
-    return bare;
+    return bytes;
   }
 
   /**
    * Encodes an entry of format 2.
    *
-   * @param entry the {@link #bare} commands in format 1
+   * @param entry the commands without their callers, in format 1
    */
   static byte[] encode(List<Command> commands, byte[] entry) {
     byte[] callers = callers(commands);

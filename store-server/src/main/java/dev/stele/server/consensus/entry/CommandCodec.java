@@ -1,10 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.entry;
 
+import static java.util.stream.Collectors.toMap;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.proto.log.v1.Command;
+import dev.stele.proto.log.v1.Command.CommandCase;
+import dev.stele.server.core.command.ClaimCommands.DrainClaim;
+import dev.stele.server.core.command.ClaimCommands.EndDrain;
+import dev.stele.server.core.command.ClaimCommands.NextClaim;
+import dev.stele.server.core.command.ClaimCommands.ReleaseClaim;
+import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
@@ -13,12 +22,22 @@ import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Delete;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.IdempotentWrite;
+import dev.stele.server.core.command.LeaseCommands.AcquireLease;
+import dev.stele.server.core.command.LeaseCommands.CheckpointLease;
+import dev.stele.server.core.command.LeaseCommands.ExpireLease;
+import dev.stele.server.core.command.LeaseCommands.HandOverLease;
+import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
+import dev.stele.server.core.command.MemberCommands.DeregisterMember;
+import dev.stele.server.core.command.MemberCommands.RegisterMember;
+import dev.stele.server.core.command.MemberCommands.UpdateMember;
 import dev.stele.server.core.command.Txn;
 import dev.stele.server.core.command.Txn.Compare;
 import dev.stele.server.core.command.Txn.Compare.Relation;
 import dev.stele.server.core.command.Txn.Operation;
 import dev.stele.server.core.kind.KindPolicy;
 import dev.stele.server.core.kind.KindPolicyCodec;
+import dev.stele.server.core.kind.MemberCodec;
+import dev.stele.server.core.kind.MemberRecord;
 import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Bytes;
@@ -28,11 +47,16 @@ import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.MalformedException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
 
 /**
  * Translates commands of the core to messages of the log, and back.
@@ -43,6 +67,206 @@ import java.util.TreeMap;
 final class CommandCodec {
   /** The version of every command's rule, so far. */
   static final int VERSION = 1;
+
+  /** One row for each command. */
+  private static final List<Row<?, ?>> TABLE =
+      List.of(
+          new Row<>(
+              FormCluster.class,
+              CommandCase.FORM_CLUSTER,
+              Command::getFormCluster,
+              CommandCodec::formCluster,
+              (it, out) -> out.setFormCluster(form(it))),
+          new Row<>(
+              Put.class,
+              CommandCase.PUT,
+              Command::getPut,
+              CommandCodec::put,
+              (it, out) -> out.setPut(put(it))),
+          new Row<>(
+              Delete.class,
+              CommandCase.DELETE,
+              Command::getDelete,
+              CommandCodec::delete,
+              (it, out) -> out.setDelete(delete(it))),
+          new Row<>(
+              Txn.class,
+              CommandCase.TXN,
+              Command::getTxn,
+              CommandCodec::txn,
+              (it, out) -> out.setTxn(txn(it))),
+          new Row<>(
+              ExpireSessions.class,
+              CommandCase.EXPIRE_SESSIONS,
+              Command::getExpireSessions,
+              in ->
+                  new ExpireSessions(
+                      in.getIdsList().stream().map(CommandCodec::sessionId).toList()),
+              (it, out) -> out.setExpireSessions(expire(it))),
+          new Row<>(
+              Compact.class,
+              CommandCase.COMPACT,
+              Command::getCompact,
+              in -> new Compact(in.getRevision()),
+              (it, out) -> out.getCompactBuilder().setRevision(it.revision())),
+          new Row<>(
+              RaiseFeatureLevel.class,
+              CommandCase.RAISE_FEATURE_LEVEL,
+              Command::getRaiseFeatureLevel,
+              in -> new RaiseFeatureLevel(in.getTo()),
+              (it, out) -> out.getRaiseFeatureLevelBuilder().setTo(it.to())),
+          new Row<>(
+              AcquireLease.class,
+              CommandCase.ACQUIRE_LEASE,
+              Command::getAcquireLease,
+              in ->
+                  new AcquireLease(
+                      in.getName(), in.getHolder(), in.getTtlMillis(), bytes(in.getMetadata())),
+              (it, out) ->
+                  out.getAcquireLeaseBuilder()
+                      .setName(it.name())
+                      .setHolder(it.holder())
+                      .setTtlMillis(it.ttlMillis())
+                      .setMetadata(bytes(it.metadata()))),
+          new Row<>(
+              ReleaseLease.class,
+              CommandCase.RELEASE_LEASE,
+              Command::getReleaseLease,
+              in -> new ReleaseLease(lease(in.getLease())),
+              (it, out) -> out.getReleaseLeaseBuilder().setLease(lease(it.lease()))),
+          new Row<>(
+              HandOverLease.class,
+              CommandCase.HAND_OVER_LEASE,
+              Command::getHandOverLease,
+              in -> new HandOverLease(lease(in.getLease()), in.getTo()),
+              (it, out) ->
+                  out.getHandOverLeaseBuilder().setLease(lease(it.lease())).setTo(it.to())),
+          new Row<>(
+              ExpireLease.class,
+              CommandCase.EXPIRE_LEASE,
+              Command::getExpireLease,
+              in -> new ExpireLease(in.getTerm(), lease(in.getLease())),
+              (it, out) ->
+                  out.getExpireLeaseBuilder().setTerm(it.term()).setLease(lease(it.lease()))),
+          new Row<>(
+              CheckpointLease.class,
+              CommandCase.CHECKPOINT_LEASE,
+              Command::getCheckpointLease,
+              in ->
+                  new CheckpointLease(
+                      in.getTerm(),
+                      lease(in.getLease()),
+                      in.hasRemainingMillis()
+                          ? OptionalLong.of(in.getRemainingMillis())
+                          : OptionalLong.empty()),
+              (it, out) -> {
+                out.getCheckpointLeaseBuilder().setTerm(it.term()).setLease(lease(it.lease()));
+                it.remainingMillis().ifPresent(out.getCheckpointLeaseBuilder()::setRemainingMillis);
+              }),
+          new Row<>(
+              RegisterMember.class,
+              CommandCase.REGISTER_MEMBER,
+              Command::getRegisterMember,
+              CommandCodec::register,
+              (it, out) -> out.setRegisterMember(register(it))),
+          new Row<>(
+              UpdateMember.class,
+              CommandCase.UPDATE_MEMBER,
+              Command::getUpdateMember,
+              CommandCodec::update,
+              (it, out) -> out.setUpdateMember(update(it))),
+          new Row<>(
+              DeregisterMember.class,
+              CommandCase.DEREGISTER_MEMBER,
+              Command::getDeregisterMember,
+              in -> new DeregisterMember(lease(in.getLease())),
+              (it, out) -> out.getDeregisterMemberBuilder().setLease(lease(it.lease()))),
+          new Row<>(
+              NextClaim.class,
+              CommandCase.NEXT_CLAIM,
+              Command::getNextClaim,
+              in -> new NextClaim(in.getPool(), lease(in.getLease())),
+              (it, out) ->
+                  out.getNextClaimBuilder().setPool(it.pool()).setLease(lease(it.lease()))),
+          new Row<>(
+              TakeOverClaim.class,
+              CommandCase.TAKE_OVER_CLAIM,
+              Command::getTakeOverClaim,
+              in -> new TakeOverClaim(key(in.getKey()), in.getEpoch(), lease(in.getLease())),
+              (it, out) ->
+                  out.getTakeOverClaimBuilder()
+                      .setKey(bytes(it.key().bytes()))
+                      .setEpoch(it.epoch())
+                      .setLease(lease(it.lease()))),
+          new Row<>(
+              DrainClaim.class,
+              CommandCase.DRAIN_CLAIM,
+              Command::getDrainClaim,
+              in ->
+                  new DrainClaim(
+                      key(in.getKey()),
+                      in.hasEpoch() ? OptionalLong.of(in.getEpoch()) : OptionalLong.empty(),
+                      in.getDeadlineMillis()),
+              (it, out) -> {
+                out.getDrainClaimBuilder()
+                    .setKey(bytes(it.key().bytes()))
+                    .setDeadlineMillis(it.deadlineMillis());
+                it.epoch().ifPresent(out.getDrainClaimBuilder()::setEpoch);
+              }),
+          new Row<>(
+              ReleaseClaim.class,
+              CommandCase.RELEASE_CLAIM,
+              Command::getReleaseClaim,
+              in ->
+                  new ReleaseClaim(
+                      key(in.getKey()), in.getEpoch(), lease(in.getLease()), in.getRetire()),
+              (it, out) ->
+                  out.getReleaseClaimBuilder()
+                      .setKey(bytes(it.key().bytes()))
+                      .setEpoch(it.epoch())
+                      .setLease(lease(it.lease()))
+                      .setRetire(it.retire())),
+          new Row<>(
+              EndDrain.class,
+              CommandCase.END_DRAIN,
+              Command::getEndDrain,
+              in -> new EndDrain(in.getTerm(), key(in.getKey()), in.getRevision()),
+              (it, out) ->
+                  out.getEndDrainBuilder()
+                      .setTerm(it.term())
+                      .setKey(bytes(it.key().bytes()))
+                      .setRevision(it.revision())));
+
+  private static final Map<Class<?>, Row<?, ?>> BY_TYPE =
+      TABLE.stream().collect(toMap(Row::type, row -> row));
+
+  private static final Map<CommandCase, Row<?, ?>> BY_CASE =
+      TABLE.stream().collect(toMap(Row::field, row -> row));
+
+  /**
+   * How one command is stored in the log.
+   *
+   * @param <C> the command
+   * @param <M> its message
+   */
+  private record Row<C extends dev.stele.server.core.command.Command, M extends Message>(
+      Class<C> type,
+      CommandCase field,
+      Function<Command, M> getter,
+      Function<M, C> decoder,
+      BiConsumer<C, Command.Builder> encoder) {
+    C read(Command message) {
+      M own = getter.apply(message);
+      if (!own.getUnknownFields().isEmpty()) {
+        throw new NewerEntryException("a field of " + field.name().toLowerCase(Locale.ROOT));
+      }
+      return decoder.apply(own);
+    }
+
+    void write(dev.stele.server.core.command.Command command, Command.Builder message) {
+      encoder.accept(type.cast(command), message);
+    }
+  }
 
   private CommandCodec() {}
 
@@ -55,34 +279,12 @@ final class CommandCodec {
       throw new NewerEntryException(
           "version " + message.getVersion() + " of " + message.getCommandCase());
     }
-    dev.stele.server.core.command.Command command = bare(message);
+    Row<?, ?> row = BY_CASE.get(message.getCommandCase());
+    if (row == null) {
+      throw new CorruptEntryException("a command is empty");
+    }
+    dev.stele.server.core.command.Command command = row.read(message);
     return message.hasSession() ? once(message.getSession(), command) : command;
-  }
-
-  private static dev.stele.server.core.command.Command bare(Command message) {
-    return switch (message.getCommandCase()) {
-      case FORM_CLUSTER -> formCluster(message.getFormCluster());
-      case PUT -> put(message.getPut());
-      case DELETE -> delete(message.getDelete());
-      case TXN -> txn(message.getTxn());
-      case EXPIRE_SESSIONS -> expireSessions(message.getExpireSessions());
-      case COMPACT -> compact(message.getCompact());
-      case ACQUIRE_LEASE -> RecordCommandCodec.acquire(message.getAcquireLease());
-      case RELEASE_LEASE -> RecordCommandCodec.release(message.getReleaseLease());
-      case HAND_OVER_LEASE -> RecordCommandCodec.handOver(message.getHandOverLease());
-      case EXPIRE_LEASE -> RecordCommandCodec.expire(message.getExpireLease());
-      case CHECKPOINT_LEASE -> RecordCommandCodec.checkpoint(message.getCheckpointLease());
-      case REGISTER_MEMBER -> RecordCommandCodec.register(message.getRegisterMember());
-      case UPDATE_MEMBER -> RecordCommandCodec.update(message.getUpdateMember());
-      case DEREGISTER_MEMBER -> RecordCommandCodec.deregister(message.getDeregisterMember());
-      case NEXT_CLAIM -> RecordCommandCodec.next(message.getNextClaim());
-      case TAKE_OVER_CLAIM -> RecordCommandCodec.takeOver(message.getTakeOverClaim());
-      case DRAIN_CLAIM -> RecordCommandCodec.drain(message.getDrainClaim());
-      case RELEASE_CLAIM -> RecordCommandCodec.release(message.getReleaseClaim());
-      case END_DRAIN -> RecordCommandCodec.endDrain(message.getEndDrain());
-      case RAISE_FEATURE_LEVEL -> raise(message.getRaiseFeatureLevel());
-      case COMMAND_NOT_SET -> throw new CorruptEntryException("a command is empty");
-    };
   }
 
   private static IdempotentWrite once(
@@ -94,26 +296,10 @@ final class CommandCodec {
             message.getSequence(),
             message.getAcknowledgedBelow(),
             message.getStoreTimeMillis());
-    try {
-      return new IdempotentWrite(tag, write);
-    } catch (IllegalArgumentException e) {
-      throw new CorruptEntryException("a session tag on a command that is not a write", e);
+    if (!(write instanceof ClientWrite retryable)) {
+      throw new CorruptEntryException("a session's tag on what is no write");
     }
-  }
-
-  private static ExpireSessions expireSessions(dev.stele.proto.log.v1.ExpireSessions message) {
-    known(message, "a field of expire_sessions");
-    return new ExpireSessions(message.getIdsList().stream().map(CommandCodec::sessionId).toList());
-  }
-
-  private static Compact compact(dev.stele.proto.log.v1.Compact message) {
-    known(message, "a field of compact");
-    return new Compact(message.getRevision());
-  }
-
-  private static RaiseFeatureLevel raise(dev.stele.proto.log.v1.RaiseFeatureLevel message) {
-    known(message, "a field of raise_feature_level");
-    return new RaiseFeatureLevel(message.getTo());
+    return new IdempotentWrite(tag, retryable);
   }
 
   private static SessionId sessionId(ByteString id) {
@@ -126,14 +312,13 @@ final class CommandCodec {
 
   /** Returns {@code message} if this release knows all of its fields. */
   static <M extends Message> M known(M message, String what) {
-    if (!message.getUnknownFields().asMap().isEmpty()) {
+    if (!message.getUnknownFields().isEmpty()) {
       throw new NewerEntryException(what);
     }
     return message;
   }
 
   private static FormCluster formCluster(dev.stele.proto.log.v1.FormCluster message) {
-    known(message, "a field of form_cluster");
     SortedMap<String, KindPolicy> kinds = new TreeMap<>();
     for (dev.stele.proto.log.v1.FormCluster.KindSeed seed : message.getKindsList()) {
       known(seed, "a field of a kind's policy");
@@ -155,7 +340,6 @@ final class CommandCodec {
   }
 
   private static Put put(dev.stele.proto.log.v1.Put message) {
-    known(message, "a field of put");
     return new Put(
         key(message.getKey()),
         bytes(message.getBody()),
@@ -178,7 +362,6 @@ final class CommandCodec {
   }
 
   private static Delete delete(dev.stele.proto.log.v1.Delete message) {
-    known(message, "a field of delete");
     return new Delete(
         range(message.getRange()),
         message.hasIfRevision() ? OptionalLong.of(message.getIfRevision()) : OptionalLong.empty(),
@@ -186,7 +369,6 @@ final class CommandCodec {
   }
 
   private static Txn txn(dev.stele.proto.log.v1.Txn message) {
-    known(message, "a field of txn");
     return new Txn(
         message.getComparesList().stream().map(CommandCodec::compare).toList(),
         message.getThenList().stream().map(CommandCodec::operation).toList(),
@@ -245,50 +427,79 @@ final class CommandCodec {
     return messages.isEmpty() ? List.of() : messages.stream().map(CommandCodec::lease).toList();
   }
 
-  static LeaseRef lease(dev.stele.proto.log.v1.LeaseRef message) {
+  private static LeaseRef lease(dev.stele.proto.log.v1.LeaseRef message) {
     known(message, "a field of a lease");
     return new LeaseRef(message.getName(), message.getToken());
   }
 
   /** The key was checked when it was proposed. */
-  static Key key(ByteString key) {
+  private static Key key(ByteString key) {
     return Key.trusted(bytes(key));
   }
 
-  static Bytes bytes(ByteString bytes) {
+  private static Bytes bytes(ByteString bytes) {
     return Bytes.wrap(bytes.toByteArray());
+  }
+
+  private static RegisterMember register(dev.stele.proto.log.v1.RegisterMember message) {
+    List<RegisterMember.Endpoint> endpoints = new ArrayList<>();
+    for (dev.stele.proto.log.v1.RegisterMember.Endpoint endpoint : message.getEndpointsList()) {
+      known(endpoint, "a field of an endpoint");
+      endpoints.add(new RegisterMember.Endpoint(key(endpoint.getKey()), bytes(endpoint.getBody())));
+    }
+    return new RegisterMember(
+        message.getName(), member(message.getMember()), message.getTtlMillis(), endpoints);
+  }
+
+  private static UpdateMember update(dev.stele.proto.log.v1.UpdateMember message) {
+    known(message.getCapacity(), "a field of a capacity");
+    known(message.getLabels(), "a field of labels");
+    return new UpdateMember(
+        lease(message.getLease()),
+        message.hasHealth() ? Optional.of(health(message.getHealth())) : Optional.empty(),
+        message.hasCapacity()
+            ? Optional.of(
+                map(message.getCapacity().getNamesList(), message.getCapacity().getValuesList()))
+            : Optional.empty(),
+        message.hasLabels()
+            ? Optional.of(
+                map(message.getLabels().getNamesList(), message.getLabels().getValuesList()))
+            : Optional.empty());
+  }
+
+  private static MemberRecord member(ByteString body) {
+    try {
+      return MemberCodec.decode(bytes(body));
+    } catch (MalformedException e) {
+      throw new CorruptEntryException("the member of a registration can't be read", e);
+    }
+  }
+
+  private static MemberRecord.Health health(int number) {
+    return MemberRecord.Health.of(number)
+        .orElseThrow(() -> new NewerEntryException("health " + number));
+  }
+
+  private static <T> SortedMap<String, T> map(List<String> names, List<T> values) {
+    if (names.size() != values.size()) {
+      throw new CorruptEntryException(names.size() + " names have " + values.size() + " values");
+    }
+    SortedMap<String, T> map = new TreeMap<>();
+    for (int i = 0; i < names.size(); i++) {
+      map.put(names.get(i), values.get(i));
+    }
+    return map;
   }
 
   static Command message(dev.stele.server.core.command.Command command) {
     Command.Builder message = Command.newBuilder().setVersion(VERSION);
     if (command instanceof IdempotentWrite once) {
       message.setSession(tag(once.tag()));
-      write(once.write(), message);
+      BY_TYPE.get(once.write().getClass()).write(once.write(), message);
     } else {
-      write(command, message);
+      BY_TYPE.get(command.getClass()).write(command, message);
     }
     return message.build();
-  }
-
-  private static void write(
-      dev.stele.server.core.command.Command command, Command.Builder message) {
-    if (command instanceof Put put) {
-      message.setPut(put(put));
-    } else if (command instanceof Delete delete) {
-      message.setDelete(delete(delete));
-    } else if (command instanceof Txn txn) {
-      message.setTxn(txn(txn));
-    } else if (command instanceof ExpireSessions expire) {
-      message.setExpireSessions(expire(expire));
-    } else if (command instanceof Compact compact) {
-      message.setCompact(
-          dev.stele.proto.log.v1.Compact.newBuilder().setRevision(compact.revision()));
-    } else if (command instanceof RaiseFeatureLevel raise) {
-      message.setRaiseFeatureLevel(
-          dev.stele.proto.log.v1.RaiseFeatureLevel.newBuilder().setTo(raise.to()));
-    } else if (!RecordCommandCodec.write(command, message)) {
-      message.setFormCluster(form((FormCluster) command));
-    }
   }
 
   private static dev.stele.proto.log.v1.SessionTag tag(SessionTag tag) {
@@ -415,7 +626,45 @@ final class CommandCodec {
     return message.build();
   }
 
-  static dev.stele.proto.log.v1.LeaseRef lease(LeaseRef lease) {
+  private static dev.stele.proto.log.v1.RegisterMember register(RegisterMember register) {
+    dev.stele.proto.log.v1.RegisterMember.Builder message =
+        dev.stele.proto.log.v1.RegisterMember.newBuilder()
+            .setName(register.name())
+            .setMember(bytes(MemberCodec.encode(register.member())))
+            .setTtlMillis(register.ttlMillis());
+    for (RegisterMember.Endpoint endpoint : register.endpoints()) {
+      message.addEndpoints(
+          dev.stele.proto.log.v1.RegisterMember.Endpoint.newBuilder()
+              .setKey(bytes(endpoint.key().bytes()))
+              .setBody(bytes(endpoint.body())));
+    }
+    return message.build();
+  }
+
+  private static dev.stele.proto.log.v1.UpdateMember update(UpdateMember update) {
+    dev.stele.proto.log.v1.UpdateMember.Builder message =
+        dev.stele.proto.log.v1.UpdateMember.newBuilder().setLease(lease(update.lease()));
+    update.health().ifPresent(health -> message.setHealth(health.number()));
+    update
+        .capacity()
+        .ifPresent(
+            capacity ->
+                message
+                    .getCapacityBuilder()
+                    .addAllNames(capacity.keySet())
+                    .addAllValues(capacity.values()));
+    update
+        .labels()
+        .ifPresent(
+            labels ->
+                message
+                    .getLabelsBuilder()
+                    .addAllNames(labels.keySet())
+                    .addAllValues(labels.values()));
+    return message.build();
+  }
+
+  private static dev.stele.proto.log.v1.LeaseRef lease(LeaseRef lease) {
     return dev.stele.proto.log.v1.LeaseRef.newBuilder()
         .setName(lease.name())
         .setToken(lease.token())
@@ -423,7 +672,7 @@ final class CommandCodec {
   }
 
   /** Needs no copy, because nobody writes to {@link Bytes}. */
-  static ByteString bytes(Bytes bytes) {
+  private static ByteString bytes(Bytes bytes) {
     return UnsafeByteOperations.unsafeWrap(bytes.unsafeArray());
   }
 

@@ -42,14 +42,23 @@ public record CallerCommand(Principal caller, Command command) implements Comman
    * will be refused out of the log. Empty if it may do all of it.
    */
   public Optional<CommandRights.Objection> objection(View view) {
-    Command write = command instanceof IdempotentWrite once ? once.write() : command;
-    return CommandRights.objection(named(view), write);
+    return CommandRights.objection(named(view), command);
   }
 
   private View named(View view) {
     OverlayView named = new OverlayView(view);
     named.setCaller(caller);
     return named;
+  }
+
+  @Override
+  public void requirePermissions(CommandRights rights) {
+    command.requirePermissions(rights);
+  }
+
+  @Override
+  public Footprint footprint() {
+    return command.footprint();
   }
 
   @Override

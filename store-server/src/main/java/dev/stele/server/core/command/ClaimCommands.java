@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
 import dev.stele.server.core.command.LeaseCommands.OwnTerm;
 import dev.stele.server.core.command.WriteRules.ClaimRule;
@@ -11,7 +12,10 @@ import dev.stele.server.core.kind.MemberRecord;
 import dev.stele.server.core.kind.PoolRecord;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
@@ -41,7 +45,7 @@ public final class ClaimCommands {
    * @param pool without the kind
    * @param lease of the new owner
    */
-  public record NextClaim(String pool, LeaseRef lease) implements Command {
+  public record NextClaim(String pool, LeaseRef lease) implements ClientWrite {
     private static final String POOL = "pool";
 
     @Override
@@ -76,6 +80,23 @@ public final class ClaimCommands {
     }
 
     @Override
+    public void requirePermissions(CommandRights rights) {
+      Bytes claims = Bytes.utf8(KindNames.CLAIM + "/" + pool + "/");
+      rights.range(Access.WRITE, KeyRange.prefix(claims), "pool");
+      rights.lease(Access.WRITE, lease.name(), "lease");
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.ADDS_DATA;
+    }
+
+    @Override
+    public long fingerprint() {
+      return lease.addTo(Fingerprint.of(111)).add(pool).value();
+    }
+
+    @Override
     public long weight() {
       return Weight.REWRITE;
     }
@@ -98,7 +119,7 @@ public final class ClaimCommands {
    * @param key of the claim
    * @param lease of the new owner
    */
-  public record TakeOverClaim(Key key, long epoch, LeaseRef lease) implements Command {
+  public record TakeOverClaim(Key key, long epoch, LeaseRef lease) implements ClientWrite {
     @Override
     public Decision decide(View view, Stamp stamp) {
       Optional<Refusal> refusal =
@@ -141,6 +162,23 @@ public final class ClaimCommands {
     }
 
     @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.key(Access.WRITE, key, "claim");
+      rights.lease(Access.WRITE, lease.name(), "lease");
+    }
+
+    @Override
+    public Footprint footprint() {
+      // At epoch 0, the claim may not exist yet.
+      return epoch == 0 ? Footprint.ADDS_DATA : Footprint.NONE;
+    }
+
+    @Override
+    public long fingerprint() {
+      return lease.addTo(Fingerprint.of(112)).add(key.bytes()).add(epoch).value();
+    }
+
+    @Override
     public long weight() {
       return Weight.REWRITE;
     }
@@ -163,7 +201,8 @@ public final class ClaimCommands {
    * @param epoch that the claim must have; empty for any
    * @param deadlineMillis from now on, 1 to {@link Limits#DRAIN_MAX_MILLIS}
    */
-  public record DrainClaim(Key key, OptionalLong epoch, long deadlineMillis) implements Command {
+  public record DrainClaim(Key key, OptionalLong epoch, long deadlineMillis)
+      implements ClientWrite {
     private static final String DEADLINE = "deadline_millis";
 
     @Override
@@ -208,6 +247,22 @@ public final class ClaimCommands {
     }
 
     @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.key(Access.WRITE, key, "claim");
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.NONE;
+    }
+
+    @Override
+    public long fingerprint() {
+      Fingerprint print = Fingerprint.of(113).add(key.bytes());
+      return print.add(epoch.isPresent()).add(epoch.orElse(0)).add(deadlineMillis).value();
+    }
+
+    @Override
     public long weight() {
       return Weight.REWRITE;
     }
@@ -230,7 +285,7 @@ public final class ClaimCommands {
    * @param key of the claim
    * @param revision of the change that set the deadline
    */
-  public record EndDrain(long term, Key key, long revision) implements Command {
+  public record EndDrain(long term, Key key, long revision) implements InternalCommand {
     @Override
     public Decision decide(View view, Stamp stamp) {
       Optional<Refusal> refusal =
@@ -283,7 +338,7 @@ public final class ClaimCommands {
    * @param retire whether the claim is never to be used again; otherwise it becomes idle
    */
   public record ReleaseClaim(Key key, long epoch, LeaseRef lease, boolean retire)
-      implements Command {
+      implements ClientWrite {
     @Override
     public Decision decide(View view, Stamp stamp) {
       Optional<Refusal> refusal =
@@ -307,6 +362,22 @@ public final class ClaimCommands {
           : Optional.of(
               Refusal.of(
                   Reason.FENCED, "lease", key + " is not owned under lease " + lease.name()));
+    }
+
+    @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.key(Access.WRITE, key, "claim");
+      rights.lease(Access.WRITE, lease.name(), "lease");
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.NONE;
+    }
+
+    @Override
+    public long fingerprint() {
+      return lease.addTo(Fingerprint.of(114)).add(key.bytes()).add(epoch).add(retire).value();
     }
 
     @Override

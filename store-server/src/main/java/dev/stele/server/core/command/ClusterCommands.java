@@ -12,6 +12,7 @@ import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.FeatureLevels;
+import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.SessionUsage;
@@ -46,7 +47,7 @@ public final class ClusterCommands {
       int featureLevel,
       SortedMap<String, KindPolicy> kinds,
       String authMode)
-      implements Command {
+      implements InternalCommand {
     public FormCluster {
       kinds = Collections.unmodifiableSortedMap(kinds);
     }
@@ -156,6 +157,21 @@ public final class ClusterCommands {
     }
 
     @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.cluster();
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.NONE;
+    }
+
+    @Override
+    public List<String> auditedChanges(Result result) {
+      return List.of("raise the feature level to " + to);
+    }
+
+    @Override
     public long weight() {
       return Weight.ONE_FACT;
     }
@@ -180,7 +196,7 @@ public final class ClusterCommands {
    * @param revision the oldest one that stays readable, from 1 to the store's own. The floor never
    *     goes back, so a lower revision changes nothing
    */
-  public record Compact(long revision) implements Command {
+  public record Compact(long revision) implements ClientWrite {
     private static final String REVISION = "revision";
 
     @Override
@@ -197,6 +213,26 @@ public final class ClusterCommands {
       }
       long floor = Math.max(meta.floor(), revision);
       return Decision.unchanged(new Compacted(floor), meta.withFloor(floor));
+    }
+
+    @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.cluster();
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.NONE;
+    }
+
+    @Override
+    public long fingerprint() {
+      return Fingerprint.of(104).add(revision).value();
+    }
+
+    @Override
+    public List<String> auditedChanges(Result result) {
+      return List.of("compact through revision " + revision);
     }
 
     @Override
@@ -223,7 +259,7 @@ public final class ClusterCommands {
    *
    * @param ids at most {@link dev.stele.server.core.model.Limits#EXPIRE_MAX_SESSIONS}
    */
-  public record ExpireSessions(List<SessionId> ids) implements Command {
+  public record ExpireSessions(List<SessionId> ids) implements InternalCommand {
     public ExpireSessions {
       ids = List.copyOf(ids);
     }

@@ -1,78 +1,52 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
-import dev.stele.server.core.command.ClaimCommands.DrainClaim;
-import dev.stele.server.core.command.ClaimCommands.EndDrain;
-import dev.stele.server.core.command.ClaimCommands.NextClaim;
-import dev.stele.server.core.command.ClaimCommands.ReleaseClaim;
-import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
-import dev.stele.server.core.command.ClusterCommands.Compact;
-import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
-import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
-import dev.stele.server.core.command.FactCommands.Delete;
-import dev.stele.server.core.command.FactCommands.Put;
-import dev.stele.server.core.command.LeaseCommands.AcquireLease;
-import dev.stele.server.core.command.LeaseCommands.CheckpointLease;
-import dev.stele.server.core.command.LeaseCommands.ExpireLease;
-import dev.stele.server.core.command.LeaseCommands.HandOverLease;
-import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
-import dev.stele.server.core.command.MemberCommands.DeregisterMember;
-import dev.stele.server.core.command.MemberCommands.RegisterMember;
-import dev.stele.server.core.command.MemberCommands.UpdateMember;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.view.View;
+import java.util.List;
 
 /**
- * A command in the log: its data, and the rule that decides it.
+ * A command in the log: its data, the rule that decides it, and what the other parts of the server
+ * need to know about it. Those parts call these methods and never test a command's type.
  *
  * <p>Every replica runs every rule, so a rule must be a pure function. A changed rule applies only
  * from a new feature level on: logs still contain entries that were decided by the old rule.
  */
 public sealed interface Command
-    permits FormCluster,
-        Put,
-        Delete,
-        Txn,
-        IdempotentWrite,
-        CallerCommand,
-        ExpireSessions,
-        Compact,
-        AcquireLease,
-        ReleaseLease,
-        HandOverLease,
-        ExpireLease,
-        CheckpointLease,
-        RegisterMember,
-        UpdateMember,
-        DeregisterMember,
-        NextClaim,
-        TakeOverClaim,
-        DrainClaim,
-        ReleaseClaim,
-        EndDrain,
-        RaiseFeatureLevel {
+    permits ClientWrite, InternalCommand, RaiseFeatureLevel, IdempotentWrite, CallerCommand {
   /** Decides this command on {@code view}. A refusal is a result and never an exception. */
   Decision decide(View view, Stamp stamp);
 
-  /**
-   * The bytes of the keys and bodies in the command, for queues and entries that are limited in
-   * bytes.
-   */
+  /** Names each permission that the caller needs. This is part of the rule. */
+  void requirePermissions(CommandRights rights);
+
+  /** What the leader checks before it proposes the command. */
+  Footprint footprint();
+
+  /** The bytes of the keys and bodies in the command. */
   long sizeBytes();
 
   /** An upper bound on the work of this command on any state: see {@link Weight}. */
   long weight();
 
-  /** Approximately the most bytes of keys and bodies that the answer can have. */
+  /** The approximate maximum size of the keys and bodies in the result. */
   default long maxAnswerBytes() {
     return 0;
   }
 
   /**
+   * Describes what the command did to permissions or the cluster, for the audit log.
+   *
+   * @param result of this command; not a refusal
+   */
+  default List<String> auditedChanges(Result result) {
+    return List.of();
+  }
+
+  /**
    * The command was not decided, because the commands before it used up the work budget of the
-   * entry. Nothing happened. The leader proposes it again in a later entry, and its caller is not
-   * told.
+   * entry. The leader proposes it again in a later entry, and the caller does not notice.
    */
   record Deferred() implements Result {}
 }

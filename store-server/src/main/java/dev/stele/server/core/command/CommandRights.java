@@ -5,30 +5,10 @@ import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Rights.Verdict;
-import dev.stele.server.core.command.ClaimCommands.DrainClaim;
-import dev.stele.server.core.command.ClaimCommands.EndDrain;
-import dev.stele.server.core.command.ClaimCommands.NextClaim;
-import dev.stele.server.core.command.ClaimCommands.ReleaseClaim;
-import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
-import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
-import dev.stele.server.core.command.ClusterCommands.FormCluster;
-import dev.stele.server.core.command.FactCommands.Delete;
-import dev.stele.server.core.command.FactCommands.Put;
-import dev.stele.server.core.command.LeaseCommands.AcquireLease;
-import dev.stele.server.core.command.LeaseCommands.CheckpointLease;
-import dev.stele.server.core.command.LeaseCommands.ExpireLease;
-import dev.stele.server.core.command.LeaseCommands.HandOverLease;
-import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
-import dev.stele.server.core.command.MemberCommands.DeregisterMember;
-import dev.stele.server.core.command.MemberCommands.RegisterMember;
-import dev.stele.server.core.command.MemberCommands.UpdateMember;
-import dev.stele.server.core.command.Txn.Compare;
-import dev.stele.server.core.command.Txn.Operation;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
-import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
@@ -112,120 +92,39 @@ public final class CommandRights {
 
   private static CommandRights check(View view, Rights rights, Command command, boolean observes) {
     CommandRights check = new CommandRights(view.caller(), rights, observes);
-    check.command(command);
+    command.requirePermissions(check);
     return check;
   }
 
-  private void command(Command command) {
-    if (command instanceof Put put) {
-      key(Access.WRITE, put.key(), "key");
-      put.lease().ifPresent(lease -> lease(Access.WRITE, lease.name(), "lease"));
-      guards(put.guards());
-    } else if (command instanceof Delete delete) {
-      range(Access.WRITE, delete.range(), "target");
-      guards(delete.guards());
-    } else if (command instanceof Txn txn) {
-      txn(txn);
-    } else if (command instanceof AcquireLease acquire) {
-      lease(Access.WRITE, acquire.name(), "name");
-    } else if (command instanceof ReleaseLease release) {
-      lease(Access.WRITE, release.lease().name(), "lease");
-    } else if (command instanceof HandOverLease handOver) {
-      lease(Access.WRITE, handOver.lease().name(), "lease");
-    } else if (command instanceof RegisterMember register) {
-      member(KindNames.MEMBER + "/" + register.name(), "name");
-      for (int i = 0; i < register.endpoints().size(); i++) {
-        key(Access.WRITE, register.endpoints().get(i).key(), "endpoints[" + i + "]");
-      }
-    } else if (command instanceof UpdateMember update) {
-      member(update.lease().name(), "lease");
-    } else if (command instanceof DeregisterMember deregister) {
-      member(deregister.lease().name(), "lease");
-    } else {
-      claimOrCluster(command);
-    }
+  /** Requires the permission to change the cluster. */
+  void cluster() {
+    require(rights.cluster(Access.WRITE), "", "write cluster");
   }
 
-  private void claimOrCluster(Command command) {
-    if (command instanceof NextClaim next) {
-      Bytes claims = Bytes.utf8(KindNames.CLAIM + "/" + next.pool() + "/");
-      range(Access.WRITE, KeyRange.prefix(claims), "pool");
-      lease(Access.WRITE, next.lease().name(), "lease");
-    } else if (command instanceof TakeOverClaim takeOver) {
-      key(Access.WRITE, takeOver.key(), "claim");
-      lease(Access.WRITE, takeOver.lease().name(), "lease");
-    } else if (command instanceof DrainClaim drain) {
-      key(Access.WRITE, drain.key(), "claim");
-    } else if (command instanceof ReleaseClaim release) {
-      key(Access.WRITE, release.key(), "claim");
-      lease(Access.WRITE, release.lease().name(), "lease");
-    } else if (!isOfTheStore(command)) {
-      // Compaction, feature levels, and whatever is added here without a line of its own.
-      require(rights.cluster(Access.WRITE), "", "write cluster");
-    }
-  }
-
-  /** Whether only the store itself proposes such commands. */
-  private static boolean isOfTheStore(Command command) {
-    return command instanceof FormCluster
-        || command instanceof ExpireSessions
-        || command instanceof ExpireLease
-        || command instanceof CheckpointLease
-        || command instanceof EndDrain;
-  }
-
-  /** Both branches count: which one runs would tell what the caller may not read. */
-  private void txn(Txn txn) {
-    guards(txn.guards());
-    for (int i = 0; i < txn.compares().size(); i++) {
-      Compare compare = txn.compares().get(i);
-      key(Access.READ, compare.key(), "compares[" + i + "].key");
-    }
-    operations(txn.then(), "then");
-    operations(txn.orElse(), "else");
-  }
-
-  private void operations(List<Operation> operations, String branch) {
-    for (int i = 0; i < operations.size(); i++) {
-      Operation operation = operations.get(i);
-      String field = branch + "[" + i + "].";
-      if (operation instanceof Operation.PutFact put) {
-        key(Access.WRITE, put.key(), field + "put.key");
-        put.lease().ifPresent(lease -> lease(Access.WRITE, lease.name(), field + "put.lease"));
-      } else if (operation instanceof Operation.DeleteFacts delete) {
-        range(Access.WRITE, delete.range(), field + "delete");
-      } else if (operation instanceof Operation.GetFact get) {
-        key(Access.READ, get.key(), field + "get");
-      } else {
-        range(Access.READ, ((Operation.ListFacts) operation).range(), field + "list");
-      }
-    }
-  }
-
-  private void guards(List<LeaseRef> guards) {
+  void guards(List<LeaseRef> guards) {
     for (int i = 0; i < guards.size(); i++) {
       lease(Access.READ, guards.get(i).name(), "guards[" + i + "]");
     }
   }
 
   /** The member {@code member/NAME} is bound to the lease of the same name. */
-  private void member(String name, String field) {
+  void member(String name, String field) {
     key(Access.WRITE, Key.trusted(Bytes.utf8(name)), field);
     lease(Access.WRITE, name, field);
   }
 
-  private void lease(Access access, String name, String field) {
+  void lease(Access access, String name, String field) {
     key(access, Leases.key(name), field);
   }
 
-  private void key(Access access, Key key, String field) {
+  void key(Access access, Key key, String field) {
     Verdict verdict = rights.key(access, key);
     if (counts(verdict)) {
       require(verdict, field, access.verb() + key);
     }
   }
 
-  private void range(Access access, KeyRange range, String field) {
+  void range(Access access, KeyRange range, String field) {
     Verdict verdict = rights.range(access, range);
     if (counts(verdict)) {
       require(verdict, field, access.verb() + "all of the range from " + range.from());

@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.auth.Access;
+import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.command.Footprint.DeleteStep;
+import dev.stele.server.core.command.Footprint.PutStep;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.FeatureLevels;
+import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
@@ -31,7 +37,7 @@ public final class FactCommands {
    */
   public record Put(
       Key key, Bytes body, Expect expect, Optional<LeaseRef> lease, List<LeaseRef> guards)
-      implements Command {
+      implements ClientWrite {
     public Put {
       guards = List.copyOf(guards);
     }
@@ -51,6 +57,35 @@ public final class FactCommands {
         refusal = expect.refusal(view, key);
       }
       return refusal.isPresent() ? refusal : changeSet.put(key, body, lease, "");
+    }
+
+    @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.key(Access.WRITE, key, "key");
+      lease.ifPresent(bound -> rights.lease(Access.WRITE, bound.name(), "lease"));
+      rights.guards(guards);
+    }
+
+    @Override
+    public Footprint footprint() {
+      PutStep step = new PutStep(key, body, "");
+      return Footprint.of(List.of(step), step.addsData());
+    }
+
+    @Override
+    public long fingerprint() {
+      Fingerprint print = Fingerprint.of(101).add(key.bytes()).add(body);
+      if (expect instanceof Expect.AtRevision at) {
+        print.add(1).add(at.revision());
+      } else {
+        print.add(expect instanceof Expect.Absent ? 2 : 0);
+      }
+      return addLeases(addLease(print, lease), guards).value();
+    }
+
+    @Override
+    public List<String> auditedChanges(Result result) {
+      return auditedPut(key);
     }
 
     @Override
@@ -86,7 +121,7 @@ public final class FactCommands {
    * @param guards leases that must all be held
    */
   public record Delete(KeyRange range, OptionalLong ifRevision, List<LeaseRef> guards)
-      implements Command {
+      implements ClientWrite {
     public Delete {
       guards = List.copyOf(guards);
     }
@@ -117,6 +152,28 @@ public final class FactCommands {
     }
 
     @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.range(Access.WRITE, range, "target");
+      rights.guards(guards);
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.of(List.of(new DeleteStep(range, "target")), false);
+    }
+
+    @Override
+    public long fingerprint() {
+      return addLeases(addRange(Fingerprint.of(102), range).add(ifRevision.orElse(0)), guards)
+          .value();
+    }
+
+    @Override
+    public List<String> auditedChanges(Result result) {
+      return auditedDelete(range, ((Deleted) result).count());
+    }
+
+    @Override
     public long weight() {
       return Weight.ofDelete(range);
     }
@@ -128,6 +185,34 @@ public final class FactCommands {
 
     /** The number of deleted facts. {@code revision} did not grow if there were none. */
     public record Deleted(long revision, long count) implements Result {}
+  }
+
+  static Fingerprint addRange(Fingerprint print, KeyRange range) {
+    print.add(range.from()).add(range.to().isPresent());
+    return range.to().isPresent() ? print.add(range.to().get()) : print;
+  }
+
+  static Fingerprint addLease(Fingerprint print, Optional<LeaseRef> lease) {
+    print.add(lease.isPresent());
+    return lease.isPresent() ? lease.get().addTo(print) : print;
+  }
+
+  static Fingerprint addLeases(Fingerprint print, List<LeaseRef> leases) {
+    print.add(leases.size());
+    for (int i = 0; i < leases.size(); i++) {
+      leases.get(i).addTo(print);
+    }
+    return print;
+  }
+
+  static List<String> auditedPut(Key key) {
+    return key.kind().equals(KindNames.AUTH) ? List.of("put " + key) : List.of();
+  }
+
+  static List<String> auditedDelete(KeyRange range, long count) {
+    return count > 0 && Permissions.isInside(range)
+        ? List.of("delete " + count + " from " + range.from())
+        : List.of();
   }
 
   /** Limits a delete to facts of one kind, and to kinds that clients may put and delete. */

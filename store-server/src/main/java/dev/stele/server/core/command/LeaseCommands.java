@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
 import dev.stele.server.core.kind.ClaimCodec;
 import dev.stele.server.core.kind.ClaimRecord;
@@ -13,6 +14,7 @@ import dev.stele.server.core.kind.MemberCodec;
 import dev.stele.server.core.kind.PoolRecord;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
@@ -48,7 +50,7 @@ public final class LeaseCommands {
    * @param ttlMillis within the bounds of {@link Limits}
    */
   public record AcquireLease(String name, String holder, long ttlMillis, Bytes metadata)
-      implements Command {
+      implements ClientWrite {
     @Override
     public Decision decide(View view, Stamp stamp) {
       return fieldRefusal()
@@ -115,6 +117,21 @@ public final class LeaseCommands {
     }
 
     @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.lease(Access.WRITE, name, "name");
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.NONE.acquiring(name);
+    }
+
+    @Override
+    public long fingerprint() {
+      return Fingerprint.of(105).add(name).add(holder).add(ttlMillis).add(metadata).value();
+    }
+
+    @Override
     public long weight() {
       return Weight.ONE_FACT;
     }
@@ -129,10 +146,25 @@ public final class LeaseCommands {
   }
 
   /** Gives a lease up. FENCED unless it is held with that token. */
-  public record ReleaseLease(LeaseRef lease) implements Command {
+  public record ReleaseLease(LeaseRef lease) implements ClientWrite {
     @Override
     public Decision decide(View view, Stamp stamp) {
       return LeaseEnd.decide(view, lease);
+    }
+
+    @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.lease(Access.WRITE, lease.name(), "lease");
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.NONE;
+    }
+
+    @Override
+    public long fingerprint() {
+      return lease.addTo(Fingerprint.of(106)).value();
     }
 
     @Override
@@ -156,7 +188,7 @@ public final class LeaseCommands {
    *
    * @param to must differ from the present holder
    */
-  public record HandOverLease(LeaseRef lease, String to) implements Command {
+  public record HandOverLease(LeaseRef lease, String to) implements ClientWrite {
     @Override
     public Decision decide(View view, Stamp stamp) {
       return toRefusal(LeaseRecord.holderViolation(to))
@@ -224,6 +256,21 @@ public final class LeaseCommands {
     }
 
     @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.lease(Access.WRITE, lease.name(), "lease");
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.NONE;
+    }
+
+    @Override
+    public long fingerprint() {
+      return lease.addTo(Fingerprint.of(107)).add(to).value();
+    }
+
+    @Override
     public long weight() {
       return Weight.LEASE_END;
     }
@@ -244,7 +291,7 @@ public final class LeaseCommands {
    *
    * @param term in which the command was proposed
    */
-  public record ExpireLease(long term, LeaseRef lease) implements Command {
+  public record ExpireLease(long term, LeaseRef lease) implements InternalCommand {
     @Override
     public Decision decide(View view, Stamp stamp) {
       return OwnTerm.refusal(view, stamp, term, lease)
@@ -272,7 +319,7 @@ public final class LeaseCommands {
    * @param remainingMillis empty to clear the record
    */
   public record CheckpointLease(long term, LeaseRef lease, OptionalLong remainingMillis)
-      implements Command {
+      implements InternalCommand {
     @Override
     public Decision decide(View view, Stamp stamp) {
       Optional<Refusal> refusal = OwnTerm.refusal(view, stamp, term, lease);

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
+import dev.stele.server.core.command.Footprint.PutStep;
+import dev.stele.server.core.command.Footprint.Step;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnd;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
@@ -13,6 +16,7 @@ import dev.stele.server.core.kind.MemberCodec;
 import dev.stele.server.core.kind.MemberRecord;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
@@ -21,6 +25,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.view.Members;
 import dev.stele.server.core.view.View;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -53,7 +58,7 @@ public final class MemberCommands {
    */
   public record RegisterMember(
       String name, MemberRecord member, long ttlMillis, List<Endpoint> endpoints)
-      implements Command {
+      implements ClientWrite {
     private static final String INCARNATION = "member.incarnation";
 
     public RegisterMember {
@@ -219,6 +224,33 @@ public final class MemberCommands {
     }
 
     @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.member(KindNames.MEMBER + "/" + name, "name");
+      for (int i = 0; i < endpoints.size(); i++) {
+        rights.key(Access.WRITE, endpoints.get(i).key(), "endpoints[" + i + "]");
+      }
+    }
+
+    @Override
+    public Footprint footprint() {
+      List<Step> steps = new ArrayList<>(1 + endpoints.size());
+      steps.add(new PutStep(Members.key(name), MemberCodec.encode(member), "member."));
+      for (int i = 0; i < endpoints.size(); i++) {
+        Endpoint endpoint = endpoints.get(i);
+        steps.add(new PutStep(endpoint.key(), endpoint.body(), "endpoints[" + i + "]."));
+      }
+      return Footprint.of(steps, true).acquiring(KindNames.MEMBER + "/" + name);
+    }
+
+    @Override
+    public long fingerprint() {
+      Fingerprint print = Fingerprint.of(108).add(name).add(MemberCodec.encode(member));
+      print.add(ttlMillis).add(endpoints.size());
+      endpoints.forEach(endpoint -> print.add(endpoint.key().bytes()).add(endpoint.body()));
+      return print.value();
+    }
+
+    @Override
     public long weight() {
       return Weight.LEASE_END;
     }
@@ -253,7 +285,7 @@ public final class MemberCommands {
       Optional<MemberRecord.Health> health,
       Optional<SortedMap<String, Long>> capacity,
       Optional<SortedMap<String, String>> labels)
-      implements Command {
+      implements ClientWrite {
     private static final String LEASE = "lease";
 
     public UpdateMember {
@@ -302,6 +334,27 @@ public final class MemberCommands {
     }
 
     @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.member(lease.name(), "lease");
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.NONE;
+    }
+
+    @Override
+    public long fingerprint() {
+      Fingerprint print = lease.addTo(Fingerprint.of(109));
+      print.add(health.map(MemberRecord.Health::number).orElse(-1));
+      print.add(capacity.isPresent());
+      capacity.ifPresent(map -> map.forEach((k, v) -> print.add(k).add(v)));
+      print.add(labels.isPresent());
+      labels.ifPresent(map -> map.forEach((k, v) -> print.add(k).add(v)));
+      return print.value();
+    }
+
+    @Override
     public long weight() {
       return Weight.REWRITE;
     }
@@ -331,7 +384,7 @@ public final class MemberCommands {
    *
    * @param lease from the member's registration
    */
-  public record DeregisterMember(LeaseRef lease) implements Command {
+  public record DeregisterMember(LeaseRef lease) implements ClientWrite {
     @Override
     public Decision decide(View view, Stamp stamp) {
       Optional<Refusal> fenced = LeaseGuards.refusal(view, lease, "lease");
@@ -349,6 +402,21 @@ public final class MemberCommands {
       LeaseEnd.followAll(changeSet, lease.name(), key -> false);
       changeSet.setLeaseState(lease.name(), LeaseState.NONE);
       return changeSet.done(new LeaseEnded(changeSet.revisionAfter()));
+    }
+
+    @Override
+    public void requirePermissions(CommandRights rights) {
+      rights.member(lease.name(), "lease");
+    }
+
+    @Override
+    public Footprint footprint() {
+      return Footprint.NONE;
+    }
+
+    @Override
+    public long fingerprint() {
+      return lease.addTo(Fingerprint.of(110)).value();
     }
 
     @Override

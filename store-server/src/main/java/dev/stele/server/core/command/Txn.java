@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.command.FactCommands.DeleteReach;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
+import dev.stele.server.core.command.Footprint.DeleteStep;
+import dev.stele.server.core.command.Footprint.PutStep;
+import dev.stele.server.core.command.Footprint.ReadStep;
+import dev.stele.server.core.command.Footprint.Step;
 import dev.stele.server.core.command.Txn.Operation.Answer;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.FeatureLevels;
+import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.LeaseRef;
@@ -29,7 +35,7 @@ public record Txn(
     List<Txn.Operation> then,
     List<Txn.Operation> orElse,
     List<LeaseRef> guards)
-    implements Command {
+    implements ClientWrite {
   public Txn {
     compares = List.copyOf(compares);
     then = List.copyOf(then);
@@ -69,6 +75,136 @@ public record Txn(
 
   private static long sizeBytes(Optional<Fact> fact) {
     return fact.isPresent() ? fact.get().sizeBytes() : 0;
+  }
+
+  @Override
+  public void requirePermissions(CommandRights rights) {
+    // Both branches count: which one runs would reveal what the caller may not read.
+    rights.guards(guards);
+    for (int i = 0; i < compares.size(); i++) {
+      rights.key(Access.READ, compares.get(i).key(), "compares[" + i + "].key");
+    }
+    requirePermissions(rights, then, "then");
+    requirePermissions(rights, orElse, "else");
+  }
+
+  private static void requirePermissions(
+      CommandRights rights, List<Operation> operations, String branch) {
+    for (int i = 0; i < operations.size(); i++) {
+      Operation operation = operations.get(i);
+      String field = branch + "[" + i + "].";
+      if (operation instanceof Operation.PutFact put) {
+        rights.key(Access.WRITE, put.key(), field + "put.key");
+        put.lease()
+            .ifPresent(lease -> rights.lease(Access.WRITE, lease.name(), field + "put.lease"));
+      } else if (operation instanceof Operation.DeleteFacts delete) {
+        rights.range(Access.WRITE, delete.range(), field + "delete");
+      } else if (operation instanceof Operation.GetFact get) {
+        rights.key(Access.READ, get.key(), field + "get");
+      } else {
+        rights.range(Access.READ, ((Operation.ListFacts) operation).range(), field + "list");
+      }
+    }
+  }
+
+  @Override
+  public Footprint footprint() {
+    List<Step> reads = new ArrayList<>(compares.size());
+    for (int i = 0; i < compares.size(); i++) {
+      reads.add(new ReadStep(compares.get(i).key().kind(), "compares[" + i + "].key"));
+    }
+    List<Step> thenSteps = steps(then, "then");
+    List<Step> elseSteps = steps(orElse, "else");
+    // It is not known yet which branch will run.
+    return new Footprint(
+        reads, thenSteps, elseSteps, addsData(thenSteps) || addsData(elseSteps), Optional.empty());
+  }
+
+  private static List<Step> steps(List<Operation> branch, String name) {
+    List<Step> steps = new ArrayList<>(branch.size());
+    for (int i = 0; i < branch.size(); i++) {
+      Operation operation = branch.get(i);
+      String field = name + "[" + i + "].";
+      if (operation instanceof Operation.PutFact put) {
+        steps.add(new PutStep(put.key(), put.body(), field + "put."));
+      } else if (operation instanceof Operation.DeleteFacts delete) {
+        steps.add(new DeleteStep(delete.range(), field + "delete.target"));
+      } else if (operation instanceof Operation.GetFact get) {
+        steps.add(new ReadStep(get.key().kind(), field + "get.key"));
+      }
+    }
+    return steps;
+  }
+
+  private static boolean addsData(List<Step> steps) {
+    return steps.stream().anyMatch(step -> step instanceof PutStep put && put.addsData());
+  }
+
+  @Override
+  public long fingerprint() {
+    Fingerprint print = Fingerprint.of(103).add(compares.size());
+    compares.forEach(compare -> addCompare(print, compare));
+    print.add(then.size());
+    then.forEach(operation -> addOperation(print, operation));
+    print.add(orElse.size());
+    orElse.forEach(operation -> addOperation(print, operation));
+    return FactCommands.addLeases(print, guards).value();
+  }
+
+  private static void addCompare(Fingerprint print, Compare compare) {
+    print.add(compare.key().bytes());
+    print.add(
+        switch (compare.relation()) {
+          case EQUAL -> 0;
+          case NOT_EQUAL -> 1;
+          case GREATER -> 2;
+          case LESS -> 3;
+        });
+    Compare.Target target = compare.target();
+    if (target instanceof Compare.Exists exists) {
+      print.add(1).add(exists.exists());
+    } else if (target instanceof Compare.CreateRevision create) {
+      print.add(2).add(create.revision());
+    } else if (target instanceof Compare.ModRevision mod) {
+      print.add(3).add(mod.revision());
+    } else if (target instanceof Compare.Version version) {
+      print.add(4).add(version.version());
+    } else if (target instanceof Compare.Body body) {
+      print.add(5).add(body.body());
+    } else {
+      print.add(6).add(((Compare.LeaseToken) target).token());
+    }
+  }
+
+  private static void addOperation(Fingerprint print, Operation operation) {
+    if (operation instanceof Operation.PutFact put) {
+      print.add(1).add(put.key().bytes()).add(put.body());
+      FactCommands.addLease(print, put.lease());
+    } else if (operation instanceof Operation.DeleteFacts delete) {
+      FactCommands.addRange(print.add(2), delete.range());
+    } else if (operation instanceof Operation.GetFact get) {
+      print.add(3).add(get.key().bytes());
+    } else {
+      Operation.ListFacts list = (Operation.ListFacts) operation;
+      FactCommands.addRange(print.add(4), list.range());
+      print.add(list.limit()).add(list.keysOnly());
+    }
+  }
+
+  @Override
+  public List<String> auditedChanges(Result result) {
+    Ran ran = (Ran) result;
+    List<Operation> branch = ran.succeeded() ? then : orElse;
+    List<String> changes = new ArrayList<>(0);
+    for (int i = 0; i < branch.size(); i++) {
+      if (branch.get(i) instanceof Operation.PutFact put) {
+        changes.addAll(FactCommands.auditedPut(put.key()));
+      } else if (branch.get(i) instanceof Operation.DeleteFacts delete) {
+        long count = ((Operation.DeleteDone) ran.answers().get(i)).count();
+        changes.addAll(FactCommands.auditedDelete(delete.range(), count));
+      }
+    }
+    return changes;
   }
 
   @Override

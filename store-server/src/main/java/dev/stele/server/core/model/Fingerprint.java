@@ -38,6 +38,10 @@ public final class Fingerprint {
     return this;
   }
 
+  public Fingerprint add(Bytes bytes) {
+    return add(bytes.unsafeArray());
+  }
+
   /** Adds the UTF-8 bytes of {@code value}. */
   public Fingerprint add(String value) {
     return add(value.getBytes(StandardCharsets.UTF_8));

@@ -16,7 +16,7 @@ public record LeaseRef(String name, long token) {
   }
 
   /** Adds the name and the token to a fingerprint. */
-  public void addTo(Fingerprint print) {
-    print.add(name).add(token);
+  public Fingerprint addTo(Fingerprint print) {
+    return print.add(name).add(token);
   }
 }

@@ -3,6 +3,7 @@ package dev.stele.server.wire.parse;
 
 import com.google.protobuf.ByteString;
 import dev.stele.proto.v1.RequestHeader;
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.kind.SessionId;
@@ -17,7 +18,7 @@ public final class SessionParser {
   private SessionParser() {}
 
   /** Makes {@code write} idempotent if the request has a session. */
-  public static Command once(RequestHeader header, Command write) {
+  public static Command once(RequestHeader header, ClientWrite write) {
     return tag(header).<Command>map(tag -> new IdempotentWrite(tag, write)).orElse(write);
   }
 

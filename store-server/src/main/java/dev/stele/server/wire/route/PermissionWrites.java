@@ -6,12 +6,8 @@ import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.auth.Typos;
-import dev.stele.server.core.command.Command;
-import dev.stele.server.core.command.FactCommands.Put;
-import dev.stele.server.core.command.IdempotentWrite;
+import dev.stele.server.core.command.Footprint;
 import dev.stele.server.core.command.Refusal;
-import dev.stele.server.core.command.Txn;
-import dev.stele.server.core.command.Txn.Operation;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
@@ -37,23 +33,11 @@ final class PermissionWrites {
     this.author = author;
   }
 
-  /** Why {@code command} must not be proposed. Empty if it may be. */
-  Optional<Refusal> refusal(Command command) {
-    if (command instanceof IdempotentWrite once) {
-      return refusal(once.write());
-    }
-    if (command instanceof Put put) {
-      return isPermission(put.key()) ? refusal(put.key(), put.body(), "") : Optional.empty();
-    }
-    return command instanceof Txn txn
-        ? refusal(txn.then(), "then").or(() -> refusal(txn.orElse(), "else"))
-        : Optional.empty();
-  }
-
-  private Optional<Refusal> refusal(List<Operation> operations, String branch) {
-    for (int i = 0; i < operations.size(); i++) {
-      if (operations.get(i) instanceof Operation.PutFact put && isPermission(put.key())) {
-        Optional<Refusal> refusal = refusal(put.key(), put.body(), branch + "[" + i + "].put.");
+  /** Why a command with {@code footprint} must not be proposed. Empty if it may be. */
+  Optional<Refusal> refusal(Footprint footprint) {
+    for (Footprint.Step step : footprint.all()) {
+      if (step instanceof Footprint.PutStep put && isPermission(put.key())) {
+        Optional<Refusal> refusal = refusal(put.key(), put.body(), put.field());
         if (refusal.isPresent()) {
           return refusal;
         }

@@ -4,11 +4,11 @@ package dev.stele.server.wire.route;
 import com.google.protobuf.Message;
 import dev.stele.server.admission.CallerQuotas;
 import dev.stele.server.admission.WriteAdmission;
-import dev.stele.server.admission.WriteAdmission.PendingWrite;
 import dev.stele.server.admission.WriteAdmission.Verdict;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.Footprint;
 import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Result;
@@ -182,10 +182,13 @@ public final class WriteRouter {
      * which moves the bytes of many connections.
      */
     private void check(Consumer<Verdict> next) {
-      PendingWrite pending = admission.examine(command);
+      Footprint footprint = command.footprint();
       Runnable check =
-          () -> next.accept(refusedToCaller().orElseGet(() -> pending.verdict(mayGoOn())));
-      switch (pending.effort()) {
+          () ->
+              next.accept(
+                  refusedToCaller(footprint)
+                      .orElseGet(() -> admission.admit(footprint, mayGoOn())));
+      switch (admission.effort(footprint)) {
         case LITTLE -> check.run();
         case SOME -> onReader(check);
         case MUCH -> on(checker, check, "too many writes wait for their bodies to be checked");
@@ -193,9 +196,9 @@ public final class WriteRouter {
     }
 
     /** Why the caller may not do this. The log has the last word; this keeps refusals out of it. */
-    private Optional<Verdict> refusedToCaller() {
+    private Optional<Verdict> refusedToCaller(Footprint footprint) {
       Principal caller = call.caller().principal();
-      Optional<Refusal> mistyped = new PermissionWrites(context.store(), caller).refusal(command);
+      Optional<Refusal> mistyped = new PermissionWrites(context.store(), caller).refusal(footprint);
       if (mistyped.isPresent() || context.store().meta().authRevision() == 0) {
         return mistyped.map(Verdict.Refused::new);
       }
@@ -205,7 +208,7 @@ public final class WriteRouter {
           return forbidden.map(Verdict.Refused::new);
         }
         charged = true;
-        return quotas.take(caller, snapshot.rights(caller), command).map(over -> over);
+        return quotas.take(caller, snapshot.rights(caller), footprint).map(over -> over);
       }
     }
 

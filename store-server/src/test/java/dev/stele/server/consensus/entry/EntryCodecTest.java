@@ -7,8 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
 import dev.stele.proto.log.v1.Entry;
+import dev.stele.server.core.CommandTypes;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.Txn;
@@ -137,11 +139,36 @@ final class EntryCodecTest {
 
   @Test
   void eachKindOfCommandHasAGeneratorAndGoldenBytes() {
-    assertThat(EveryCommand.generators().keySet()).isEqualTo(permitted(Command.class));
+    assertThat(EveryCommand.generators().keySet()).hasSameElementsAs(CommandTypes.all());
     assertThat(EveryCommand.targets().keySet()).isEqualTo(permitted(Compare.Target.class));
     assertThat(EveryCommand.operations().keySet()).isEqualTo(permitted(Operation.class));
     assertThat(EveryCommand.expects().keySet()).isEqualTo(permitted(Expect.class));
-    assertThat(GOLDEN.keySet()).isEqualTo(permitted(Command.class));
+    assertThat(GOLDEN.keySet()).hasSameElementsAs(CommandTypes.all());
+  }
+
+  /** Sessions store them, so a retry must keep its fingerprint across an upgrade. */
+  @Test
+  void fingerprintsNeverChange() {
+    Map<ClientWrite, Long> golden =
+        Map.ofEntries(
+            Map.entry(EveryCommand.put(), 6743136343644404353L),
+            Map.entry(EveryCommand.update(), -6112240776516133587L),
+            Map.entry(EveryCommand.next(), 6422556402846923996L),
+            Map.entry(EveryCommand.register(), 9042033877037950452L),
+            Map.entry(EveryCommand.delete(), 6526520739321523909L),
+            Map.entry(EveryCommand.release(), -1628109788445223639L),
+            Map.entry(EveryCommand.compact(), -1821397966638924100L),
+            Map.entry(EveryCommand.acquire(), -7872272276890725745L),
+            Map.entry(EveryCommand.handOver(), 564928936449030631L),
+            Map.entry(EveryCommand.deregister(), 260900849209471229L),
+            Map.entry(EveryCommand.takeOver(), 3066065859515542251L),
+            Map.entry(EveryCommand.drain(), -3499714493213502913L),
+            Map.entry(EveryCommand.releaseClaim(), 3156372832937871128L),
+            Map.entry(EveryCommand.txn(), 2652464307364115151L));
+    golden.forEach(
+        (write, expected) -> assertThat(write.fingerprint()).as("%s", write).isEqualTo(expected));
+    assertThat(golden.keySet().stream().<Class<?>>map(Object::getClass))
+        .hasSameElementsAs(permitted(ClientWrite.class));
   }
 
   @Test
@@ -232,7 +259,7 @@ final class EntryCodecTest {
   @Test
   void anEarlierReleaseSeesThatAnEntryWithCallersIsNewer() {
     byte[] encoded = EntryCodec.encode(STAMP, List.of(EveryCommand.sentByAlice()));
-    assertThatThrownBy(() -> EntryCodec.byMessages(encoded, 0, encoded.length))
+    assertThatThrownBy(() -> EntryCodec.decodeBare(encoded, 0, encoded.length))
         .isInstanceOf(NewerEntryException.class);
   }
 

@@ -8,6 +8,7 @@ import dev.stele.server.core.command.ClaimCommands.EndDrain;
 import dev.stele.server.core.command.ClaimCommands.NextClaim;
 import dev.stele.server.core.command.ClaimCommands.ReleaseClaim;
 import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
+import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
@@ -109,7 +110,8 @@ final class EveryCommand {
             claimReleases().map(c -> c));
     Arbitrary<SessionTag> tags =
         Combinators.combine(ids(), numbers(), numbers(), numbers()).as(SessionTag::new);
-    return Combinators.combine(tags, writes).as(IdempotentWrite::new);
+    return Combinators.combine(tags, writes)
+        .as((tag, write) -> new IdempotentWrite(tag, (ClientWrite) write));
   }
 
   private static Arbitrary<CallerCommand> sent() {

@@ -316,7 +316,7 @@ final class ProposerTest {
   @Test
   void aCommandThatJustFitsIsSentAndALargerOneIsRefused() {
     int room = Limits.ENTRY_MAX_BYTES - EntryCodec.overheadBytes();
-    int around = EntryCodec.encodedBytes(large(0));
+    int around = EntryCodec.encodedBytes(large(room)) - room;
     send(large(room - around));
     work();
     assertThat(submitted).hasSize(1);

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.core.command;
+
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.core.model.KindNames;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * What admission needs to know about a command. No replicated rule depends on it.
+ *
+ * @param always accesses that kind policies apply to, in request order
+ * @param then further accesses if the compares hold
+ * @param orElse further accesses if they do not
+ * @param addsData whether the command is rejected while disk space is low. Deletes, and small
+ *     writes that a running cluster depends on, do not count as adding data
+ * @param acquiredLease the lease that counts against the caller's quota
+ */
+public record Footprint(
+    List<Step> always,
+    List<Step> then,
+    List<Step> orElse,
+    boolean addsData,
+    Optional<String> acquiredLease) {
+  /** No kind policy applies, and the command is allowed while disk space is low. */
+  static final Footprint NONE = of(List.of(), false);
+
+  /** No kind policy applies, but the command may create a fact. */
+  static final Footprint ADDS_DATA = of(List.of(), true);
+
+  static Footprint of(List<Step> steps, boolean addsData) {
+    return new Footprint(steps, List.of(), List.of(), addsData, Optional.empty());
+  }
+
+  Footprint acquiring(String lease) {
+    return new Footprint(always, then, orElse, addsData, Optional.of(lease));
+  }
+
+  /** The accesses of both branches too. */
+  public List<Step> all() {
+    return then.isEmpty() && orElse.isEmpty()
+        ? always
+        : Stream.of(always, then, orElse).flatMap(List::stream).toList();
+  }
+
+  /** One access to a kind. */
+  public sealed interface Step {
+    String kind();
+
+    /** Where the request names it. For a put, the prefix of its fields: {@code then[0].put.} */
+    String field();
+  }
+
+  public record PutStep(Key key, Bytes body, String field) implements Step {
+    @Override
+    public String kind() {
+      return key.kind();
+    }
+
+    /** An operator may need a policy or a permission to stop the client that fills the disk. */
+    boolean addsData() {
+      return !kind().equals(KindNames.KIND) && !kind().equals(KindNames.AUTH);
+    }
+  }
+
+  /** The kind is empty if the range starts outside any kind. The rule rejects such a delete. */
+  public record DeleteStep(String kind, String field) implements Step {
+    DeleteStep(KeyRange range, String field) {
+      this(range.from().indexOf((byte) '/') > 0 ? Key.trusted(range.from()).kind() : "", field);
+    }
+  }
+
+  public record ReadStep(String kind, String field) implements Step {}
+}
