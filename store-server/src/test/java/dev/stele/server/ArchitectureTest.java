@@ -19,12 +19,18 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
+import dev.stele.server.admission.CallerQuotas;
+import dev.stele.server.admission.DiskSpaceGuard;
+import dev.stele.server.admission.MemberReports;
+import dev.stele.server.admission.WriteAdmission;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.IdempotentWrite;
+import dev.stele.server.request.RequestLayer;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -32,6 +38,7 @@ import java.util.TreeSet;
 import java.util.WeakHashMap;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 
 /** The directions that never break. A package that does not exist yet breaks none of them. */
 @AnalyzeClasses(packages = "dev.stele.server", importOptions = DoNotIncludeTests.class)
@@ -46,6 +53,7 @@ final class ArchitectureTest {
   private static final String INTEGRITY = "dev.stele.server.integrity..";
   private static final String WATCH = "dev.stele.server.watch..";
   private static final String ADMISSION = "dev.stele.server.admission..";
+  private static final String REQUEST = "dev.stele.server.request..";
   private static final String WIRE = "dev.stele.server.wire..";
   private static final String BOOT = "dev.stele.server.boot..";
   private static final String TESTING = "dev.stele.server.testing..";
@@ -115,30 +123,59 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule commonUsesPorts =
-      nothingIn(COMMON, STORAGE, CONSENSUS, LEASE, MAINTENANCE, INTEGRITY, WATCH, ADMISSION, WIRE);
+      nothingIn(
+          COMMON,
+          STORAGE,
+          CONSENSUS,
+          LEASE,
+          MAINTENANCE,
+          INTEGRITY,
+          WATCH,
+          ADMISSION,
+          REQUEST,
+          WIRE);
 
   @ArchTest
   static final ArchRule storageServesPortsAndKnowsNoNeighbour =
-      nothingIn(STORAGE, CONSENSUS, LEASE, MAINTENANCE, INTEGRITY, WATCH, ADMISSION, WIRE);
+      nothingIn(STORAGE, CONSENSUS, LEASE, MAINTENANCE, INTEGRITY, WATCH, ADMISSION, REQUEST, WIRE);
 
   @ArchTest
   static final ArchRule consensusServesPortsAndKnowsNoNeighbour =
-      nothingIn(CONSENSUS, STORAGE, LEASE, MAINTENANCE, INTEGRITY, WATCH, ADMISSION, WIRE);
+      nothingIn(CONSENSUS, STORAGE, LEASE, MAINTENANCE, INTEGRITY, WATCH, ADMISSION, REQUEST, WIRE);
 
-  @ArchTest static final ArchRule leaseUsesPorts = nothingIn(LEASE, STORAGE, CONSENSUS, WIRE);
+  @ArchTest
+  static final ArchRule leaseUsesPorts = nothingIn(LEASE, STORAGE, CONSENSUS, REQUEST, WIRE);
 
   @ArchTest
   static final ArchRule maintenanceUsesPorts =
-      nothingIn(MAINTENANCE, STORAGE, CONSENSUS, LEASE, WATCH, ADMISSION, WIRE);
+      nothingIn(MAINTENANCE, STORAGE, CONSENSUS, LEASE, WATCH, ADMISSION, REQUEST, WIRE);
 
   @ArchTest
   static final ArchRule integrityUsesPorts =
-      nothingIn(INTEGRITY, STORAGE, CONSENSUS, LEASE, MAINTENANCE, WATCH, ADMISSION, WIRE);
-
-  @ArchTest static final ArchRule watchUsesPorts = nothingIn(WATCH, STORAGE, CONSENSUS, WIRE);
+      nothingIn(INTEGRITY, STORAGE, CONSENSUS, LEASE, MAINTENANCE, WATCH, ADMISSION, REQUEST, WIRE);
 
   @ArchTest
-  static final ArchRule admissionUsesPorts = nothingIn(ADMISSION, STORAGE, CONSENSUS, WIRE);
+  static final ArchRule watchUsesPorts = nothingIn(WATCH, STORAGE, CONSENSUS, REQUEST, WIRE);
+
+  @ArchTest
+  static final ArchRule admissionUsesPorts =
+      nothingIn(ADMISSION, STORAGE, CONSENSUS, REQUEST, WIRE);
+
+  /** With the rules for gRPC and Protobuf below, this keeps the layer free of any protocol. */
+  @ArchTest
+  static final ArchRule requestKnowsNoListener = nothingIn(REQUEST, STORAGE, CONSENSUS, WIRE);
+
+  @ArchTest
+  static final ArchRule onlyBootBuildsTheRequestLayer = onlyBuiltIn(BOOT, RequestLayer.class);
+
+  @ArchTest
+  static final ArchRule listenersShareAdmissionAndQuotas =
+      onlyBuiltIn(
+          REQUEST,
+          WriteAdmission.class,
+          CallerQuotas.class,
+          DiskSpaceGuard.class,
+          MemberReports.class);
 
   @ArchTest static final ArchRule wireUsesPorts = nothingIn(WIRE, STORAGE, CONSENSUS);
 
@@ -223,6 +260,17 @@ final class ArchitectureTest {
         .dependOnClassesThat()
         .resideInAPackage(guarded)
         .allowEmptyShould(true);
+  }
+
+  private static ArchRule onlyBuiltIn(String home, Class<?>... types) {
+    return noClasses()
+        .that()
+        .resideOutsideOfPackage(home)
+        .should()
+        .callConstructorWhere(
+            describe(
+                "builds " + List.of(types),
+                call -> Stream.of(types).anyMatch(call.getTargetOwner()::isEquivalentTo)));
   }
 
   private static boolean isHashOrdered(JavaClass type) {

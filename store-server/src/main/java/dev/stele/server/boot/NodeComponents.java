@@ -6,6 +6,7 @@ import dev.stele.server.integrity.IntegrityMonitor;
 import dev.stele.server.lease.LeaseManager;
 import dev.stele.server.maintenance.LeaderTasks;
 import dev.stele.server.port.ReadIndex;
+import dev.stele.server.request.RequestLayer;
 import dev.stele.server.storage.RocksStateStore;
 import dev.stele.server.watch.WatchManager;
 import dev.stele.server.wire.ApiServer;
@@ -23,6 +24,7 @@ record NodeComponents(
     LeaseManager leases,
     LeaderTasks leaderTasks,
     WatchManager watches,
+    RequestLayer requests,
     ApiServer api,
     HttpListener http,
     IntegrityMonitor integrity,
@@ -61,6 +63,7 @@ record NodeComponents(
             // Watch streams never end by themselves, so the listener could not wait for them.
             .then(watches::stop)
             .then(closeApi)
+            .then(requests::close)
             .then(watches::close)
             .then(leaderTasks::close)
             .then(leases::close)
@@ -81,6 +84,7 @@ record NodeComponents(
             .then(certificates::close)
             .then(watches::close)
             .then(api::kill)
+            .then(requests::close)
             .then(leaderTasks::close)
             .then(leases::close)
             .then(http::close);

@@ -23,6 +23,9 @@ import dev.stele.server.port.PeerStateHashes;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateGuard;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.request.ServerContext.CheckpointSetup;
 import dev.stele.server.storage.RocksStateStore;
 import dev.stele.server.watch.NamedWatchers;
 import dev.stele.server.watch.WatchFeed;
@@ -31,8 +34,7 @@ import dev.stele.server.watch.WatchSettings;
 import dev.stele.server.watch.WatcherRegistry;
 import dev.stele.server.wire.ApiServer;
 import dev.stele.server.wire.HttpListener;
-import dev.stele.server.wire.route.ServerContext;
-import dev.stele.server.wire.route.ServerContext.CheckpointSetup;
+import dev.stele.server.wire.call.ApiSettings;
 import dev.stele.server.wire.service.WatchEncoder;
 import java.io.IOException;
 import java.net.SocketException;
@@ -127,11 +129,9 @@ final class NodeStarter {
     ServerContext context =
         serverContext(
             storage, consensus, log, reads, watches, named, leases, identity, tls, accesses);
-    ApiServer api =
-        listening(
-            "api.listen",
-            config.api().listen(),
-            () -> ApiServer.start(PartSettings.api(config), context, options.network()));
+    RequestLayer requests = requests(context);
+    opened.first(requests::close);
+    ApiServer api = api(requests);
     opened.first(api::close);
     HttpListener http = http(context, api, metrics);
     opened.first(http::close);
@@ -145,6 +145,7 @@ final class NodeStarter {
         leases,
         leaderTasks,
         watches,
+        requests,
         api,
         http,
         integrity,
@@ -161,6 +162,18 @@ final class NodeStarter {
         storage.alarms(),
         storage.store(),
         faults);
+  }
+
+  private RequestLayer requests(ServerContext context) {
+    ApiSettings settings = PartSettings.api(config);
+    return new RequestLayer(context, settings.readers(), settings.limits().replyBytes());
+  }
+
+  private ApiServer api(RequestLayer requests) throws IOException {
+    return listening(
+        "api.listen",
+        config.api().listen(),
+        () -> ApiServer.start(PartSettings.api(config), requests, options.network()));
   }
 
   private HttpListener http(ServerContext context, ApiServer api, NodeMetrics metrics)

@@ -4,11 +4,12 @@ package dev.stele.server.wire;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.PeerStateHashes;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
 import dev.stele.server.watch.WatcherRegistry;
 import dev.stele.server.wire.Readiness.CorruptionInterceptor;
 import dev.stele.server.wire.call.ApiSettings;
 import dev.stele.server.wire.call.AuthInterceptor;
-import dev.stele.server.wire.call.AuthInterceptor.Roles;
 import dev.stele.server.wire.call.CallLimits;
 import dev.stele.server.wire.call.CallTimes;
 import dev.stele.server.wire.call.ConnectionLimiter;
@@ -17,8 +18,8 @@ import dev.stele.server.wire.call.LimitInterceptor;
 import dev.stele.server.wire.call.MetricsInterceptor;
 import dev.stele.server.wire.call.NetworkInterceptor;
 import dev.stele.server.wire.call.Revocations;
+import dev.stele.server.wire.call.Role;
 import dev.stele.server.wire.call.TokenCallers;
-import dev.stele.server.wire.route.ServerContext;
 import dev.stele.server.wire.service.AppliedMetrics;
 import dev.stele.server.wire.service.PeerDisks;
 import io.grpc.Server;
@@ -36,6 +37,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -95,15 +97,16 @@ public final class ApiServer implements AutoCloseable {
   private final Server server;
   private final List<ScheduledFuture<?>> timers = new ArrayList<>();
 
-  private ApiServer(ApiSettings settings, ServerContext context, Network network) {
+  private ApiServer(ApiSettings settings, RequestLayer requests, Network network) {
+    ServerContext context = requests.context();
     this.settings = settings;
     loops = new EventLoops("stele-api", settings.eventLoops());
     readiness = new Readiness(context);
     CallTimes times = new CallTimes(context.meters());
-    services = new GrpcServices(context, settings, loops, times, health, readiness);
+    services = new GrpcServices(requests, settings, loops, times, health, readiness);
     corruption =
         new CorruptionInterceptor(
-            context, services.keepAlives, services.pipelines, services.readers);
+            context, services.keepAlives, services.pipelines, requests.readers());
     connections =
         new ConnectionLimiter(
             context.selfId(),
@@ -115,7 +118,7 @@ public final class ApiServer implements AutoCloseable {
     appliedMetrics =
         new AppliedMetrics(
             context.meters(), context.namedWatchers(), () -> context.store().meta().revision());
-    TokenCallers tokens = context.tokenCallers(connections.cryptography());
+    TokenCallers tokens = TokenCallers.of(context, connections.cryptography());
     Revocations revocations =
         new Revocations(
             context.store(), context.accesses(), tokens, connections, Clock.systemUTC());
@@ -125,7 +128,7 @@ public final class ApiServer implements AutoCloseable {
     every(CALLS_SWEEP_EVERY, this::sweepCalls);
     every(WATCHERS_SWEEP_EVERY, () -> sweepWatchers(context.namedWatchers()));
     every(KEEP_ALIVES_SWEEP_EVERY, services.keepAlives::sweep);
-    timers.add(new PeerDisks(context, services.statuses, services.disks).start(loops.timer()));
+    timers.add(new PeerDisks(context, services.statuses, requests.disks()).start(loops.timer()));
   }
 
   private void every(Duration delay, Runnable task) {
@@ -136,16 +139,12 @@ public final class ApiServer implements AutoCloseable {
   /**
    * Starts to listen.
    *
-   * @throws IOException when the address can't be bound
+   * @param network lets tests cut links and pause nodes
+   * @throws IOException when the address cannot be bound
    */
-  public static ApiServer start(ApiSettings settings, ServerContext context) throws IOException {
-    return start(settings, context, Network.REAL);
-  }
-
-  /** The same over a {@code network} with which tests cut links and pause nodes. */
-  public static ApiServer start(ApiSettings settings, ServerContext context, Network network)
+  public static ApiServer start(ApiSettings settings, RequestLayer requests, Network network)
       throws IOException {
-    ApiServer api = new ApiServer(settings, context, network);
+    ApiServer api = new ApiServer(settings, requests, network);
     // gRPC reports a service as serving until it is told otherwise.
     api.showHealth(ServingStatus.NOT_SERVING);
     try {
@@ -155,7 +154,7 @@ public final class ApiServer implements AutoCloseable {
       throw e;
     }
     log.atInfo()
-        .addKeyValue("node", context.selfId())
+        .addKeyValue("node", requests.context().selfId())
         .addKeyValue("host", settings.host())
         .addKeyValue("port", api.port())
         .log("API listener started");
@@ -170,6 +169,7 @@ public final class ApiServer implements AutoCloseable {
       Revocations revocations) {
     NettyServerBuilder builder =
         NettyServerBuilder.forAddress(new InetSocketAddress(settings.host(), settings.port()))
+            .addServices(services.all())
             .bossEventLoopGroup(loops.group())
             .workerEventLoopGroup(loops.group())
             .channelFactory(() -> loops.serverChannel(connections))
@@ -192,6 +192,7 @@ public final class ApiServer implements AutoCloseable {
             .intercept(callLimits)
             .intercept(
                 new AuthInterceptor(
+                    Map.copyOf(services.roles),
                     context.identity(),
                     context.membership()::waitsAt,
                     peer -> connected(network, context.selfId(), peer),
@@ -205,28 +206,13 @@ public final class ApiServer implements AutoCloseable {
     if (network != Network.REAL) {
       builder.intercept(new NetworkInterceptor(network, context.selfId()));
     }
-    for (ServerServiceDefinition service : services.all()) {
-      requireRoles(service);
-      builder.addService(service);
-    }
+
     return builder.build();
   }
 
   /** A call needs both directions: one for the request, and one for the answer. */
   private static boolean connected(Network network, String self, String peer) {
     return network.delivers(peer, self) && network.delivers(self, peer);
-  }
-
-  private static void requireRoles(ServerServiceDefinition service) {
-    service
-        .getMethods()
-        .forEach(
-            method -> {
-              String name = method.getMethodDescriptor().getFullMethodName();
-              if (Roles.of(name).isEmpty()) {
-                throw new IllegalStateException("no role is set for " + name);
-              }
-            });
   }
 
   private void sweepCalls() {
@@ -276,6 +262,11 @@ public final class ApiServer implements AutoCloseable {
   /** Every service that is served. */
   List<ServerServiceDefinition> services() {
     return server.getServices();
+  }
+
+  /** What each method requires, by its full name. */
+  Map<String, Role> roles() {
+    return services.roles;
   }
 
   /** Refuses new calls, gives the others some time to end, and stops everything. */

@@ -10,9 +10,10 @@ import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.ServerContext;
 import dev.stele.server.wire.call.EventLoops;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.route.ServerContext;
+import dev.stele.server.wire.call.TokenCallers;
 import dev.stele.tls.TlsContext;
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
@@ -118,7 +119,7 @@ public final class HttpListener implements AutoCloseable {
             routes,
             lane,
             tls,
-            new HttpVisitors(tls, context.tokenCallers(scraper), context.ticker()));
+            new HttpVisitors(tls, TokenCallers.of(context, scraper), context.ticker()));
     ChannelFuture bound =
         new ServerBootstrap()
             .group(loop.group())

@@ -3,7 +3,7 @@ package dev.stele.server.wire;
 
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Ticker;
-import dev.stele.server.wire.call.Failure;
+import dev.stele.server.request.Failure;
 import dev.stele.server.wire.call.TlsAcceptor;
 import dev.stele.server.wire.call.TokenCallers;
 import dev.stele.tls.TlsContext;

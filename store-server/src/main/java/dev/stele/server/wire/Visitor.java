@@ -2,7 +2,7 @@
 package dev.stele.server.wire;
 
 import dev.stele.server.port.Caller;
-import dev.stele.server.wire.call.Failure;
+import dev.stele.server.request.Failure;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.proto.v1.ErrorReason;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.request.Failure;
 import dev.stele.server.wire.call.ErrorTable;
-import dev.stele.server.wire.call.Failure;
 import dev.stele.server.wire.call.StatusMapping;
 import io.grpc.InternalMetadata;
 import io.grpc.Metadata;

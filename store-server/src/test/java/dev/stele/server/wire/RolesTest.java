@@ -6,8 +6,7 @@ import static dev.stele.server.wire.RawCall.peerHeaders;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.port.PeerIdentity;
-import dev.stele.server.wire.call.AuthInterceptor.Role;
-import dev.stele.server.wire.call.AuthInterceptor.Roles;
+import dev.stele.server.wire.call.Role;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerMethodDefinition;
@@ -100,7 +99,8 @@ final class RolesTest {
   @ParameterizedTest
   @MethodSource("served")
   void aMethodHasARoleAndRefusesWhoHasNot(MethodDescriptor<?, ?> method) {
-    Role role = Roles.of(method.getFullMethodName()).orElseThrow();
+    Role role = node.server().roles().get(method.getFullMethodName());
+    assertThat(role).isNotNull();
     for (Metadata stranger : strangers()) {
       refusesUnauthenticated(method, stranger);
     }
@@ -128,7 +128,8 @@ final class RolesTest {
   void onlyThePeersServiceNeedsAPeer() {
     assertThat(
             served()
-                .filter(method -> Roles.of(method.getFullMethodName()).orElseThrow() == Role.PEER)
+                .filter(
+                    method -> node.server().roles().get(method.getFullMethodName()) == Role.PEER)
                 .map(MethodDescriptor::getServiceName)
                 .distinct())
         .containsExactly("stele.peer.v1.Peer");

@@ -21,10 +21,14 @@ import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Network;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.ReadIndex;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.request.ServerContext.CheckpointSetup;
 import dev.stele.server.storage.MapStateStore;
 import dev.stele.server.watch.WatchFeed;
 import dev.stele.server.watch.WatchManager;
@@ -32,8 +36,6 @@ import dev.stele.server.watch.WatchSettings;
 import dev.stele.server.watch.WatcherRegistry;
 import dev.stele.server.wire.call.ApiSettings;
 import dev.stele.server.wire.call.RequestLimits;
-import dev.stele.server.wire.route.ServerContext;
-import dev.stele.server.wire.route.ServerContext.CheckpointSetup;
 import dev.stele.server.wire.service.WatchEncoder;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
@@ -96,6 +98,7 @@ final class TestNode implements AutoCloseable {
   final WatchManager watches;
 
   final ServerContext context;
+  private final RequestLayer requests;
   private final ApiServer server;
   private final ManagedChannel channel;
 
@@ -151,7 +154,8 @@ final class TestNode implements AutoCloseable {
             "1.2.3",
             Limits.FEATURE_LEVEL_MAX,
             (what, cause) -> faults.add(cause));
-    server = ApiServer.start(settings(port, limits), context);
+    requests = new RequestLayer(context, 2, limits.replyBytes());
+    server = ApiServer.start(settings(port, limits), requests, Network.REAL);
     channel = channel(server.port());
   }
 
@@ -262,6 +266,7 @@ final class TestNode implements AutoCloseable {
     channel.shutdownNow();
     watches.stop();
     server.close();
+    requests.close();
     watches.close();
     store.close();
   }

@@ -297,7 +297,7 @@ final class CommandCodec {
             message.getAcknowledgedBelow(),
             message.getStoreTimeMillis());
     if (!(write instanceof ClientWrite retryable)) {
-      throw new CorruptEntryException("a session's tag on what is no write");
+      throw new CorruptEntryException("a session tag on a command that is not a write");
     }
     return new IdempotentWrite(tag, retryable);
   }
@@ -471,7 +471,7 @@ final class CommandCodec {
     try {
       return MemberCodec.decode(bytes(body));
     } catch (MalformedException e) {
-      throw new CorruptEntryException("the member of a registration can't be read", e);
+      throw new CorruptEntryException("the member of a registration cannot be parsed", e);
     }
   }
 

@@ -27,9 +27,6 @@ public record ApiSettings(
   /** Greatest request, in bytes. */
   public static final int REQUEST_MAX_BYTES = 4 << 20;
 
-  /** Reads that wait for the read index or for a reader. */
-  public static final int READS_MAX = 65_536;
-
   public ApiSettings {
     atLeastOne("eventLoops", eventLoops);
     atLeastOne("readers", readers);

@@ -2,14 +2,6 @@
 package dev.stele.server.wire.call;
 
 import dev.stele.proto.peer.v1.PeerGrpc;
-import dev.stele.proto.v1.ClaimsGrpc;
-import dev.stele.proto.v1.ClusterGrpc;
-import dev.stele.proto.v1.FactsGrpc;
-import dev.stele.proto.v1.LeasesGrpc;
-import dev.stele.proto.v1.MaintenanceGrpc;
-import dev.stele.proto.v1.MembersGrpc;
-import dev.stele.proto.v1.PipelineGrpc;
-import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.CallerLimit;
@@ -25,23 +17,21 @@ import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.request.Credential;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.Source;
 import dev.stele.server.wire.call.TokenCallers.Shown;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
-import io.grpc.health.v1.HealthGrpc;
-import io.grpc.reflection.v1.ServerReflectionGrpc;
 import java.net.SocketAddress;
-import java.util.Collections;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -56,6 +46,7 @@ public final class AuthInterceptor implements ServerInterceptor {
   /** Tells a node that it was removed, so that it ends. */
   private static final String BELONGING = PeerGrpc.getBelongingMethod().getFullMethodName();
 
+  private final Map<String, Role> roles;
   private final PeerIdentity identity;
   private final Supplier<Optional<NodeAddress>> waiting;
   private final Predicate<String> hears;
@@ -70,6 +61,7 @@ public final class AuthInterceptor implements ServerInterceptor {
   private final InFlightLimit unconfirmed = new InFlightLimit(UNCONFIRMED_MAX, Long.MAX_VALUE);
 
   /**
+   * @param roles what each method requires, by its full name. Other methods are rejected
    * @param waiting this node's address while it waits to be added to a cluster
    * @param hears whether calls of the node with this id arrive. Tests cut links with it
    * @param store has what callers may do
@@ -78,6 +70,7 @@ public final class AuthInterceptor implements ServerInterceptor {
    * @param tokens recognises clients that have no certificate
    */
   public AuthInterceptor(
+      Map<String, Role> roles,
       PeerIdentity identity,
       Supplier<Optional<NodeAddress>> waiting,
       Predicate<String> hears,
@@ -87,6 +80,7 @@ public final class AuthInterceptor implements ServerInterceptor {
       TokenCallers tokens,
       Revocations revocations,
       Ticker ticker) {
+    this.roles = roles;
     this.tokens = tokens;
     this.revocations = revocations;
     this.ticker = ticker;
@@ -102,7 +96,7 @@ public final class AuthInterceptor implements ServerInterceptor {
   public <Q, R> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
     String method = call.getMethodDescriptor().getFullMethodName();
-    Optional<Role> role = Roles.of(method);
+    Optional<Role> role = Optional.ofNullable(roles.get(method));
     Connection connection = Connection.of(call.getAttributes());
     boolean showsToken =
         !role.equals(Optional.of(Role.ANYBODY))
@@ -227,7 +221,7 @@ public final class AuthInterceptor implements ServerInterceptor {
     Credential credential =
         revocations.credential(admission.connection(), source.caller(), admission.token());
     return Contexts.interceptCall(
-        Context.current().withValue(Source.KEY, source.with(credential)),
+        Context.current().withValue(CallRuntime.SOURCE, source.with(credential)),
         admission.call(),
         admission.headers(),
         admission.next());
@@ -368,113 +362,5 @@ public final class AuthInterceptor implements ServerInterceptor {
     trailers.merge(more);
     call.close(StatusMapping.status(failure), trailers);
     return new ServerCall.Listener<>() {};
-  }
-
-  /** What a caller needs to call a method. */
-  public enum Role {
-    /** Nothing, not even TLS: load balancers ask in this way whether the node lives. */
-    ANYBODY,
-    /** Any role. */
-    KNOWN,
-    /**
-     * Rights to what the request names. The method asks for them: {@link
-     * dev.stele.server.wire.route.CallRights} for reads, and the log for writes.
-     */
-    BY_REQUEST,
-    /** The right to read the cluster. */
-    CLUSTER_READER,
-    /** The right to write the cluster. */
-    CLUSTER_WRITER,
-    /** To be a node of this cluster. */
-    PEER
-  }
-
-  /**
-   * What each method needs. A method that is missing here can't be served, so nobody can add one
-   * without deciding who may call it.
-   */
-  public static final class Roles {
-    private static final List<MethodDescriptor<?, ?>> FOR_ANYBODY =
-        List.of(HealthGrpc.getCheckMethod(), HealthGrpc.getWatchMethod());
-
-    private static final List<MethodDescriptor<?, ?>> FOR_KNOWN =
-        List.of(
-            PipelineGrpc.getExchangeMethod(),
-            ClusterGrpc.getHelloMethod(),
-            ServerReflectionGrpc.getServerReflectionInfoMethod(),
-            io.grpc.reflection.v1alpha.ServerReflectionGrpc.getServerReflectionInfoMethod());
-
-    private static final List<MethodDescriptor<?, ?>> BY_REQUEST =
-        List.of(
-            ClusterGrpc.getWhoAmIMethod(),
-            MaintenanceGrpc.getReportBackupMethod(),
-            FactsGrpc.getPutMethod(),
-            FactsGrpc.getDeleteMethod(),
-            FactsGrpc.getTxnMethod(),
-            FactsGrpc.getGetMethod(),
-            FactsGrpc.getListMethod(),
-            FactsGrpc.getHistoryMethod(),
-            WatchGrpc.getWatchMethod(),
-            WatchGrpc.getAwaitAppliedMethod(),
-            LeasesGrpc.getAcquireMethod(),
-            LeasesGrpc.getReleaseMethod(),
-            LeasesGrpc.getHandOverMethod(),
-            LeasesGrpc.getRenewMethod(),
-            LeasesGrpc.getKeepAliveMethod(),
-            LeasesGrpc.getGetLeaseMethod(),
-            LeasesGrpc.getListLeasesMethod(),
-            MembersGrpc.getRegisterMethod(),
-            MembersGrpc.getReportMethod(),
-            MembersGrpc.getDeregisterMethod(),
-            MembersGrpc.getListMembersMethod(),
-            ClaimsGrpc.getNextMethod(),
-            ClaimsGrpc.getTakeoverMethod(),
-            ClaimsGrpc.getDrainMethod(),
-            ClaimsGrpc.getReleaseMethod());
-
-    private static final List<MethodDescriptor<?, ?>> FOR_CLUSTER_READERS =
-        List.of(ClusterGrpc.getStatusMethod(), ClusterGrpc.getHashMethod());
-
-    private static final List<MethodDescriptor<?, ?>> FOR_CLUSTER_WRITERS =
-        List.of(
-            ClusterGrpc.getAddNodeMethod(),
-            ClusterGrpc.getPromoteNodeMethod(),
-            ClusterGrpc.getRemoveNodeMethod(),
-            ClusterGrpc.getTransferLeadershipMethod(),
-            ClusterGrpc.getRaiseLevelMethod(),
-            MaintenanceGrpc.getCompactMethod());
-
-    private static final List<MethodDescriptor<?, ?>> FOR_PEERS =
-        List.of(
-            PeerGrpc.getConfirmTermMethod(),
-            PeerGrpc.getConfirmedIndexMethod(),
-            PeerGrpc.getNodeMethod(),
-            PeerGrpc.getStateHashMethod(),
-            PeerGrpc.getWatchersMethod(),
-            PeerGrpc.getBelongingMethod(),
-            PeerGrpc.getOpenCheckpointMethod(),
-            PeerGrpc.getReadCheckpointMethod());
-
-    private static final Map<String, Role> BY_METHOD = byMethod();
-
-    private Roles() {}
-
-    /** What a caller of {@code fullMethodName} needs; empty if nothing is set for it. */
-    public static Optional<Role> of(String fullMethodName) {
-      return Optional.ofNullable(BY_METHOD.get(fullMethodName));
-    }
-
-    private static Map<String, Role> byMethod() {
-      Map<String, Role> roles = new TreeMap<>();
-      FOR_ANYBODY.forEach(method -> roles.put(method.getFullMethodName(), Role.ANYBODY));
-      FOR_KNOWN.forEach(method -> roles.put(method.getFullMethodName(), Role.KNOWN));
-      BY_REQUEST.forEach(method -> roles.put(method.getFullMethodName(), Role.BY_REQUEST));
-      FOR_CLUSTER_READERS.forEach(
-          method -> roles.put(method.getFullMethodName(), Role.CLUSTER_READER));
-      FOR_CLUSTER_WRITERS.forEach(
-          method -> roles.put(method.getFullMethodName(), Role.CLUSTER_WRITER));
-      FOR_PEERS.forEach(method -> roles.put(method.getFullMethodName(), Role.PEER));
-      return Collections.unmodifiableMap(roles);
-    }
   }
 }

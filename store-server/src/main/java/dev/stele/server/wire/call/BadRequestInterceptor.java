@@ -2,6 +2,7 @@
 package dev.stele.server.wire.call;
 
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.request.Failure;
 import io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;

@@ -5,6 +5,10 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.StoreFault;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.Source;
+import io.grpc.Context;
 import java.util.concurrent.CompletionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -14,7 +18,11 @@ import org.slf4j.LoggerFactory;
  *
  * @param replies bounds the answers that callers have not taken
  */
-public record CallRuntime(Ticker ticker, FaultPolicy faults, InFlightLimit replies) {
+public record CallRuntime(
+    Ticker ticker, FaultPolicy faults, InFlightLimit replies, PeerClient peers) {
+  /** Set for every call before its handler runs. */
+  public static final Context.Key<Source> SOURCE = Context.key("stele-source");
+
   private static final Logger log = LoggerFactory.getLogger(CallRuntime.class);
 
   /** The failure for an unexpected exception. If the store has failed, the node must stop. */

@@ -4,6 +4,7 @@ package dev.stele.server.wire.call;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.server.request.Source;
 import dev.stele.server.wire.call.ConnectionLimiter.RefusalThrottle;
 import io.grpc.Attributes;
 import io.grpc.netty.shaded.io.netty.channel.Channel;

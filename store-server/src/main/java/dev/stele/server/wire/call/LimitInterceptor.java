@@ -3,6 +3,8 @@ package dev.stele.server.wire.call;
 
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.Source;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -58,7 +60,7 @@ public final class LimitInterceptor implements ServerInterceptor {
   @Override
   public <Q, R> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-    Source source = Source.KEY.get();
+    Source source = CallRuntime.SOURCE.get();
     Connection connection = Connection.of(call.getAttributes());
     CallTracer tracer = CallTracer.KEY.get();
     tracer.setConnection(

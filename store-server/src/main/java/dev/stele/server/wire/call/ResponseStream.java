@@ -2,6 +2,8 @@
 package dev.stele.server.wire.call;
 
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.request.Credential;
+import dev.stele.server.request.Failure;
 import dev.stele.server.wire.call.LimitInterceptor.CallTracer;
 import dev.stele.server.wire.call.MessageBytes.RequestBytes;
 import dev.stele.server.wire.call.MessageBytes.ResponseBytes;

@@ -6,6 +6,8 @@ import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.request.Credential;
+import dev.stele.server.request.Failure;
 import dev.stele.server.wire.call.TokenCallers.Ignored;
 import dev.stele.server.wire.call.TokenCallers.Known;
 import dev.stele.server.wire.call.TokenCallers.Refused;

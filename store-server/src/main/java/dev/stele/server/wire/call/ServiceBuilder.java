@@ -13,23 +13,29 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /** Builds a gRPC service from the handlers of its methods. */
 public final class ServiceBuilder {
   private final ServiceDescriptor service;
   private final CallRuntime runtime;
+  private final Map<String, Role> roles;
   private final List<ServerMethodDefinition<RequestBytes, ResponseBytes>> methods =
       new ArrayList<>();
 
-  public ServiceBuilder(ServiceDescriptor service, CallRuntime runtime) {
+  /**
+   * @param roles receives the role of each method
+   */
+  public ServiceBuilder(ServiceDescriptor service, CallRuntime runtime, Map<String, Role> roles) {
+    this.roles = roles;
     this.service = service;
     this.runtime = runtime;
   }
 
   /** Has {@code handler} serve the unary {@code method}. */
   public <Q extends Message, R extends Message> ServiceBuilder add(
-      MethodDescriptor<Q, R> method, Access effect, Handler<Q, R> handler) {
-    Q prototype = prototype(method);
+      MethodDescriptor<Q, R> method, Role role, Access effect, Handler<Q, R> handler) {
+    roles.put(method.getFullMethodName(), role);
     methods.add(
         ServerMethodDefinition.create(
             method.toBuilder(RequestBytes.MARSHALLER, ResponseBytes.MARSHALLER)
@@ -37,13 +43,14 @@ public final class ServiceBuilder {
                 // INTERNAL.
                 .setType(MethodDescriptor.MethodType.CLIENT_STREAMING)
                 .build(),
-            new UnaryCall<>(prototype, effect, handler, runtime)));
+            new UnaryCall<>(method, prototype(method), effect, handler, runtime)));
     return this;
   }
 
   /** Has {@code handler} serve the bidirectional streaming {@code method}. */
   public <Q extends Message, R extends Message> ServiceBuilder addStream(
-      MethodDescriptor<Q, R> method, StreamMethod<Q> handler) {
+      MethodDescriptor<Q, R> method, Role role, StreamMethod<Q> handler) {
+    roles.put(method.getFullMethodName(), role);
     methods.add(
         ServerMethodDefinition.create(
             method.toBuilder(RequestBytes.MARSHALLER, ResponseBytes.MARSHALLER).build(),

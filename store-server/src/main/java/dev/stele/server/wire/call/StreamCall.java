@@ -3,6 +3,9 @@ package dev.stele.server.wire.call;
 
 import com.google.protobuf.Message;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.request.Credential;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.RefusedException;
 import dev.stele.server.wire.call.LimitInterceptor.CallTracer;
 import dev.stele.server.wire.call.MessageBytes.Parsing;
 import dev.stele.server.wire.call.MessageBytes.RequestBytes;
@@ -40,7 +43,7 @@ public final class StreamCall<Q extends Message>
   public ServerCall.Listener<RequestBytes> startCall(
       ServerCall<RequestBytes, ResponseBytes> call, Metadata headers) {
     CallTracer tracer = CallTracer.KEY.get();
-    Credential credential = Source.KEY.get().credential();
+    Credential credential = CallRuntime.SOURCE.get().credential();
     ResponseStream responses = new ResponseStream(call, tracer);
     Listener listener = new Listener(method.open(responses), responses, tracer, credential);
     listener.follow();

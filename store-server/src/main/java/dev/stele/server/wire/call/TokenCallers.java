@@ -8,9 +8,13 @@ import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.wire.call.JwtVerifier.Bad;
-import dev.stele.server.wire.call.JwtVerifier.Good;
-import dev.stele.server.wire.call.JwtVerifier.Verdict;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.JwtVerifier;
+import dev.stele.server.request.JwtVerifier.Bad;
+import dev.stele.server.request.JwtVerifier.Good;
+import dev.stele.server.request.JwtVerifier.Verdict;
+import dev.stele.server.request.ServerContext;
 import dev.stele.tls.AccessToken;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
@@ -64,6 +68,14 @@ public final class TokenCallers {
    * @param authRevision a change of permissions that the verdict has seen, and maybe later ones
    */
   private record Judged(Verdict verdict, long authRevision) {}
+
+  /**
+   * @param checker verifies signatures
+   */
+  public static TokenCallers of(ServerContext node, Executor checker) {
+    return new TokenCallers(
+        node.store(), node.readIndex(), node.accesses(), Clock.systemUTC(), checker);
+  }
 
   /**
    * @param store has the tokens' hashes, and the issuers of JWTs

@@ -3,12 +3,20 @@ package dev.stele.server.wire.call;
 
 import com.google.protobuf.Message;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.Forwarded;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.Request;
 import dev.stele.server.wire.call.LimitInterceptor.CallTracer;
 import dev.stele.server.wire.call.MessageBytes.Parsing;
 import dev.stele.server.wire.call.MessageBytes.RequestBytes;
 import dev.stele.server.wire.call.MessageBytes.ResponseBytes;
 import io.grpc.Context;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.Status;
@@ -19,12 +27,19 @@ import org.jspecify.annotations.Nullable;
 /** Serves the calls of one unary method with its {@link UnaryCall.Handler}. */
 public final class UnaryCall<Q extends Message, R extends Message>
     implements ServerCallHandler<RequestBytes, ResponseBytes> {
+  private final MethodDescriptor<Q, R> method;
   private final Parsing<Q> parsing;
   private final Access effect;
   private final Handler<Q, R> handler;
   private final CallRuntime runtime;
 
-  UnaryCall(Q prototype, Access effect, Handler<Q, R> handler, CallRuntime runtime) {
+  UnaryCall(
+      MethodDescriptor<Q, R> method,
+      Q prototype,
+      Access effect,
+      Handler<Q, R> handler,
+      CallRuntime runtime) {
+    this.method = method;
     this.parsing = new Parsing<>(prototype, true);
     this.effect = effect;
     this.handler = handler;
@@ -41,12 +56,29 @@ public final class UnaryCall<Q extends Message, R extends Message>
     return new Listener(new Responder<>(call, effect, runtime), tracer);
   }
 
-  private CompletableFuture<CallResult<R>> serve(Call call) {
+  private CompletableFuture<CallResult<R>> serve(Call call, byte[] bytes) {
     try {
-      Q request = parsing.parse(call.request());
-      return handler.handle(call, request);
+      return handler.handle(call, parsing.parse(bytes));
     } catch (RefusedException e) {
       return CallResult.now(e.failure());
+    }
+  }
+
+  private final class UnaryRequest implements Request {
+    private final byte[] bytes;
+
+    UnaryRequest(byte[] bytes) {
+      this.bytes = bytes;
+    }
+
+    @Override
+    public long bytes() {
+      return bytes.length;
+    }
+
+    @Override
+    public <T> CompletableFuture<Forwarded<T>> forward(Call call, NodeAddress node) {
+      return runtime.peers().forward(call, method, bytes, node);
     }
   }
 
@@ -107,12 +139,15 @@ public final class UnaryCall<Q extends Message, R extends Message>
       request = null;
       call =
           new Call(
-              Source.KEY.get(), bytes, Deadlines.ofThisCall(runtime.ticker()), runtime.ticker());
+              CallRuntime.SOURCE.get(),
+              new UnaryRequest(bytes),
+              Deadlines.ofThisCall(runtime.ticker()),
+              runtime.ticker());
       tracer.expireAt(call.deadlineNanos() + CallLimits.REPLY_TIME.toNanos());
       // Work that the handler starts for many callers must not be cancelled with this call.
       Context callers = Context.ROOT.attach();
       try {
-        CompletableFuture<CallResult<R>> unused = serve(call).whenComplete(this::answer);
+        CompletableFuture<CallResult<R>> unused = serve(call, bytes).whenComplete(this::answer);
       } catch (RuntimeException | Error e) {
         responder.refuse(runtime.unexpected(e));
         rethrowError(e);
@@ -195,7 +230,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
         send(ResponseBytes.of(given.message()));
       } else if (answer instanceof CallResult.Passed<R> passed) {
         send(ResponseBytes.of(passed.message()));
-      } else if (answer instanceof CallResult.PassedFailure<R> passed) {
+      } else if (answer instanceof PeerFailure<R> passed) {
         close(passed.status(), passed.trailers());
       } else if (answer instanceof CallResult.Failed<R> failed) {
         refuse(failed.failure());

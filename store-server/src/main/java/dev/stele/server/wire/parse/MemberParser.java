@@ -21,6 +21,7 @@ import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.view.Members;
+import dev.stele.server.request.ReadConsistency;
 import dev.stele.server.wire.parse.BodyValidator.EndpointBody;
 import dev.stele.server.wire.parse.RequestFields.Targets;
 import java.util.ArrayList;

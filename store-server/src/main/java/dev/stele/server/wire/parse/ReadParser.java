@@ -9,6 +9,7 @@ import dev.stele.proto.v1.ListRequest;
 import dev.stele.proto.v1.ReadMode;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.request.ReadConsistency;
 import dev.stele.server.wire.parse.RequestFields.Targets;
 import java.util.Optional;
 

@@ -4,7 +4,7 @@ package dev.stele.server.wire.parse;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
-import dev.stele.server.wire.call.RefusedException;
+import dev.stele.server.request.RefusedException;
 
 /** Translates the bodies of a snapshot file, which has them as callers see them. */
 public final class SavedBodies {

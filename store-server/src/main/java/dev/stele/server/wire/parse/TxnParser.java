@@ -11,7 +11,7 @@ import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.wire.call.RefusedException;
+import dev.stele.server.request.RefusedException;
 import dev.stele.server.wire.parse.RequestFields.Targets;
 import dev.stele.server.wire.parse.WriteParser.OverlapCheck;
 import java.util.ArrayList;

@@ -4,25 +4,24 @@ package dev.stele.server.wire.service;
 import dev.stele.proto.peer.v1.WatchersResponse;
 import dev.stele.proto.v1.AwaitAppliedRequest;
 import dev.stele.proto.v1.AwaitAppliedResponse;
-import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.LeaderCall.Repeat;
+import dev.stele.server.request.ReadConsistency;
+import dev.stele.server.request.ReadExecutor;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
 import dev.stele.server.watch.AppliedQuestion;
 import dev.stele.server.watch.AppliedVerdict;
 import dev.stele.server.watch.AppliedVerdict.Outcome;
 import dev.stele.server.watch.WatcherProgress;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.CallResult;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.InFlightLimit;
-import dev.stele.server.wire.call.RefusedException;
+import dev.stele.server.wire.call.PeerClient;
 import dev.stele.server.wire.parse.AppliedParser;
-import dev.stele.server.wire.parse.ReadConsistency;
-import dev.stele.server.wire.route.LeaderCall;
-import dev.stele.server.wire.route.LeaderCall.Repeat;
-import dev.stele.server.wire.route.PeerClient;
-import dev.stele.server.wire.route.ReadExecutor;
-import dev.stele.server.wire.route.ServerContext;
 import dev.stele.server.wire.service.WatcherReports.WatcherMessages;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
@@ -65,7 +64,8 @@ public final class AwaitApplied {
   /** Bounds the other nodes' answers that are kept, for all calls together. */
   final InFlightLimit nodeAnswers;
 
-  private final LeaderCall.Dependencies dependencies;
+  private final RequestLayer requests;
+  private final ResponseHeaders headers;
   private final ReadExecutor reads;
   private final InFlightLimit replies;
   private final InFlightLimit unanswered = new InFlightLimit(AWAIT_MAX_CALLS, Long.MAX_VALUE);
@@ -75,30 +75,28 @@ public final class AwaitApplied {
   private volatile long recentAnswerBytes;
 
   /**
-   * @param readers threads that may look through all watchers
-   * @param replies bounds the responses that callers have not taken
    * @param maxAnswerBytes bounds the other nodes' answers that are kept
    */
   public AwaitApplied(
-      LeaderCall.Dependencies dependencies,
-      ReadExecutor reads,
-      Executor readers,
+      RequestLayer requests,
+      ResponseHeaders headers,
+      PeerClient peers,
       ScheduledExecutorService timer,
-      InFlightLimit replies,
       long maxAnswerBytes) {
-    this.dependencies = dependencies;
-    this.context = dependencies.context();
-    this.peers = dependencies.peers();
-    this.reads = reads;
-    this.readers = readers;
+    this.headers = headers;
+    this.requests = requests;
+    this.context = requests.context();
+    this.peers = peers;
+    this.reads = requests.reads();
+    this.readers = requests.readers();
     this.timer = timer;
-    this.replies = replies;
+    this.replies = requests.replies();
     this.nodeAnswers = new InFlightLimit(Integer.MAX_VALUE, maxAnswerBytes);
   }
 
   public CompletableFuture<CallResult<AwaitAppliedResponse>> awaitApplied(
       Call call, AwaitAppliedRequest request) {
-    dependencies.headers().checkRead(request.getHeader());
+    headers.checkRead(request.getHeader());
     AppliedParser.Asked asked = AppliedParser.asked(request);
     if (!unanswered.tryTake(0)) {
       return CallResult.now(
@@ -107,10 +105,9 @@ public final class AwaitApplied {
                   AWAIT_MAX_CALLS + " calls wait for watchers, the most that may")
               .retryAfter(unanswered.refuse(context.ticker().nanos())));
     }
-    return LeaderCall.ask(
-            dependencies,
+    return requests
+        .atLeader(
             call,
-            WatchGrpc.getAwaitAppliedMethod(),
             Repeat.READ,
             () ->
                 reads.begin(
@@ -241,7 +238,7 @@ public final class AwaitApplied {
   private AwaitAppliedResponse response(SharedVerdict verdict) {
     AwaitAppliedResponse.Builder response =
         AwaitAppliedResponse.newBuilder()
-            .setHeader(dependencies.headers().current())
+            .setHeader(headers.current())
             .setOutcome(message(verdict.verdict().outcome()))
             .addAllUnheardNodes(verdict.unheard());
     WatcherMessages messages = new WatcherMessages();

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.service;
 
-import dev.stele.proto.v1.MaintenanceGrpc;
 import dev.stele.proto.v1.ReportBackupRequest;
 import dev.stele.proto.v1.ReportBackupResponse;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.CallResult;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.route.CallRights;
-import dev.stele.server.wire.route.LeaderCall;
-import dev.stele.server.wire.route.ServerContext;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.CallRights;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.wire.call.PeerClient;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,27 +27,28 @@ public final class BackupReports {
   /** How long the answer waits for another node. */
   private static final Duration PATIENCE = Duration.ofSeconds(1);
 
-  private final LeaderCall.Dependencies dependencies;
+  private final RequestLayer requests;
+  private final ResponseHeaders headers;
+  private final PeerClient peers;
   private final CallRights rights;
   private final Executor disk;
 
-  /**
-   * @param disk threads that may block
-   */
-  public BackupReports(LeaderCall.Dependencies dependencies, CallRights rights, Executor disk) {
-    this.dependencies = dependencies;
-    this.rights = rights;
-    this.disk = disk;
+  public BackupReports(RequestLayer requests, ResponseHeaders headers, PeerClient peers) {
+    this.headers = headers;
+    this.peers = peers;
+    this.requests = requests;
+    this.rights = requests.reads().rights();
+    this.disk = requests.readers();
   }
 
   public CompletableFuture<CallResult<ReportBackupResponse>> report(
       Call call, ReportBackupRequest request) {
-    ServerContext context = dependencies.context();
+    ServerContext context = requests.context();
     try (StateStore.Snapshot snapshot = context.store().snapshot()) {
       // A caller that cannot take a full backup must not silence the alert about it.
       rights.requireRead(snapshot, call, Permissions.KEYS);
     }
-    dependencies.headers().checkRead(request.getHeader());
+    headers.checkRead(request.getHeader());
     List<CompletableFuture<?>> recorded = new ArrayList<>();
     try {
       recorded.add(CompletableFuture.runAsync(context.lastBackup()::record, disk));
@@ -57,14 +58,13 @@ public final class BackupReports {
     for (NodeAddress node : call.source().forwarded() ? List.<NodeAddress>of() : context.nodes()) {
       if (!node.id().equals(context.selfId())) {
         recorded.add(
-            dependencies
-                .peers()
-                .repeat(call, MaintenanceGrpc.getReportBackupMethod(), node)
+            peers
+                .repeat(call, node)
                 .completeOnTimeout(null, PATIENCE.toMillis(), TimeUnit.MILLISECONDS));
       }
     }
     ReportBackupResponse response =
-        ReportBackupResponse.newBuilder().setHeader(dependencies.headers().current()).build();
+        ReportBackupResponse.newBuilder().setHeader(headers.current()).build();
     return CompletableFuture.allOf(recorded.toArray(CompletableFuture[]::new))
         .thenApply(all -> new CallResult.Given<>(response));
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.service;
 
-import dev.stele.proto.v1.ClaimsGrpc;
 import dev.stele.proto.v1.DrainClaimRequest;
 import dev.stele.proto.v1.DrainClaimResponse;
 import dev.stele.proto.v1.NextClaimRequest;
@@ -13,13 +12,11 @@ import dev.stele.proto.v1.TakeoverClaimRequest;
 import dev.stele.proto.v1.TakeoverClaimResponse;
 import dev.stele.server.core.command.ClaimCommands.ClaimChanged;
 import dev.stele.server.core.command.ClaimCommands.ClaimOwned;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.CallResult;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.WriteRouter;
 import dev.stele.server.wire.parse.ClaimParser;
 import dev.stele.server.wire.parse.SessionParser;
-import dev.stele.server.wire.route.ResponseHeaders;
-import dev.stele.server.wire.route.ResponseMessages;
-import dev.stele.server.wire.route.WriteRouter;
 import java.util.concurrent.CompletableFuture;
 
 /** Serves the claims of pools. Any node takes the calls; the leader proposes them. */
@@ -37,7 +34,6 @@ public final class ClaimsService {
     headers.check(request.getHeader());
     return writes.write(
         call,
-        ClaimsGrpc.getNextMethod(),
         SessionParser.once(request.getHeader(), ClaimParser.next(request)),
         ResponseMessages.answer(
             ClaimOwned.class,
@@ -54,7 +50,6 @@ public final class ClaimsService {
     headers.check(request.getHeader());
     return writes.write(
         call,
-        ClaimsGrpc.getTakeoverMethod(),
         SessionParser.once(request.getHeader(), ClaimParser.takeover(request)),
         ResponseMessages.answer(
             ClaimOwned.class,
@@ -71,7 +66,6 @@ public final class ClaimsService {
     headers.check(request.getHeader());
     return writes.write(
         call,
-        ClaimsGrpc.getDrainMethod(),
         SessionParser.once(request.getHeader(), ClaimParser.drain(request)),
         ResponseMessages.answer(
             ClaimChanged.class,
@@ -88,7 +82,6 @@ public final class ClaimsService {
     headers.check(request.getHeader());
     return writes.write(
         call,
-        ClaimsGrpc.getReleaseMethod(),
         SessionParser.once(request.getHeader(), ClaimParser.release(request)),
         ResponseMessages.answer(
             ClaimChanged.class,

@@ -4,7 +4,6 @@ package dev.stele.server.wire.service;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.v1.AddNodeRequest;
 import dev.stele.proto.v1.ChangeResponse;
-import dev.stele.proto.v1.ClusterGrpc;
 import dev.stele.proto.v1.ClusterNode;
 import dev.stele.proto.v1.HashRequest;
 import dev.stele.proto.v1.HashResponse;
@@ -38,23 +37,20 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerStateHashes.NodeStateHash;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.CallResult;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.InFlightLimit;
+import dev.stele.server.request.AdminLog;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.LeaderCall.Repeat;
+import dev.stele.server.request.ProposalGate;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.request.WriteRouter;
+import dev.stele.server.wire.call.PeerClient.PeerAnswer;
 import dev.stele.server.wire.parse.NodeParser;
-import dev.stele.server.wire.route.AdminLog;
-import dev.stele.server.wire.route.LeaderCall;
-import dev.stele.server.wire.route.LeaderCall.Repeat;
-import dev.stele.server.wire.route.PeerClient.PeerAnswer;
-import dev.stele.server.wire.route.ProposalGate;
-import dev.stele.server.wire.route.ResponseHeaders;
-import dev.stele.server.wire.route.ResponseMessages;
-import dev.stele.server.wire.route.ServerContext;
-import dev.stele.server.wire.route.WriteRouter;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.TlsContext;
-import io.grpc.MethodDescriptor;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -76,19 +72,18 @@ public final class ClusterService {
 
   private static final int ANSWER_TIME_PART = 10;
 
-  private final LeaderCall.Dependencies dependencies;
+  private final RequestLayer requests;
   private final ServerContext context;
   private final ResponseHeaders headers;
   private final WriteRouter writes;
   private final NodeStatusReader statuses;
   private final InFlightLimit unanswered = new InFlightLimit(STATUS_MAX_CALLS, Long.MAX_VALUE);
 
-  public ClusterService(
-      LeaderCall.Dependencies dependencies, WriteRouter writes, NodeStatusReader statuses) {
-    this.dependencies = dependencies;
-    this.context = dependencies.context();
-    this.headers = dependencies.headers();
-    this.writes = writes;
+  public ClusterService(RequestLayer requests, ResponseHeaders headers, NodeStatusReader statuses) {
+    this.requests = requests;
+    this.context = requests.context();
+    this.headers = headers;
+    this.writes = requests.writes();
     this.statuses = statuses;
   }
 
@@ -252,7 +247,6 @@ public final class ClusterService {
     int to = request.getTo();
     return writes.write(
         call,
-        ClusterGrpc.getRaiseLevelMethod(),
         new RaiseFeatureLevel(to),
         Optional.of(asking -> permitLevel(to)),
         ResponseMessages.answer(
@@ -311,7 +305,7 @@ public final class ClusterService {
               "id",
               denial.get() + ", so the other nodes would refuse it: give the new node another id"));
     }
-    return change(call, request.getHeader(), ClusterGrpc.getAddNodeMethod(), add);
+    return change(call, request.getHeader(), add);
   }
 
   /** A restored cluster has forgotten which nodes were removed, but still denies their names. */
@@ -326,29 +320,19 @@ public final class ClusterService {
   public CompletableFuture<CallResult<ChangeResponse>> promoteNode(
       Call call, PromoteNodeRequest request) {
     return change(
-        call,
-        request.getHeader(),
-        ClusterGrpc.getPromoteNodeMethod(),
-        new Membership.Promote(NodeParser.id(request.getId())));
+        call, request.getHeader(), new Membership.Promote(NodeParser.id(request.getId())));
   }
 
   /** To remove the leader, it first hands leadership over. The next leader then removes it. */
   public CompletableFuture<CallResult<ChangeResponse>> removeNode(
       Call call, RemoveNodeRequest request) {
-    return change(
-        call,
-        request.getHeader(),
-        ClusterGrpc.getRemoveNodeMethod(),
-        new Membership.Remove(NodeParser.id(request.getId())));
+    return change(call, request.getHeader(), new Membership.Remove(NodeParser.id(request.getId())));
   }
 
   public CompletableFuture<CallResult<ChangeResponse>> transferLeadership(
       Call call, TransferLeadershipRequest request) {
     return change(
-        call,
-        request.getHeader(),
-        ClusterGrpc.getTransferLeadershipMethod(),
-        new Membership.Transfer(NodeParser.id(request.getId())));
+        call, request.getHeader(), new Membership.Transfer(NodeParser.id(request.getId())));
   }
 
   /**
@@ -356,15 +340,11 @@ public final class ClusterService {
    * call until it is done; the repetition changes nothing more.
    */
   private CompletableFuture<CallResult<ChangeResponse>> change(
-      Call call,
-      RequestHeader header,
-      MethodDescriptor<?, ChangeResponse> method,
-      Membership.Change change) {
+      Call call, RequestHeader header, Membership.Change change) {
+
     headers.checkRead(header);
-    return LeaderCall.ask(
-        dependencies,
+    return requests.atLeader(
         call,
-        method,
         Repeat.IDEMPOTENT,
         () ->
             context

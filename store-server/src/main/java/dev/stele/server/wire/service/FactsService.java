@@ -5,14 +5,12 @@ import dev.stele.proto.v1.CompactRequest;
 import dev.stele.proto.v1.CompactResponse;
 import dev.stele.proto.v1.DeleteRequest;
 import dev.stele.proto.v1.DeleteResponse;
-import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.GetRequest;
 import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.HistoryRequest;
 import dev.stele.proto.v1.HistoryResponse;
 import dev.stele.proto.v1.ListRequest;
 import dev.stele.proto.v1.ListResponse;
-import dev.stele.proto.v1.MaintenanceGrpc;
 import dev.stele.proto.v1.PutRequest;
 import dev.stele.proto.v1.PutResponse;
 import dev.stele.proto.v1.RequestHeader;
@@ -46,23 +44,21 @@ import dev.stele.server.core.view.KeyHistory;
 import dev.stele.server.core.view.Kinds;
 import dev.stele.server.core.view.PastFact;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.CallResult;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.RefusedException;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.CallRights;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.ReadConsistency;
+import dev.stele.server.request.ReadExecutor;
+import dev.stele.server.request.ReadExecutor.ReadBatch;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.WriteRouter;
 import dev.stele.server.wire.parse.FieldNames;
 import dev.stele.server.wire.parse.PageToken;
-import dev.stele.server.wire.parse.ReadConsistency;
 import dev.stele.server.wire.parse.ReadParser;
 import dev.stele.server.wire.parse.SessionParser;
 import dev.stele.server.wire.parse.TxnParser;
 import dev.stele.server.wire.parse.WriteParser;
-import dev.stele.server.wire.route.CallRights;
-import dev.stele.server.wire.route.ReadExecutor;
-import dev.stele.server.wire.route.ReadExecutor.ReadBatch;
-import dev.stele.server.wire.route.ResponseHeaders;
-import dev.stele.server.wire.route.ResponseMessages;
-import dev.stele.server.wire.route.WriteRouter;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -81,11 +77,10 @@ public final class FactsService {
   }
 
   public CompletableFuture<CallResult<PutResponse>> put(Call call, PutRequest request) {
-    RequestHeader header = call.header(request.getHeader());
+    RequestHeader header = header(call, request.getHeader());
     headers.check(header);
     return writes.write(
         call,
-        FactsGrpc.getPutMethod(),
         SessionParser.once(header, WriteParser.put(request)),
         ResponseMessages.answer(
             Put.Written.class,
@@ -101,11 +96,10 @@ public final class FactsService {
   }
 
   public CompletableFuture<CallResult<DeleteResponse>> delete(Call call, DeleteRequest request) {
-    RequestHeader header = call.header(request.getHeader());
+    RequestHeader header = header(call, request.getHeader());
     headers.check(header);
     return writes.write(
         call,
-        FactsGrpc.getDeleteMethod(),
         SessionParser.once(header, WriteParser.delete(request)),
         ResponseMessages.answer(
             Delete.Deleted.class,
@@ -125,18 +119,14 @@ public final class FactsService {
 
   /** The same; {@code batch} serves a transaction that writes nothing and lists nothing. */
   CompletableFuture<CallResult<TxnResponse>> txn(Call call, TxnRequest request, ReadBatch batch) {
-    RequestHeader header = call.header(request.getHeader());
+    RequestHeader header = header(call, request.getHeader());
     headers.check(header);
     Txn txn = TxnParser.txn(request);
     Command command = SessionParser.once(header, txn);
     if (ReadOnlyTxn.writesNothing(txn)) {
       return read(call, request, new ReadOnlyTxn(command, txn, writes.admission()), batch);
     }
-    return writes.write(
-        call,
-        FactsGrpc.getTxnMethod(),
-        command,
-        result -> answer(request, headers.current()).apply(result));
+    return writes.write(call, command, result -> answer(request, headers.current()).apply(result));
   }
 
   /** Any node can answer a transaction that changes nothing, without an entry in the log. */
@@ -164,11 +154,10 @@ public final class FactsService {
   }
 
   public CompletableFuture<CallResult<CompactResponse>> compact(Call call, CompactRequest request) {
-    RequestHeader header = call.header(request.getHeader());
+    RequestHeader header = header(call, request.getHeader());
     headers.check(header);
     return writes.write(
         call,
-        MaintenanceGrpc.getCompactMethod(),
         SessionParser.once(header, WriteParser.compact(request)),
         ResponseMessages.answer(
             Compact.Compacted.class,
@@ -178,6 +167,10 @@ public final class FactsService {
                     .setFloor(compacted.floor())
                     .setDuplicate(duplicate)
                     .build()));
+  }
+
+  private static RequestHeader header(Call call, RequestHeader own) {
+    return call.request() instanceof PipelinedCall pipelined ? pipelined.header(own) : own;
   }
 
   private static TxnResponse response(ResponseHeader header, Txn.Ran ran, boolean duplicate) {
@@ -202,7 +195,7 @@ public final class FactsService {
 
   /** The same; {@code batch} serves it unless it reads the past. */
   CompletableFuture<CallResult<GetResponse>> get(Call call, GetRequest request, ReadBatch batch) {
-    headers.checkRead(call.header(request.getHeader()));
+    headers.checkRead(header(call, request.getHeader()));
     ReadParser.Get get = ReadParser.get(request);
     ReadExecutor.SnapshotRead<GetResponse> read =
         snapshot -> {

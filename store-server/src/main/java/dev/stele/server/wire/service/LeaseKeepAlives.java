@@ -14,16 +14,16 @@ import dev.stele.server.lease.Renewal;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.InFlightLimit;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.request.Source;
+import dev.stele.server.wire.call.CallRuntime;
+import dev.stele.server.wire.call.PeerClient;
 import dev.stele.server.wire.call.ResponseStream;
-import dev.stele.server.wire.call.Source;
 import dev.stele.server.wire.call.StreamCall.RequestListener;
 import dev.stele.server.wire.call.StreamCall.StreamMethod;
 import dev.stele.server.wire.parse.LeaseParser;
-import dev.stele.server.wire.route.PeerClient;
-import dev.stele.server.wire.route.ResponseHeaders;
-import dev.stele.server.wire.route.ServerContext;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -84,7 +84,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
   @Override
   public RequestListener<KeepAliveRequest> open(ResponseStream responses) {
     responses.limit(STREAM_MAX_RENEWALS, LeaseParser.KEEP_ALIVE_MAX_LEASES);
-    KeepAliveStream stream = new KeepAliveStream(Source.KEY.get(), responses);
+    KeepAliveStream stream = new KeepAliveStream(CallRuntime.SOURCE.get(), responses);
     streams.add(stream);
     return stream;
   }

@@ -8,7 +8,6 @@ import dev.stele.proto.v1.GetLeaseResponse;
 import dev.stele.proto.v1.HandOverLeaseRequest;
 import dev.stele.proto.v1.HandOverLeaseResponse;
 import dev.stele.proto.v1.Lease;
-import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.proto.v1.ListLeasesRequest;
 import dev.stele.proto.v1.ListLeasesResponse;
 import dev.stele.proto.v1.ReleaseLeaseRequest;
@@ -34,20 +33,18 @@ import dev.stele.server.lease.LeaseRequests;
 import dev.stele.server.lease.Renewal;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.CallResult;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.RefusedException;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.LeaderCall.Repeat;
+import dev.stele.server.request.ProposalGate;
+import dev.stele.server.request.ReadConsistency;
+import dev.stele.server.request.ReadExecutor;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.WriteRouter;
 import dev.stele.server.wire.parse.LeaseParser;
-import dev.stele.server.wire.parse.ReadConsistency;
 import dev.stele.server.wire.parse.SessionParser;
-import dev.stele.server.wire.route.LeaderCall;
-import dev.stele.server.wire.route.LeaderCall.Repeat;
-import dev.stele.server.wire.route.ProposalGate;
-import dev.stele.server.wire.route.ReadExecutor;
-import dev.stele.server.wire.route.ResponseHeaders;
-import dev.stele.server.wire.route.ResponseMessages;
-import dev.stele.server.wire.route.WriteRouter;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -57,7 +54,7 @@ import java.util.concurrent.atomic.LongAdder;
 
 /** Serves the leases. The leader answers all calls: it alone knows what is left of a lease. */
 public final class LeasesService {
-  private final LeaderCall.Dependencies dependencies;
+  private final RequestLayer requests;
   private final ResponseHeaders headers;
   private final WriteRouter writes;
 
@@ -69,15 +66,14 @@ public final class LeasesService {
 
   private final LeaseWaits waits;
 
-  public LeasesService(
-      LeaderCall.Dependencies dependencies, WriteRouter writes, ReadExecutor reads) {
-    this.dependencies = dependencies;
-    this.headers = dependencies.headers();
-    this.writes = writes;
-    this.reads = reads;
-    this.leases = dependencies.context().leases();
-    this.patientWrites = writes.patient();
-    waits = new LeaseWaits(leases, dependencies.context().ticker());
+  public LeasesService(RequestLayer requests, ResponseHeaders headers) {
+    this.requests = requests;
+    this.headers = headers;
+    this.writes = requests.writes();
+    this.reads = requests.reads();
+    this.leases = requests.context().leases();
+    this.patientWrites = requests.patientWrites();
+    waits = new LeaseWaits(leases, requests.context().ticker());
   }
 
   /** Acquires a lease, or waits for it if the request allows it. */
@@ -89,7 +85,6 @@ public final class LeasesService {
     WriteRouter router = acquire.waitNanos() == 0 ? writes : patientWrites;
     return router.write(
         call,
-        LeasesGrpc.getAcquireMethod(),
         SessionParser.once(request.getHeader(), command),
         waits.of(acquire),
         ResponseMessages.answer(
@@ -109,7 +104,6 @@ public final class LeasesService {
     headers.check(request.getHeader());
     return writes.write(
         call,
-        LeasesGrpc.getReleaseMethod(),
         SessionParser.once(request.getHeader(), LeaseParser.release(request)),
         ResponseMessages.answer(
             LeaseEnded.class,
@@ -126,7 +120,6 @@ public final class LeasesService {
     headers.check(request.getHeader());
     return writes.write(
         call,
-        LeasesGrpc.getHandOverMethod(),
         SessionParser.once(request.getHeader(), LeaseParser.handOver(request)),
         ResponseMessages.answer(
             HandOverLease.HandedOver.class,
@@ -142,8 +135,7 @@ public final class LeasesService {
       Call call, RenewLeaseRequest request) {
     headers.checkRead(request.getHeader());
     LeaseRef lease = LeaseParser.renew(request);
-    return LeaderCall.ask(
-        dependencies, call, LeasesGrpc.getRenewMethod(), Repeat.READ, () -> renew(call, lease));
+    return requests.atLeader(call, Repeat.READ, () -> renew(call, lease));
   }
 
   private CompletableFuture<CallResult<RenewLeaseResponse>> renew(Call call, LeaseRef lease) {
@@ -152,7 +144,7 @@ public final class LeasesService {
           reads.rights().requireRenewal(snapshot, call, lease);
           return leases.renew(lease, call.deadlineNanos()).thenApply(this::renewalAnswer);
         };
-    try (StateStore.Snapshot snapshot = dependencies.context().store().snapshot()) {
+    try (StateStore.Snapshot snapshot = requests.context().store().snapshot()) {
       return step.begin(snapshot);
     } catch (RefusedException forbidden) {
       // A leader that is new, or was deposed, may not have applied the caller's right yet.
@@ -178,10 +170,8 @@ public final class LeasesService {
   public CompletableFuture<CallResult<GetLeaseResponse>> get(Call call, GetLeaseRequest request) {
     headers.checkRead(request.getHeader());
     Key key = LeaseParser.get(request);
-    return LeaderCall.ask(
-        dependencies,
+    return requests.atLeader(
         call,
-        LeasesGrpc.getGetLeaseMethod(),
         Repeat.READ,
         () ->
             reads.read(
@@ -200,10 +190,8 @@ public final class LeasesService {
       Call call, ListLeasesRequest request) {
     headers.checkRead(request.getHeader());
     LeaseParser.Listing listing = LeaseParser.list(request);
-    return LeaderCall.ask(
-        dependencies,
+    return requests.atLeader(
         call,
-        LeasesGrpc.getListLeasesMethod(),
         Repeat.READ,
         () ->
             reads.readPage(

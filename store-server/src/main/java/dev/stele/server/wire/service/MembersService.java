@@ -7,7 +7,6 @@ import dev.stele.proto.v1.LeaseRef;
 import dev.stele.proto.v1.ListMembersRequest;
 import dev.stele.proto.v1.ListMembersResponse;
 import dev.stele.proto.v1.ListedMember;
-import dev.stele.proto.v1.MembersGrpc;
 import dev.stele.proto.v1.RegisterMemberRequest;
 import dev.stele.proto.v1.RegisterMemberResponse;
 import dev.stele.proto.v1.ReportMembersRequest;
@@ -25,22 +24,20 @@ import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.FactPage;
 import dev.stele.server.core.view.Members;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.CallResult;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.LeaderCall.Repeat;
+import dev.stele.server.request.ReadConsistency;
+import dev.stele.server.request.ReadExecutor;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.WriteRouter;
 import dev.stele.server.wire.call.ErrorTable;
-import dev.stele.server.wire.call.Failure;
 import dev.stele.server.wire.parse.FieldNames;
 import dev.stele.server.wire.parse.MemberBody;
 import dev.stele.server.wire.parse.MemberParser;
-import dev.stele.server.wire.parse.ReadConsistency;
 import dev.stele.server.wire.parse.ReportParser;
 import dev.stele.server.wire.parse.SessionParser;
-import dev.stele.server.wire.route.LeaderCall;
-import dev.stele.server.wire.route.LeaderCall.Repeat;
-import dev.stele.server.wire.route.ReadExecutor;
-import dev.stele.server.wire.route.ResponseHeaders;
-import dev.stele.server.wire.route.ResponseMessages;
-import dev.stele.server.wire.route.WriteRouter;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
@@ -51,22 +48,18 @@ public final class MembersService {
   /** So many reports are compared quickly, and run among the small reads. */
   private static final int FEW_REPORTS = 32;
 
-  private final LeaderCall.Dependencies dependencies;
+  private final RequestLayer requests;
   private final ResponseHeaders headers;
   private final WriteRouter writes;
   private final ReadExecutor reads;
   private final MemberReports reports;
 
-  public MembersService(
-      LeaderCall.Dependencies dependencies,
-      WriteRouter writes,
-      ReadExecutor reads,
-      MemberReports reports) {
-    this.dependencies = dependencies;
-    this.headers = dependencies.headers();
-    this.writes = writes;
-    this.reads = reads;
-    this.reports = reports;
+  public MembersService(RequestLayer requests, ResponseHeaders headers) {
+    this.requests = requests;
+    this.headers = headers;
+    this.writes = requests.writes();
+    this.reads = requests.reads();
+    this.reports = requests.memberReports();
   }
 
   public CompletableFuture<CallResult<RegisterMemberResponse>> register(
@@ -75,7 +68,6 @@ public final class MembersService {
     RegisterMember command = MemberParser.register(request);
     return writes.write(
         call,
-        MembersGrpc.getRegisterMethod(),
         SessionParser.once(request.getHeader(), command),
         ResponseMessages.answer(
             RegisterMember.Registered.class,
@@ -102,12 +94,7 @@ public final class MembersService {
       Call call, ReportMembersRequest request) {
     headers.checkRead(request.getHeader());
     List<UpdateMember> asked = ReportParser.reports(request);
-    return LeaderCall.ask(
-        dependencies,
-        call,
-        MembersGrpc.getReportMethod(),
-        Repeat.IDEMPOTENT,
-        () -> report(call, asked));
+    return requests.atLeader(call, Repeat.IDEMPOTENT, () -> report(call, asked));
   }
 
   private CompletableFuture<CallResult<ReportMembersResponse>> report(
@@ -193,7 +180,6 @@ public final class MembersService {
     headers.check(request.getHeader());
     return writes.write(
         call,
-        MembersGrpc.getDeregisterMethod(),
         SessionParser.once(request.getHeader(), MemberParser.deregister(request)),
         ResponseMessages.answer(
             LeaseEnded.class,

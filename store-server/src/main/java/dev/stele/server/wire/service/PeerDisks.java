@@ -7,7 +7,7 @@ import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
-import dev.stele.server.wire.route.ServerContext;
+import dev.stele.server.request.ServerContext;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;

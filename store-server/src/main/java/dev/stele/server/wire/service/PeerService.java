@@ -17,11 +17,11 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.PeerQueries;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.CallResult;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.RefusedException;
-import dev.stele.server.wire.route.ServerContext;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.ServerContext;
 import java.util.concurrent.CompletableFuture;
 
 /** Answers the questions of the other nodes. Other callers are refused before. */

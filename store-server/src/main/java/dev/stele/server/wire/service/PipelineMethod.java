@@ -124,12 +124,14 @@ enum PipelineMethod {
     }
   };
 
-  private final String fullName;
+  @SuppressWarnings("ImmutableEnumChecker") // Descriptors are immutable.
+  private final MethodDescriptor<?, ?> method;
+
   private final Access access;
   private final int answerField;
 
   PipelineMethod(MethodDescriptor<?, ?> method, Access access, int answerField) {
-    this.fullName = method.getFullMethodName();
+    this.method = method;
     this.access = access;
     this.answerField = answerField;
   }
@@ -146,7 +148,11 @@ enum PipelineMethod {
 
   /** The full name of the method. */
   String fullName() {
-    return fullName;
+    return method.getFullMethodName();
+  }
+
+  MethodDescriptor<?, ?> descriptor() {
+    return method;
   }
 
   Access access() {

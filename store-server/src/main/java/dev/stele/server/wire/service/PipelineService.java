@@ -4,17 +4,16 @@ package dev.stele.server.wire.service;
 import com.google.protobuf.Message;
 import dev.stele.proto.v1.CallBatch;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.CallResult;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.ReadExecutor.ReadBatch;
+import dev.stele.server.request.RefusedException;
 import dev.stele.server.wire.call.CallRuntime;
 import dev.stele.server.wire.call.CallTimes;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.RefusedException;
 import dev.stele.server.wire.call.ResponseStream;
-import dev.stele.server.wire.call.Source;
 import dev.stele.server.wire.call.StreamCall.RequestListener;
 import dev.stele.server.wire.call.StreamCall.StreamMethod;
-import dev.stele.server.wire.route.ReadExecutor.ReadBatch;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -47,7 +46,7 @@ public final class PipelineService implements StreamMethod<CallBatch> {
 
   @Override
   public RequestListener<CallBatch> open(ResponseStream responses) {
-    PipelineStream stream = new PipelineStream(this, Source.KEY.get(), responses);
+    PipelineStream stream = new PipelineStream(this, CallRuntime.SOURCE.get(), responses);
     streams.began(stream);
     return stream;
   }

@@ -9,17 +9,22 @@ import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.CallResult;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.Forwarded;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.Request;
 import dev.stele.server.wire.call.CallTimes;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.InFlightLimit;
+import dev.stele.server.wire.call.PeerFailure;
 import dev.stele.server.wire.call.StatusMapping;
 import dev.stele.server.wire.call.UnaryCall.Access;
 import dev.stele.server.wire.service.PipelineStream.AnswerBatchEncoder;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * handler, or by its cancellation. Thread-safe.
  */
 final class PipelinedCall
-    implements Call.Request,
+    implements Request,
         AnswerBatchEncoder.Answered,
         BiConsumer<@Nullable CallResult<? extends Message>, @Nullable Throwable> {
   /** The answer is not counted. */
@@ -93,9 +98,12 @@ final class PipelinedCall
     return answered.get();
   }
 
+  /** Sends the request as a unary call. */
   @Override
-  public byte[] encoded() {
-    return method.withHeader(message, header(method.requestHeader(message))).toByteArray();
+  public <R> CompletableFuture<Forwarded<R>> forward(Call call, NodeAddress node) {
+    byte[] request =
+        method.withHeader(message, header(method.requestHeader(message))).toByteArray();
+    return stream.runtime().peers().forward(call, method.descriptor(), request, node);
   }
 
   @Override
@@ -103,8 +111,8 @@ final class PipelinedCall
     return message.getSerializedSize();
   }
 
-  @Override
-  public RequestHeader header(RequestHeader own) {
+  /** Merges the header of the batch with {@code own}, the header of the request. */
+  RequestHeader header(RequestHeader own) {
     if (shared.equals(RequestHeader.getDefaultInstance())) {
       return own;
     }
@@ -119,14 +127,14 @@ final class PipelinedCall
     if (!answered.compareAndSet(false, true)) {
       return;
     }
-    if (answer instanceof CallResult.Given<?> given) {
+    if (answer instanceof CallResult.Given<? extends Message> given) {
       given(given.message());
     } else if (answer instanceof CallResult.Passed<?> passed) {
       hold(passed.message().length());
       end(new CallOutcome.Passed(method.answerField(), passed.message()), Status.Code.OK.name());
     } else if (answer instanceof CallResult.Failed<?> failed) {
       refused(failed.failure());
-    } else if (answer instanceof CallResult.PassedFailure<?> passed) {
+    } else if (answer instanceof PeerFailure<?> passed) {
       passed(passed.status(), passed.trailers());
     } else if (thrown != null) {
       refused(stream.runtime().unexpected(thrown));

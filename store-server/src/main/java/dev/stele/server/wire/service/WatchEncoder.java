@@ -9,7 +9,6 @@ import dev.stele.proto.v1.WatchEvents;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.watch.EventEncoder;
-import dev.stele.server.wire.route.ResponseMessages;
 import java.io.IOException;
 import java.util.Optional;
 

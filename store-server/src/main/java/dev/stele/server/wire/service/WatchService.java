@@ -18,22 +18,20 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.ServerContext;
 import dev.stele.server.watch.WatchError;
 import dev.stele.server.watch.WatchManager;
 import dev.stele.server.watch.WatchMessage;
 import dev.stele.server.watch.WatchSink;
 import dev.stele.server.watch.WatchStream;
+import dev.stele.server.wire.call.CallRuntime;
 import dev.stele.server.wire.call.ErrorTable;
-import dev.stele.server.wire.call.Failure;
-import dev.stele.server.wire.call.RefusedException;
 import dev.stele.server.wire.call.ResponseStream;
-import dev.stele.server.wire.call.Source;
 import dev.stele.server.wire.call.StreamCall.RequestListener;
 import dev.stele.server.wire.call.StreamCall.StreamMethod;
 import dev.stele.server.wire.parse.WatchParser;
-import dev.stele.server.wire.route.ResponseHeaders;
-import dev.stele.server.wire.route.ResponseMessages;
-import dev.stele.server.wire.route.ServerContext;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -61,7 +59,7 @@ public final class WatchService implements StreamMethod<WatchRequest> {
 
   @Override
   public RequestListener<WatchRequest> open(ResponseStream responses) {
-    return new Requests(Source.KEY.get().caller().principal(), responses);
+    return new Requests(CallRuntime.SOURCE.get().caller().principal(), responses);
   }
 
   private final class Requests implements RequestListener<WatchRequest> {

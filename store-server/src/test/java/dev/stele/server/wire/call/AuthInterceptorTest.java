@@ -23,6 +23,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
@@ -55,6 +56,7 @@ final class AuthInterceptorTest {
       new TokenCallers(store, new NoGate(), accesses, Clock.systemUTC(), Runnable::run);
   private final AuthInterceptor auth =
       new AuthInterceptor(
+          Map.of(FactsGrpc.getPutMethod().getFullMethodName(), Role.BY_REQUEST),
           new PeerIdentity("n1", "secret"),
           Optional::empty,
           node -> true,
@@ -140,7 +142,7 @@ final class AuthInterceptorTest {
             new Put(),
             headers,
             (call, metadata) -> {
-              seen.set(Source.KEY.get().caller());
+              seen.set(CallRuntime.SOURCE.get().caller());
               return new ServerCall.Listener<>() {};
             });
     return seen.get();

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.ResponseHeader;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.wire.call.MessageBytes.RequestBytes;
 import dev.stele.server.wire.call.MessageBytes.ResponseBytes;
 import dev.stele.server.wire.call.UnaryCall.Access;
@@ -27,7 +29,7 @@ final class ResponderTest {
 
   private final InFlightLimit replies =
       new InFlightLimit(Integer.MAX_VALUE, 2L * REPLY.getSerializedSize());
-  private final CallRuntime runtime = new CallRuntime(() -> 0, (what, cause) -> {}, replies);
+  private final CallRuntime runtime = new CallRuntime(() -> 0, (what, cause) -> {}, replies, null);
 
   private Responder<GetResponse> answered(Access effect, FakeCall call) {
     Responder<GetResponse> responder = new Responder<>(call, effect, runtime);

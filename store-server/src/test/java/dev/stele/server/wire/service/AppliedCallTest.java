@@ -5,10 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.LocalRequest;
+import dev.stele.server.request.Source;
 import dev.stele.server.watch.AppliedQuestion;
 import dev.stele.server.watch.RequiredWatchers;
-import dev.stele.server.wire.call.Call;
-import dev.stele.server.wire.call.Source;
 import dev.stele.server.wire.service.AwaitApplied.AppliedCall;
 import java.time.Duration;
 import java.util.Collections;
@@ -19,7 +20,7 @@ import org.junit.jupiter.api.Test;
 final class AppliedCallTest {
   private static Duration gathering(Duration time, int watchers) {
     Source source = new Source(Optional.empty(), false, new Origin("a/1"), Caller.ANONYMOUS);
-    Call call = new Call(source, new byte[0], time.toNanos(), () -> 0);
+    Call call = new Call(source, new LocalRequest(0), time.toNanos(), () -> 0);
     AppliedQuestion question =
         new AppliedQuestion(1, Collections.emptySortedSet(), new RequiredWatchers.All());
     return Duration.ofNanos(new AppliedCall(call, question).gatheringNanos(watchers));

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
+import dev.stele.server.port.Membership;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Logs what administrators did to the permissions and the cluster: a line each, with who and what,
+ * and never with bodies or credentials. The leader logs it, because it knows the outcome.
+ */
+public final class AdminLog {
+  /** The most changes of one transaction that its line names. */
+  static final int NAMED_MAX = 10;
+
+  private static final Logger LOG = LoggerFactory.getLogger(AdminLog.class);
+
+  private AdminLog() {}
+
+  /** Logs a change of the cluster's nodes that is done. */
+  public static void changed(Principal caller, Membership.Change change) {
+    if (change instanceof Membership.Add add) {
+      log(caller, "add node " + add.id() + " at " + add.node().api());
+    } else if (change instanceof Membership.Promote) {
+      log(caller, "promote node " + change.id());
+    } else if (change instanceof Membership.Remove) {
+      log(caller, "remove node " + change.id());
+    } else {
+      log(caller, "make node " + change.id() + " the leader");
+    }
+  }
+
+  /**
+   * Logs what {@code command} did to permissions or the cluster, unless it was refused or a retry.
+   */
+  static void decided(Principal caller, Command command, Result result) {
+    List<String> changes = result instanceof Refusal ? List.of() : command.auditedChanges(result);
+    if (!changes.isEmpty()) {
+      int more = changes.size() - NAMED_MAX;
+      String named = String.join(", ", more > 0 ? changes.subList(0, NAMED_MAX) : changes);
+      log(caller, more > 0 ? named + " and " + more + " more" : named);
+    }
+  }
+
+  private static void log(Principal caller, String what) {
+    LOG.atInfo()
+        .addKeyValue("by", caller.name())
+        .addKeyValue("what", what)
+        .log("an administrator changed something");
+  }
+}

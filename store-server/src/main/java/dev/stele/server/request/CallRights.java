@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import dev.stele.server.common.AccessGuard;
+import dev.stele.server.core.auth.Access;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights;
+import dev.stele.server.core.auth.Rights.Verdict;
+import dev.stele.server.core.command.CallerCommand;
+import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.CommandRights.Objection;
+import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Txn;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.core.model.LeaseRef;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.StateStore.Snapshot;
+import java.util.Collection;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * Refuses reads of what their callers may not read. The snapshot that answers a read decides: it
+ * has the permissions that belong to its data. So a read is never judged by newer or older rules
+ * than those that stood when its answer was true.
+ *
+ * <p>The refusals contain nothing but what the caller asked for.
+ */
+public final class CallRights {
+  private final AccessGuard accesses;
+
+  CallRights(AccessGuard accesses) {
+    this.accesses = accesses;
+  }
+
+  /**
+   * Requires that the caller may read {@code key}.
+   *
+   * @param field of the request that names the key
+   */
+  public void requireRead(Snapshot snapshot, Call call, Key key, String field) {
+    require(snapshot, call, Access.READ, key, field);
+  }
+
+  /** Requires that the caller may renew {@code lease}. */
+  public void requireRenewal(Snapshot snapshot, Call call, LeaseRef lease) {
+    require(snapshot, call, Access.WRITE, lease.key(), "lease");
+  }
+
+  private void require(Snapshot snapshot, Call call, Access access, Key key, String field) {
+    if (snapshot.meta().hasPermissions()) {
+      Principal caller = call.caller().principal();
+      Rights rights = rights(snapshot, caller);
+      require(rights, rights.key(access, key), caller, field, () -> access.verb() + key);
+    }
+  }
+
+  /** Requires that the caller may read all keys that can be in {@code range}. */
+  public void requireRead(Snapshot snapshot, Call call, KeyRange range) {
+    if (snapshot.meta().hasPermissions()) {
+      Principal caller = call.caller().principal();
+      Rights rights = rights(snapshot, caller);
+      require(
+          rights,
+          rights.range(Access.READ, range),
+          caller,
+          "",
+          () -> "read all of the range from '" + range.from() + "'");
+    }
+  }
+
+  /** The rights of {@code caller}, if this node can still know them. */
+  private Rights rights(Snapshot snapshot, Principal caller) {
+    Rights rights = snapshot.rights(caller);
+    if (accesses.isTooStaleFor(rights)) {
+      throw new RefusedException(Failure.of(Reason.NO_QUORUM, AccessGuard.STALE));
+    }
+    return rights;
+  }
+
+  /**
+   * Requires that the caller may read the reports of {@code watchers}, or of all if there are none.
+   */
+  public void requireWatchers(Snapshot snapshot, Call call, Collection<String> watchers) {
+    if (!snapshot.meta().hasPermissions()) {
+      return;
+    }
+    Principal caller = call.caller().principal();
+    Rights rights = rights(snapshot, caller);
+    String field = "expected";
+    if (watchers.isEmpty()) {
+      Verdict verdict = rights.allWatchers(Access.READ);
+      require(rights, verdict, caller, field, () -> "read the reports of all watchers");
+    }
+    for (String watcher : watchers) {
+      Verdict verdict = rights.watcher(Access.READ, watcher);
+      require(rights, verdict, caller, field, () -> "read the reports of watcher " + watcher);
+    }
+  }
+
+  /** Requires that {@code caller} may do all of {@code txn}, which only reads. */
+  public void requireReads(Snapshot snapshot, Principal caller, Txn txn) {
+    Optional<Refusal> refusal = refusal(snapshot, caller, txn);
+    if (refusal.isPresent()) {
+      throw new RefusedException(Failure.of(refusal.get()));
+    }
+  }
+
+  /**
+   * Why {@code caller} may not do {@code write}. The log has the last word; this keeps refusals out
+   * of it. Empty if it may.
+   */
+  Optional<Refusal> refusal(Snapshot snapshot, Principal caller, Command write) {
+    return new CallerCommand(caller, write)
+        .objection(snapshot)
+        .filter(found -> accesses.refuses(found.verdict(), caller.name(), found.refusal()::message))
+        .map(Objection::refusal);
+  }
+
+  private void require(
+      Rights rights, Verdict verdict, Principal caller, String field, Supplier<String> what) {
+    Supplier<String> why = () -> rights.explain(caller.name() + " may not " + what.get());
+    if (accesses.refuses(verdict, caller.name(), why)) {
+      throw new RefusedException(Reason.FORBIDDEN, field, why.get());
+    }
+  }
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import java.util.Optional;
+
+/**
+ * The certificate and token with which a call was admitted. A stream outlives that check, so it
+ * asks again. {@link StreamCall} does this for every streaming method. Thread-safe.
+ */
+public interface Credential {
+  /** One that is never withdrawn. */
+  Credential PERMANENT =
+      new Credential() {
+        @Override
+        public Optional<Failure> refusal() {
+          return Optional.empty();
+        }
+
+        @Override
+        public long lifeMillis() {
+          return Long.MAX_VALUE;
+        }
+
+        @Override
+        public Runnable onChange(Runnable listener) {
+          return () -> {};
+        }
+      };
+
+  /**
+   * Why it is no longer accepted, by all that this node has applied. Empty if it is. Compares one
+   * number unless the permissions have changed.
+   */
+  Optional<Failure> refusal();
+
+  /** The time until it expires; {@link Long#MAX_VALUE} for never. Permissions may change it. */
+  long lifeMillis();
+
+  /**
+   * Runs {@code listener} soon after each change of the permissions, until the result is run. The
+   * listener must not block.
+   */
+  Runnable onChange(Runnable listener);
+}

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.Reason;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * Why a call failed.
+ *
+ * @param field of the request that is wrong, in the notation of its proto file ({@code
+ *     then[3].put.key}); empty if none is
+ * @param message for people
+ * @param details for programs; unmodifiable
+ * @param retryAfter zero stands for the delay of the error table
+ * @param deadlinePassed whether the call ended by its deadline
+ */
+public record Failure(
+    Reason reason,
+    String field,
+    String message,
+    SortedMap<String, String> details,
+    Duration retryAfter,
+    boolean deadlinePassed) {
+  /** Key in {@link #details}: the oldest revision that can be read. */
+  public static final String FLOOR = "floor";
+
+  /** Key in {@link #details}: the node that leads. */
+  public static final String LEADER = "leader";
+
+  /** Key in {@link #details}: the leader's address for clients. */
+  public static final String LEADER_ENDPOINT = "leaderEndpoint";
+
+  public Failure {
+    details = Collections.unmodifiableSortedMap(details);
+  }
+
+  public static Failure of(Reason reason, String message) {
+    return of(reason, "", message);
+  }
+
+  public static Failure of(Reason reason, String field, String message) {
+    return new Failure(reason, field, message, Collections.emptySortedMap(), Duration.ZERO, false);
+  }
+
+  /** A refusal by the core. */
+  public static Failure of(Refusal refusal) {
+    return new Failure(
+        refusal.reason(),
+        refusal.field(),
+        refusal.message(),
+        refusal.details(),
+        Duration.ZERO,
+        false);
+  }
+
+  public Failure with(String key, String value) {
+    SortedMap<String, String> more = new TreeMap<>(details);
+    more.put(key, value);
+    return new Failure(reason, field, message, more, retryAfter, deadlinePassed);
+  }
+
+  public Failure at(String otherField) {
+    return new Failure(reason, otherField, message, details, retryAfter, deadlinePassed);
+  }
+
+  /** The same with a delay of its own, instead of that of the error table. */
+  public Failure retryAfter(Duration delay) {
+    return new Failure(reason, field, message, details, delay, deadlinePassed);
+  }
+
+  public Failure afterDeadline() {
+    return new Failure(reason, field, message, details, retryAfter, true);
+  }
+}

@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import com.nimbusds.jose.JOSEException;
+import com.nimbusds.jose.JWSAlgorithm;
+import com.nimbusds.jose.JWSHeader;
+import com.nimbusds.jose.crypto.ECDSAVerifier;
+import com.nimbusds.jose.crypto.RSASSAVerifier;
+import com.nimbusds.jose.jwk.Curve;
+import com.nimbusds.jose.jwk.ECKey;
+import com.nimbusds.jose.jwk.JWK;
+import com.nimbusds.jose.jwk.KeyOperation;
+import com.nimbusds.jose.jwk.KeyUse;
+import com.nimbusds.jose.jwk.RSAKey;
+import com.nimbusds.jwt.JWTClaimsSet;
+import com.nimbusds.jwt.SignedJWT;
+import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.auth.Permissions.JwtIssuer;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Limits;
+import dev.stele.server.port.Caller;
+import dev.stele.server.port.Caller.Kind;
+import dev.stele.tls.AccessToken;
+import java.text.ParseException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+
+/**
+ * Finds out whom a JWT names. Its issuer must be a fact, which has the keys too: nodes fetch
+ * nothing. Only signatures that outsiders can't make count, so a secret that both sides know is no
+ * key. The reasons that it gives are for the node's log, and have no part of the JWT but names.
+ */
+public final class JwtVerifier {
+  /** The longest time from the issue of a JWT to its expiry. */
+  public static final Duration LIFE_MAX = Duration.ofHours(24);
+
+  /** How much the clocks of issuer and node may differ. */
+  public static final Duration LEEWAY = Duration.ofSeconds(60);
+
+  private static final String NO_TIMES =
+      "does not say when it was issued and expires ('iat', 'exp')";
+
+  private static final int RSA_MIN_BITS = 2_048;
+  private static final int SHOWN_MAX_CHARS = 200;
+
+  private JwtVerifier() {}
+
+  /** Why {@code text} can't be the public key of an issuer. Empty if it can. */
+  public static Optional<String> keyViolation(String text) {
+    JWK key;
+    try {
+      key = JWK.parse(text);
+    } catch (ParseException | IllegalArgumentException e) {
+      return Optional.of("has no JWK, which is a key as JSON");
+    }
+    if (key.isPrivate()) {
+      return Optional.of("has a private key, which only the issuer may know: replace it");
+    }
+    boolean isUsable =
+        (key instanceof ECKey ec && ec.getCurve().equals(Curve.P_256))
+            || (key instanceof RSAKey rsa && rsa.size() >= RSA_MIN_BITS);
+    return isUsable
+        ? Optional.empty()
+        : Optional.of(
+            "has a key of type "
+                + key.getKeyType()
+                + "; RSA of at least "
+                + RSA_MIN_BITS
+                + " bits and EC on P-256 are allowed");
+  }
+
+  /**
+   * What the valid key {@code text} says about itself that keeps it from verifying JWTs. Empty if
+   * nothing does. Key sets often have keys for encryption too, so one such key is no error.
+   */
+  public static Optional<String> restriction(String text) {
+    try {
+      return restriction(JWK.parse(text));
+    } catch (ParseException | IllegalArgumentException e) {
+      return Optional.of("is no JWK");
+    }
+  }
+
+  private static Optional<String> restriction(JWK key) {
+    if (key.getKeyUse() != null && !key.getKeyUse().equals(KeyUse.SIGNATURE)) {
+      return Optional.of("has 'use' " + shown(key.getKeyUse()) + " instead of sig");
+    }
+    if (key.getKeyOperations() != null && !key.getKeyOperations().contains(KeyOperation.VERIFY)) {
+      return Optional.of("has 'key_ops' without verify");
+    }
+    JWSAlgorithm supported = key instanceof ECKey ? JWSAlgorithm.ES256 : JWSAlgorithm.RS256;
+    if (key.getAlgorithm() != null && !key.getAlgorithm().equals(supported)) {
+      return Optional.of("has 'alg' " + shown(key.getAlgorithm()) + " instead of " + supported);
+    }
+    return key.getKeyRevocation() == null ? Optional.empty() : Optional.of("is 'revoked'");
+  }
+
+  /** Why {@code now} is not between the key's own {@code nbf} and {@code exp}. */
+  private static Optional<String> outOfForce(JWK key, Instant now) {
+    if (key.getNotBeforeTime() != null
+        && now.isBefore(key.getNotBeforeTime().toInstant().minus(LEEWAY))) {
+      return Optional.of("is not valid before " + key.getNotBeforeTime().toInstant());
+    }
+    return now.toEpochMilli() < expiry(key)
+        ? Optional.empty()
+        : Optional.of("expired at " + key.getExpirationTime().toInstant());
+  }
+
+  private static long expiry(JWK key) {
+    return key.getExpirationTime() == null
+        ? Long.MAX_VALUE
+        : key.getExpirationTime().toInstant().plus(LEEWAY).toEpochMilli();
+  }
+
+  public static Verdict verify(AccessToken token, Permissions permissions, Instant now) {
+    SignedJWT jwt;
+    JWTClaimsSet claims;
+    try {
+      jwt = SignedJWT.parse(token.text());
+      claims = jwt.getJWTClaimsSet();
+    } catch (ParseException | IllegalArgumentException e) {
+      return new Bad("a token with two dots is no signed JWT");
+    }
+    JWSAlgorithm algorithm = jwt.getHeader().getAlgorithm();
+    if (!algorithm.equals(JWSAlgorithm.ES256) && !algorithm.equals(JWSAlgorithm.RS256)) {
+      return new Bad("a JWT is signed with " + shown(algorithm) + ", not with ES256 or RS256");
+    }
+    Optional<JwtIssuer> issuer = permissions.issuer(String.valueOf(claims.getIssuer()));
+    if (issuer.isEmpty()) {
+      return new Bad("a JWT is of the unknown issuer '" + shown(claims.getIssuer()) + "'");
+    }
+    String name = issuer.get().name();
+    String why = "a JWT is signed with none of the keys of issuer " + name;
+    for (String text : issuer.get().keys()) {
+      Optional<JWK> key = signer(text, jwt);
+      if (key.isPresent()) {
+        Optional<String> unfit = restriction(key.get()).or(() -> outOfForce(key.get(), now));
+        if (unfit.isEmpty()) {
+          return named(token, issuer.get(), claims, now, expiry(key.get()));
+        }
+        why = "a JWT is signed with a key of issuer " + name + " that " + unfit.get();
+      }
+    }
+    return new Bad(why, name);
+  }
+
+  /** The key {@code text}, if {@code jwt} is signed with it. */
+  private static Optional<JWK> signer(String text, SignedJWT jwt) {
+    try {
+      JWK key = JWK.parse(text);
+      return isSignedWith(key, jwt) ? Optional.of(key) : Optional.empty();
+    } catch (ParseException | JOSEException | IllegalArgumentException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static boolean isSignedWith(JWK key, SignedJWT jwt) throws JOSEException {
+    JWSHeader header = jwt.getHeader();
+    boolean isOther =
+        header.getKeyID() != null
+            && key.getKeyID() != null
+            && !header.getKeyID().equals(key.getKeyID());
+    if (isOther) {
+      return false;
+    }
+    if (header.getAlgorithm().equals(JWSAlgorithm.ES256)) {
+      return key instanceof ECKey ec && jwt.verify(new ECDSAVerifier(ec));
+    }
+    return key instanceof RSAKey rsa && jwt.verify(new RSASSAVerifier(rsa));
+  }
+
+  private static Verdict named(
+      AccessToken token,
+      JwtIssuer issuer,
+      JWTClaimsSet claims,
+      Instant now,
+      long keyExpiresAtMillis) {
+    String prefix = Principal.JWT + issuer.name() + "/";
+    String name = prefix + claims.getSubject();
+    // A subject that begins like a group could pass for it.
+    if (claims.getSubject() == null || !isName(name) || claims.getSubject().startsWith("@")) {
+      return new Bad(
+          "a JWT of issuer " + issuer.name() + " has no 'sub' that can be a name", issuer.name());
+    }
+    if (!claims.getAudience().contains(issuer.audience())) {
+      return new Bad(
+          "the JWT of "
+              + name
+              + " is for "
+              + shown(claims.getAudience())
+              + ", not for '"
+              + issuer.audience()
+              + "'",
+          name);
+    }
+    Optional<String> wrongTime = wrongTime(claims, now);
+    if (wrongTime.isPresent()) {
+      return new Bad("the JWT of " + name + " " + wrongTime.get(), name);
+    }
+    Optional<List<String>> groups = groups(issuer, claims);
+    if (groups.isEmpty()) {
+      return new Bad(
+          String.format(
+              Locale.ROOT,
+              "the JWT of %s has no list of at most %d texts and %d bytes in '%s'",
+              name,
+              Limits.CALLER_MAX_GROUPS,
+              Limits.CALLER_GROUPS_MAX_BYTES,
+              issuer.groupsClaim()),
+          name);
+    }
+    long issuedAtMillis = claims.getIssueTime().toInstant().toEpochMilli();
+    return new Good(
+        new Caller(name, Kind.CLIENT, token.sha256(), groups.get(), issuedAtMillis),
+        Math.min(
+            keyExpiresAtMillis, claims.getExpirationTime().toInstant().plus(LEEWAY).toEpochMilli()),
+        String.valueOf(claims.getIssuer()),
+        Optional.of(issuer));
+  }
+
+  private static boolean isName(String name) {
+    return Bytes.utf8(name).length() <= Limits.CALLER_NAME_MAX_BYTES
+        && name.chars().noneMatch(Character::isISOControl);
+  }
+
+  /** The names of the caller's groups; empty if the claim is not what it should be. */
+  private static Optional<List<String>> groups(JwtIssuer issuer, JWTClaimsSet claims) {
+    Object claim = issuer.groupsClaim().isEmpty() ? null : claims.getClaim(issuer.groupsClaim());
+    if (claim == null) {
+      return Optional.of(List.of());
+    }
+    List<?> all = claim instanceof List<?> list ? list : List.of(claim);
+    List<String> names = new ArrayList<>();
+    int bytes = 0;
+    for (Object group : all) {
+      String name = Principal.JWT + issuer.name() + "/@" + group;
+      bytes += Bytes.utf8(name).length();
+      names.add(name);
+    }
+    boolean areTexts = all.stream().allMatch(String.class::isInstance);
+    return areTexts
+            && names.size() <= Limits.CALLER_MAX_GROUPS
+            && bytes <= Limits.CALLER_GROUPS_MAX_BYTES
+        ? Optional.of(names)
+        : Optional.empty();
+  }
+
+  /** What follows the name of the JWT if it is not valid now. */
+  private static Optional<String> wrongTime(JWTClaimsSet claims, Instant now) {
+    if (claims.getIssueTime() == null || claims.getExpirationTime() == null) {
+      return Optional.of(NO_TIMES);
+    }
+    Instant issued = claims.getIssueTime().toInstant();
+    Instant expires = claims.getExpirationTime().toInstant();
+    if (!issued.isAfter(Instant.EPOCH)) {
+      return Optional.of(NO_TIMES);
+    }
+    String here = ", and here it is " + now.truncatedTo(ChronoUnit.MINUTES);
+    if (!now.isBefore(expires.plus(LEEWAY))) {
+      return Optional.of("expired at " + expires + here);
+    }
+    Instant notBefore =
+        claims.getNotBeforeTime() == null ? issued : claims.getNotBeforeTime().toInstant();
+    Instant begins = notBefore.isAfter(issued) ? notBefore : issued;
+    if (now.isBefore(begins.minus(LEEWAY))) {
+      return Optional.of("is valid from " + begins + " on" + here);
+    }
+    return Duration.between(issued, expires).compareTo(LIFE_MAX) > 0
+        ? Optional.of("lives longer than " + LIFE_MAX.toHours() + " hours")
+        : Optional.empty();
+  }
+
+  /** What a stranger says, in one line. */
+  private static String shown(Object text) {
+    String line = String.valueOf(text).replaceAll("\\p{Cntrl}", "?");
+    return line.length() <= SHOWN_MAX_CHARS ? line : line.substring(0, SHOWN_MAX_CHARS) + "…";
+  }
+
+  /** What a token is worth. */
+  public sealed interface Verdict {}
+
+  /**
+   * @param expiresAtMillis since 1970; {@link Long#MAX_VALUE} for never
+   * @param iss how the issuer of a JWT calls itself; empty for other tokens
+   * @param issuer by whose keys a JWT was verified
+   */
+  public record Good(Caller caller, long expiresAtMillis, String iss, Optional<JwtIssuer> issuer)
+      implements Verdict {}
+
+  /**
+   * @param why for the node's log
+   * @param whose the caller or issuer that the token belongs to; empty if that is not known
+   */
+  public record Bad(String why, String whose) implements Verdict {
+    public Bad(String why) {
+      this(why, "");
+    }
+  }
+}

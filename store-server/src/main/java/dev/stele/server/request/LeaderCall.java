@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Leadership;
+import dev.stele.server.port.NodeAddress;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/**
+ * Brings one call to the leader. If this node leads, the call is served here. If another node
+ * leads, the call is forwarded to it. If no leader is known, the call waits and looks again, until
+ * its deadline.
+ *
+ * <p>A node never forwards a call that was forwarded to it: two nodes that take each other for the
+ * leader would send it back and forth.
+ *
+ * @param <R> the response
+ */
+public final class LeaderCall<R> implements Runnable {
+  /** Writes that wait for a leader or for its answer. */
+  public static final int FORWARD_MAX_CALLS = 8_192;
+
+  /** Bytes of their requests. */
+  public static final long FORWARD_MAX_BYTES = 32L << 20;
+
+  private final ServerContext context;
+  private final LeaderRetry retry;
+  private final Call call;
+
+  private final LocalStep<R> local;
+  private final Repeat repeat;
+  private final Waiting waiting;
+  private final CompletableFuture<CallResult<R>> outcome = new CompletableFuture<>();
+  private boolean hasRoom;
+
+  /**
+   * Why it is unknown whether an earlier attempt changed something; empty when none may have. Only
+   * with {@link Repeat#IDEMPOTENT}.
+   */
+  private volatile String unknownAttempt = "";
+
+  /** Whether the call may be sent again when it is unknown what an earlier attempt did. */
+  public enum Repeat {
+    /** No. Whatever the leader answers is the answer, and a lost answer is an unknown outcome. */
+    NEVER,
+    /** Yes, because it changes nothing. */
+    READ,
+    /**
+     * Yes, because to do it twice changes no more than to do it once. A later leader's refusal does
+     * not prove that the earlier attempt changed nothing, so the outcome is then unknown.
+     */
+    IDEMPOTENT
+  }
+
+  /**
+   * What the leader does for the call. It ends with {@link #complete}, {@link #fail} or {@link
+   * #findLeaderAgain}, on any thread.
+   */
+  @FunctionalInterface
+  interface LocalStep<R> {
+    void begin(LeaderCall<R> call);
+  }
+
+  /**
+   * How a call waits for a leader or for the leader's answer.
+   *
+   * @param lookEvery pause between two looks for a leader
+   * @param room bounds the calls that wait; empty where the listener's own limits are enough
+   */
+  record Waiting(Duration lookEvery, Optional<InFlightLimit> room) {}
+
+  LeaderCall(
+      ServerContext context,
+      LeaderRetry retry,
+      Call call,
+      LocalStep<R> local,
+      Repeat repeat,
+      Waiting waiting) {
+    this.context = context;
+    this.retry = retry;
+    this.call = call;
+
+    this.local = local;
+    this.repeat = repeat;
+    this.waiting = waiting;
+  }
+
+  /** Begins. The future always completes. */
+  CompletableFuture<CallResult<R>> start() {
+    run();
+    return outcome;
+  }
+
+  /** Looks who leads, and goes on there. */
+  @Override
+  public void run() {
+    attempt(this::findLeader);
+  }
+
+  private void findLeader() {
+
+    if (context.leadership().role() == Leadership.Role.LEADER) {
+      local.begin(this);
+    } else if (call.source().forwarded()) {
+      fail(Reason.NOT_LEADER, "this node does not lead, and a call is forwarded only once");
+    } else if (reserveRoom()) {
+      Optional<NodeAddress> leader =
+          context
+              .leadership()
+              .standing()
+              .leader()
+              .filter(id -> !id.equals(context.selfId()))
+              .flatMap(context::node);
+      if (leader.isPresent()) {
+        forward(leader.get());
+      } else {
+        lookLater("no leader is known");
+      }
+    }
+  }
+
+  private void forward(NodeAddress leader) {
+    if (call.remainingNanos() <= 0) {
+      fail(Reason.NO_QUORUM, "the deadline passed before the leader could be asked");
+      return;
+    }
+    then(
+        call.request().<R>forward(call, leader),
+        forwarded -> {
+          if (forwarded instanceof Forwarded.Answered<R> answered) {
+            leaderAnswered(answered.answer());
+          } else if (forwarded instanceof Forwarded.NotSent<R> not) {
+
+            lookLater(not.message());
+          }
+        });
+  }
+
+  private void leaderAnswered(CallResult<R> answer) {
+    if (repeat == Repeat.NEVER) {
+      outcome.complete(answer);
+    } else if (answer instanceof CallResult.Failed<R> lost) {
+      unknownAttempt = repeat == Repeat.IDEMPOTENT ? lost.failure().message() : "";
+      lookLater(lost.failure().message());
+    } else if (answer instanceof CallResult.PassedFailure<R> refused && refused.isNotLeader()) {
+      lookLater("the node that was taken for the leader does not lead");
+    } else if (answer instanceof CallResult.PassedFailure<R> refused && !unknownAttempt.isEmpty()) {
+      outcome.complete(new CallResult.Failed<>(unknown(refused.message())));
+    } else {
+      outcome.complete(answer);
+    }
+  }
+
+  /**
+   * Answers the caller with what this node decided as the leader. NOT_LEADER is no decision: the
+   * next leader is asked, unless the call was forwarded to this node.
+   */
+  void complete(CallResult<R> answer) {
+    if (!(answer instanceof CallResult.Failed<R> failed)) {
+      outcome.complete(answer);
+    } else if (failed.failure().reason() == Reason.NOT_LEADER && !call.source().forwarded()) {
+      findLeaderAgain(failed.failure().message());
+    } else {
+      fail(failed.failure());
+    }
+  }
+
+  /** Answers the caller with {@code failure}, even if another node could serve the call. */
+  void fail(Failure failure) {
+    outcome.complete(
+        new CallResult.Failed<>(unknownAttempt.isEmpty() ? failure : unknown(failure.message())));
+  }
+
+  /** The same, and tells the caller where the leader is. */
+  void fail(Reason reason, String message) {
+    fail(context.withLeader(Failure.of(reason, message)));
+  }
+
+  private Failure unknown(String last) {
+    return Failure.of(
+        Reason.OUTCOME_UNKNOWN,
+        unknownAttempt.equals(last) ? unknownAttempt : unknownAttempt + "; then: " + last);
+  }
+
+  /**
+   * This node can't serve the call, and nothing has happened: asks whoever leads after a pause.
+   *
+   * @param why the caller is told if its deadline comes first
+   */
+  void findLeaderAgain(String why) {
+    if (reserveRoom()) {
+      lookLater(why);
+    }
+  }
+
+  private void lookLater(String why) {
+    retry
+        .schedule(call, this, waiting.lookEvery(), why)
+        .ifPresent(reason -> fail(Reason.NO_QUORUM, reason));
+  }
+
+  /**
+   * Reserves the room that a call takes while it waits, until it is answered. If there is none, the
+   * call fails, and this returns false.
+   */
+  boolean reserveRoom() {
+    if (hasRoom || waiting.room().isEmpty()) {
+      return true;
+    }
+    InFlightLimit room = waiting.room().get();
+    long bytes = call.request().bytes();
+    if (!room.tryTake(bytes)) {
+      fail(
+          Failure.of(
+                  Reason.OVERLOADED,
+                  String.format(
+                      Locale.ROOT,
+                      "%d writes or %d bytes of them wait for the leader, the most that may",
+                      FORWARD_MAX_CALLS,
+                      FORWARD_MAX_BYTES))
+              .retryAfter(room.refuse(context.ticker().nanos())));
+      return false;
+    }
+    hasRoom = true;
+    CompletableFuture<CallResult<R>> unused =
+        outcome.whenComplete((answer, thrown) -> room.giveBack(bytes));
+    return true;
+  }
+
+  /**
+   * Goes on with {@code next} when {@code step} is done. The outcome is a future of its own: a
+   * chain of futures would keep every look of a long wait in memory.
+   */
+  <T> void then(CompletableFuture<T> step, Consumer<T> next) {
+    CompletableFuture<T> unused =
+        step.whenComplete(
+            (result, thrown) -> {
+              if (thrown instanceof CancellationException) {
+                fail(Reason.NO_QUORUM, "the caller went away");
+              } else if (thrown != null) {
+                outcome.completeExceptionally(thrown);
+              } else {
+                attempt(() -> next.accept(result));
+              }
+            });
+  }
+
+  /** Runs {@code action}; if it throws, the caller is still answered. */
+  void attempt(Runnable action) {
+    try {
+      action.run();
+    } catch (RefusedException e) {
+      fail(e.failure());
+    } catch (RuntimeException | Error e) {
+      outcome.completeExceptionally(e);
+    }
+  }
+}

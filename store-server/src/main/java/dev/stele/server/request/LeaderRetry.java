@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Wakes the calls that wait for a leader, each after its pause. A node that is stopping refuses
+ * them instead: a node that was removed from the cluster never hears of a leader again, and any
+ * other node serves the callers at once. Thread-safe.
+ */
+public final class LeaderRetry {
+  private static final String STOPPING = "this node is stopping";
+
+  private final ScheduledExecutorService timer;
+  private volatile boolean stopping;
+
+  public LeaderRetry(ScheduledExecutorService timer) {
+    this.timer = timer;
+  }
+
+  /** Refuses new calls that find no leader, and those that wait when they look next. */
+  public void stop() {
+    stopping = true;
+  }
+
+  /**
+   * Runs {@code look} after {@code pause}.
+   *
+   * @param why the call has to look again
+   * @return why {@code look} will not run; empty if it will
+   */
+  Optional<String> schedule(Call call, Runnable look, Duration pause, String why) {
+    if (stopping) {
+      return Optional.of(STOPPING);
+    }
+    if (call.cancelled() || call.remainingNanos() <= pause.toNanos()) {
+      return Optional.of(why);
+    }
+    try {
+      ScheduledFuture<?> unused = timer.schedule(look, pause.toNanos(), TimeUnit.NANOSECONDS);
+      return Optional.empty();
+    } catch (RejectedExecutionException e) {
+      return Optional.of(STOPPING);
+    }
+  }
+}

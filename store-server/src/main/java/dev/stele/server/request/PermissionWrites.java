@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import dev.stele.server.core.auth.Access;
+import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights.Verdict;
+import dev.stele.server.core.auth.Typos;
+import dev.stele.server.core.command.Footprint;
+import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.model.Position;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.view.View;
+import dev.stele.server.port.StateStore;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Refuses permissions that the log would accept, but that would not do what their author means.
+ * Lines that are already stored pass, so that a fact with an old mistake can still be edited.
+ */
+final class PermissionWrites {
+  private final StateStore store;
+  private final Principal author;
+
+  PermissionWrites(StateStore store, Principal author) {
+    this.store = store;
+    this.author = author;
+  }
+
+  /** Why a command with {@code footprint} must not be proposed. Empty if it may be. */
+  Optional<Refusal> refusal(Footprint footprint) {
+    for (Footprint.Step step : footprint.all()) {
+      if (step instanceof Footprint.PutStep put && isPermission(put.key())) {
+        Optional<Refusal> refusal = refusal(put.key(), put.body(), put.field());
+        if (refusal.isPresent()) {
+          return refusal;
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  private boolean isPermission(Key key) {
+    return key.kind().equals(KindNames.AUTH) && store.meta().hasPermissions();
+  }
+
+  private Optional<Refusal> refusal(Key key, Bytes body, String path) {
+    try (StateStore.Snapshot snapshot = store.snapshot()) {
+      if (snapshot.rights(author).key(Access.WRITE, key) == Verdict.REFUSED
+          || Permissions.NONE.violation(key, body).isPresent()) {
+        // It is refused anyway.
+        return Optional.empty();
+      }
+      return typo(key, body, snapshot.fact(key).map(fact -> lines(fact.body())).orElse(List.of()))
+          .or(() -> uselessKeys(key, body))
+          .or(() -> ownDenial(key, body))
+          .map(why -> invalid(path + "body", why))
+          .or(() -> roleName(snapshot, key).map(why -> invalid(path + "key", why)));
+    }
+  }
+
+  private static Optional<String> typo(Key key, Bytes body, List<String> stored) {
+    List<String> lines = lines(body);
+    for (int i = 0; i < lines.size(); i++) {
+      Optional<String> typo =
+          stored.contains(lines.get(i)) ? Optional.empty() : Typos.inLine(key, lines.get(i));
+      if (typo.isPresent()) {
+        return Optional.of("line " + (i + 1) + " " + typo.get());
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static Optional<String> roleName(View view, Key key) {
+    return key.name().startsWith("role/") && view.fact(key).isEmpty()
+        ? Typos.inRole(key.name().substring("role/".length()))
+        : Optional.empty();
+  }
+
+  private static Optional<String> uselessKeys(Key key, Bytes body) {
+    if (!key.name().startsWith(Permissions.ISSUER)) {
+      return Optional.empty();
+    }
+    List<Optional<String>> restrictions =
+        lines(body).stream()
+            .filter(line -> line.startsWith(Permissions.ISSUER_KEY))
+            .map(line -> JwtVerifier.restriction(line.substring(Permissions.ISSUER_KEY.length())))
+            .toList();
+    return restrictions.contains(Optional.<String>empty())
+        ? Optional.empty()
+        : restrictions.get(0).map(why -> "has no key that may verify a JWT: the first " + why);
+  }
+
+  /** A denial holds in every mode, so its author could not take it back. */
+  private Optional<String> ownDenial(Key key, Bytes body) {
+    return Permissions.NONE
+        .after(new Fact(key, body, 1, Position.NONE, 1, Optional.empty()))
+        .denial(author)
+        .map(
+            why ->
+                "would deny "
+                    + author.name()
+                    + ", who makes this call: replace its certificate or token first, or call as"
+                    + " another admin");
+  }
+
+  private static List<String> lines(Bytes body) {
+    return body.toUtf8().lines().toList();
+  }
+
+  private static Refusal invalid(String field, String why) {
+    return Refusal.of(Reason.INVALID_FIELD, field, field + " " + why);
+  }
+}

@@ -1,0 +1,602 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+
+import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.kind.LeaseState;
+import dev.stele.server.core.kind.Session;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.core.model.Limits;
+import dev.stele.server.core.model.Position;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.model.Row;
+import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.StateStore;
+import io.micrometer.core.instrument.Counter;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
+
+/**
+ * Serves reads. A read waits until the read index admits it, and then reads one snapshot on a
+ * reader's thread. It does not run on the event loops or on the threads that confirm the leader,
+ * because the store may have to wait for its disk.
+ */
+public final class ReadExecutor {
+
+  /** Reads that wait for the read index or for a reader. */
+  public static final int READS_MAX = 65_536;
+
+  /** About the most bytes of a page: a fact takes a little beside its key and body. */
+  private static final long PAGE_BYTES = Limits.PAGE_MAX_BYTES + 64L * Limits.PAGE_MAX_FACTS;
+
+  /** A page that takes longer starts over on {@link #longReaders}, behind others like it. */
+  private static final Duration PAGE_TURN = Duration.ofMillis(250);
+
+  private final ServerContext context;
+
+  private final Executor readers;
+  private final Executor pageReaders;
+  private final Executor longReaders;
+  private final InFlightLimit replies;
+  private final Counter cancelled;
+  private final CallRights rights;
+  private final InFlightLimit waiting = new InFlightLimit(READS_MAX, Long.MAX_VALUE);
+
+  /**
+   * @param readers serve reads that look at little
+   * @param pageReaders serve reads that may look at much, so that small reads find a free reader
+   * @param longReaders serve the reads that turned out to take long
+   * @param replies bounds the answers that callers have not taken. A large answer reserves its room
+   *     there before it is read
+   */
+  ReadExecutor(
+      ServerContext context,
+      Executor readers,
+      Executor pageReaders,
+      Executor longReaders,
+      InFlightLimit replies) {
+    this.context = context;
+
+    this.readers = readers;
+    this.pageReaders = pageReaders;
+    this.longReaders = longReaders;
+    this.replies = replies;
+    cancelled =
+        Counter.builder("stele.rejected")
+            .description("Requests that were rejected or dropped")
+            .tag("reason", "CANCELLED")
+            .register(context.meters());
+    rights = new CallRights(context.accesses());
+  }
+
+  /** Refuses what callers may not read. */
+  public CallRights rights() {
+    return rights;
+  }
+
+  /** Answers from a snapshot; may throw {@link RefusedException}. */
+  @FunctionalInterface
+  public interface SnapshotRead<R> {
+    R read(StateStore.Snapshot snapshot);
+  }
+
+  /** Starts on a snapshot what may end later; may throw {@link RefusedException}. */
+  @FunctionalInterface
+  public interface SnapshotStep<R> {
+    /** The snapshot is closed when this returns. */
+    CompletableFuture<CallResult<R>> begin(StateStore.Snapshot snapshot);
+  }
+
+  /** For reads that arrive together. */
+  public ReadBatch newBatch() {
+    return new ReadBatch();
+  }
+
+  /** Runs {@code read} with a batch of its own, and starts the batch. */
+  public <T> T alone(Function<ReadBatch, T> read) {
+    ReadBatch batch = newBatch();
+    T answer = read.apply(batch);
+    batch.start();
+    return answer;
+  }
+
+  /** Answers with {@code read} once the store is as fresh as asked; never blocks. */
+  public <R> CompletableFuture<CallResult<R>> read(
+      Call call, ReadConsistency consistency, SnapshotRead<R> read) {
+    return alone(batch -> batch.read(call, consistency, read));
+  }
+
+  /** The same for a read that may look at much. */
+  public <R> CompletableFuture<CallResult<R>> readPage(
+      Call call, ReadConsistency consistency, SnapshotRead<R> read) {
+    return readPage(call, consistency, PAGE_BYTES, read);
+  }
+
+  /** The same for an answer of at most about {@code maxBytes}. */
+  public <R> CompletableFuture<CallResult<R>> readPage(
+      Call call, ReadConsistency consistency, long maxBytes, SnapshotRead<R> read) {
+    SnapshotRead<R> bounded = bounded(maxBytes, read);
+    return begin(
+        call, consistency, snapshot -> CallResult.now(bounded.read(snapshot)), pageReaders);
+  }
+
+  /** {@code read}, which is refused if there is no room for an answer of {@code maxBytes}. */
+  public <R> SnapshotRead<R> bounded(long maxBytes, SnapshotRead<R> read) {
+    return snapshot -> {
+      if (!replies.tryReserve(maxBytes)) {
+        throw new RefusedException(
+            Failure.of(Reason.OVERLOADED, "callers have not taken enough of their replies yet")
+                .retryAfter(replies.refuse(context.ticker().nanos())));
+      }
+      try {
+        return read.read(snapshot);
+      } finally {
+        replies.unreserve(maxBytes);
+      }
+    };
+  }
+
+  /** As {@link #read}, for an answer that takes longer than the read itself. */
+  public <R> CompletableFuture<CallResult<R>> begin(
+      Call call, ReadConsistency consistency, SnapshotStep<R> step) {
+    return begin(call, consistency, step, readers);
+  }
+
+  /** As {@link #readPage}, for an answer that takes longer than the read itself. */
+  public <R> CompletableFuture<CallResult<R>> beginPage(
+      Call call, ReadConsistency consistency, SnapshotStep<R> step) {
+    return begin(call, consistency, step, pageReaders);
+  }
+
+  private <R> CompletableFuture<CallResult<R>> begin(
+      Call call, ReadConsistency consistency, SnapshotStep<R> step, Executor threads) {
+    if (!waiting.tryTake(0)) {
+      return CallResult.now(overloaded());
+    }
+    CompletableFuture<CallResult<R>> answer = new CompletableFuture<>();
+    SingleRead<R> read = new SingleRead<>(call, consistency, step, answer);
+    CompletableFuture<ReadIndex.Admission> unused =
+        admission(call, consistency)
+            .whenComplete(
+                (admission, thrown) -> {
+                  if (thrown != null) {
+                    answer.completeExceptionally(thrown);
+                  } else if (admission instanceof ReadIndex.Denied denied) {
+                    answer.complete(new CallResult.Failed<>(failure(denied)));
+                  } else {
+                    execute(read, threads);
+                  }
+                });
+    return answer.whenComplete((given, thrown) -> waiting.giveBack(0));
+  }
+
+  private CompletableFuture<ReadIndex.Admission> admission(Call call, ReadConsistency consistency) {
+    if (consistency instanceof ReadConsistency.Linearizable) {
+      return context.readIndex().linearizable(call.deadlineNanos());
+    }
+    if (consistency instanceof ReadConsistency.AtLeast atLeast) {
+      return context.readIndex().atLeast(atLeast.revision(), call.deadlineNanos());
+    }
+    if (consistency instanceof ReadConsistency.At at
+        && at.revision() > context.store().meta().revision()) {
+      // History that is applied here does not change. Only for a later revision must a majority say
+      // whether it exists.
+      return context.readIndex().linearizable(call.deadlineNanos());
+    }
+    return CompletableFuture.completedFuture(new ReadIndex.Admitted());
+  }
+
+  /** A read with an answer of its own; the others are in a {@link ReadBatch}. */
+  private record SingleRead<R>(
+      Call call,
+      ReadConsistency consistency,
+      SnapshotStep<R> step,
+      CompletableFuture<CallResult<R>> answer) {}
+
+  private void execute(SingleRead<?> read, Executor threads) {
+    try {
+      threads.execute(() -> serve(read, threads));
+    } catch (RejectedExecutionException e) {
+      read.answer().complete(new CallResult.Failed<>(overloaded()));
+    }
+  }
+
+  /** A page has taken longer than others should wait for it. */
+  private static final class TurnOverException extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    TurnOverException() {
+      super("its turn is over", null, false, false);
+    }
+  }
+
+  // Whatever is thrown goes to the listener, which tells a fault of the store from other errors.
+  @SuppressWarnings("CatchingUnchecked")
+  private <R> void serve(SingleRead<R> read, Executor threads) {
+    Call call = read.call();
+    CompletableFuture<CallResult<R>> answer = read.answer();
+    if (!isInTime(call)) {
+      answer.complete(new CallResult.Failed<>(late()));
+      return;
+    }
+    long turnEndNanos = context.ticker().nanos() + PAGE_TURN.toNanos();
+    Runnable check =
+        () -> {
+          requireInTime(call);
+          if (threads == pageReaders && context.ticker().nanos() - turnEndNanos > 0) {
+            throw new TurnOverException();
+          }
+        };
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      check(snapshot.meta(), read.consistency());
+      CompletableFuture<CallResult<R>> unused =
+          read.step()
+              .begin(new CancellableSnapshot(snapshot, check))
+              .whenComplete(
+                  (given, thrown) -> {
+                    if (thrown == null) {
+                      answer.complete(given);
+                    } else {
+                      answer.completeExceptionally(thrown);
+                    }
+                  });
+    } catch (TurnOverException e) {
+      // It starts over: to keep what it has found, it would have to keep its snapshot open, and the
+      // store could not free what the snapshot holds.
+      execute(read, longReaders);
+    } catch (RefusedException e) {
+      answer.complete(new CallResult.Failed<>(e.failure()));
+    } catch (RuntimeException | Error e) {
+      answer.completeExceptionally(e);
+    }
+  }
+
+  private static void check(StoreMeta meta, ReadConsistency consistency) {
+    if (!(consistency instanceof ReadConsistency.At at)) {
+      return;
+    }
+    if (at.revision() > meta.revision()) {
+      throw new RefusedException(
+          Reason.INVALID_FIELD,
+          at.field(),
+          String.format(
+              Locale.ROOT,
+              "%s is revision %d, the store stands at %d",
+              at.field(),
+              at.revision(),
+              meta.revision()));
+    }
+    if (at.revision() < meta.floor()) {
+      throw new RefusedException(
+          Failure.of(
+                  Reason.COMPACTED,
+                  at.field(),
+                  String.format(
+                      Locale.ROOT,
+                      "revision %d is compacted, the oldest that can be read is %d",
+                      at.revision(),
+                      meta.floor()))
+              .with(Failure.FLOOR, Long.toString(meta.floor())));
+    }
+  }
+
+  /** Whether the caller still waits. Counts the callers that went away. */
+  private boolean isInTime(Call call) {
+    if (call.cancelled()) {
+      cancelled.increment();
+      return false;
+    }
+    return call.remainingNanos() > 0;
+  }
+
+  private void requireInTime(Call call) {
+    if (Thread.currentThread().isInterrupted()) {
+      // The store can't close while one of its snapshots is open.
+      throw new RefusedException(Reason.NO_QUORUM, "", "this node is stopping");
+    }
+    if (!isInTime(call)) {
+      throw new RefusedException(
+          overloaded("the read was not done by its deadline: ask for less, or give it more time"));
+    }
+  }
+
+  private Failure late() {
+    return overloaded("the read waited past its deadline for a reader");
+  }
+
+  private Failure failure(ReadIndex.Denied denied) {
+    return denied.reason() == Reason.OVERLOADED
+        ? overloaded(denied.message())
+        : context.withLeader(Failure.of(denied.reason(), denied.message()));
+  }
+
+  private Failure overloaded() {
+    return overloaded(READS_MAX + " reads are waiting, the most that may");
+  }
+
+  private Failure overloaded(String message) {
+    return Failure.of(Reason.OVERLOADED, message)
+        .retryAfter(waiting.refuse(context.ticker().nanos()));
+  }
+
+  /** One read of a batch. It is the future that its caller gets. */
+  private static final class BatchedRead<R> extends CompletableFuture<CallResult<R>> {
+    final Call call;
+    private final SnapshotRead<R> read;
+
+    BatchedRead(Call call, SnapshotRead<R> read) {
+      this.call = call;
+      this.read = read;
+    }
+
+    void refuse(Failure failure) {
+      complete(new CallResult.Failed<>(failure));
+    }
+
+    // An error in one read must not affect the others of its batch.
+    @SuppressWarnings("CatchingUnchecked")
+    void serve(StateStore.Snapshot snapshot) {
+      try {
+        complete(new CallResult.Given<>(read.read(snapshot)));
+      } catch (RefusedException e) {
+        refuse(e.failure());
+      } catch (RuntimeException | Error e) {
+        completeExceptionally(e);
+      }
+    }
+  }
+
+  /**
+   * A snapshot that checks every few rows whether the read should go on. A request does not show
+   * how many rows its read has to pass over, for instance deleted ones.
+   */
+  static final class CancellableSnapshot implements StateStore.Snapshot {
+    /** Rows between two checks: some milliseconds if each row comes from the disk. */
+    static final int ROWS_PER_CHECK = 64;
+
+    private final StateStore.Snapshot snapshot;
+    private final Runnable check;
+    private int rows;
+
+    /**
+     * @param check throws if the read should end
+     */
+    CancellableSnapshot(StateStore.Snapshot snapshot, Runnable check) {
+      this.snapshot = snapshot;
+      this.check = check;
+    }
+
+    private void count() {
+      rows++;
+      if (rows % ROWS_PER_CHECK == 0) {
+        check.run();
+      }
+    }
+
+    @Override
+    public Optional<Row> row(Key key) {
+      count();
+      return snapshot.row(key);
+    }
+
+    @Override
+    public void scan(KeyRange range, RowVisitor visitor) {
+      snapshot.scan(
+          range,
+          row -> {
+            count();
+            return visitor.visit(row);
+          });
+    }
+
+    @Override
+    public Optional<Change> change(Position position) {
+      count();
+      return snapshot.change(position);
+    }
+
+    @Override
+    public Optional<Row> before(Change change) {
+      count();
+      return snapshot.before(change);
+    }
+
+    @Override
+    public void scanChanges(Position from, ChangeVisitor visitor) {
+      snapshot.scanChanges(
+          from,
+          change -> {
+            count();
+            return visitor.visit(change);
+          });
+    }
+
+    @Override
+    public StoreMeta meta() {
+      return snapshot.meta();
+    }
+
+    @Override
+    public Permissions permissions() {
+      return snapshot.permissions();
+    }
+
+    @Override
+    public Optional<Session> session(SessionId id) {
+      return snapshot.session(id);
+    }
+
+    @Override
+    public Bytes reply(SessionId id, long sequence) {
+      return snapshot.reply(id, sequence);
+    }
+
+    @Override
+    public LeaseState leaseState(String name) {
+      return snapshot.leaseState(name);
+    }
+
+    @Override
+    public void scanBound(String name, Consumer<Key> visitor) {
+      snapshot.scanBound(
+          name,
+          key -> {
+            count();
+            visitor.accept(key);
+          });
+    }
+
+    @Override
+    public LogPosition applied() {
+      return snapshot.applied();
+    }
+
+    @Override
+    public long reclaimed() {
+      return snapshot.reclaimed();
+    }
+
+    @Override
+    public void scanSessions(Optional<SessionId> after, Predicate<Session> visitor) {
+      snapshot.scanSessions(
+          after,
+          session -> {
+            count();
+            return visitor.test(session);
+          });
+    }
+
+    @Override
+    public void close() {
+      snapshot.close();
+    }
+  }
+
+  /**
+   * Reads that arrive together. They wait for the read index once, run on one reader, and share one
+   * snapshot. The read index is asked after the last read has been added, so each read sees every
+   * write that was acknowledged before it arrived. A read that needs a certain revision is served
+   * alone.
+   *
+   * <p>One thread adds the reads and calls {@link #start}.
+   */
+  public final class ReadBatch {
+    private final List<BatchedRead<?>> linearizable = new ArrayList<>(1);
+    private final List<BatchedRead<?>> local = new ArrayList<>(0);
+
+    ReadBatch() {}
+
+    /** Answers with {@code read} once the store is as fresh as asked; never blocks. */
+    public <R> CompletableFuture<CallResult<R>> read(
+        Call call, ReadConsistency consistency, SnapshotRead<R> read) {
+      boolean isLinearizable = consistency instanceof ReadConsistency.Linearizable;
+      if (!isLinearizable && !(consistency instanceof ReadConsistency.Local)) {
+        return begin(call, consistency, snapshot -> CallResult.now(read.read(snapshot)));
+      }
+      if (!waiting.tryTake(0)) {
+        return CallResult.now(overloaded());
+      }
+      BatchedRead<R> added = new BatchedRead<>(call, read);
+      (isLinearizable ? linearizable : local).add(added);
+      return added;
+    }
+
+    /** Starts the reads. No more may be added. */
+    public void start() {
+      if (!local.isEmpty()) {
+        execute(local);
+      }
+      if (!linearizable.isEmpty()) {
+        awaitReadIndex(linearizable);
+      }
+    }
+
+    /** Waits until the earliest deadline of {@code reads}. */
+    private void awaitReadIndex(List<BatchedRead<?>> reads) {
+      long deadlineNanos = reads.get(0).call.deadlineNanos();
+      for (BatchedRead<?> read : reads) {
+        if (read.call.deadlineNanos() - deadlineNanos < 0) {
+          deadlineNanos = read.call.deadlineNanos();
+        }
+      }
+      CompletableFuture<ReadIndex.Admission> unused =
+          context
+              .readIndex()
+              .linearizable(deadlineNanos)
+              .whenComplete(
+                  (admission, thrown) -> {
+                    if (thrown != null) {
+                      reads.forEach(read -> read.completeExceptionally(thrown));
+                      done(reads);
+                    } else if (admission instanceof ReadIndex.Denied denied) {
+                      denied(reads, denied);
+                    } else {
+                      execute(reads);
+                    }
+                  });
+    }
+
+    /** If one read's deadline has ended the wait, the others wait on. */
+    private void denied(List<BatchedRead<?>> reads, ReadIndex.Denied denied) {
+      List<BatchedRead<?>> late = new ArrayList<>();
+      List<BatchedRead<?>> inTime = new ArrayList<>();
+      for (BatchedRead<?> read : reads) {
+        (read.call.remainingNanos() > 0 ? inTime : late).add(read);
+      }
+      boolean deadlineCame = denied.reason() == Reason.NO_QUORUM && !late.isEmpty();
+      refuse(deadlineCame ? late : reads, failure(denied));
+      if (deadlineCame && !inTime.isEmpty()) {
+        awaitReadIndex(inTime);
+      }
+    }
+
+    private void execute(List<BatchedRead<?>> reads) {
+      try {
+        readers.execute(() -> serve(reads));
+      } catch (RejectedExecutionException e) {
+        refuse(reads, overloaded());
+      }
+    }
+
+    // Whatever is thrown goes to the listener, which tells a fault of the store from other errors.
+    @SuppressWarnings("CatchingUnchecked")
+    private void serve(List<BatchedRead<?>> reads) {
+      try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+        for (BatchedRead<?> read : reads) {
+          if (isInTime(read.call)) {
+            read.serve(new CancellableSnapshot(snapshot, () -> requireInTime(read.call)));
+          } else {
+            read.refuse(late());
+          }
+        }
+      } catch (RuntimeException | Error e) {
+        reads.forEach(read -> read.completeExceptionally(e));
+      }
+      done(reads);
+    }
+
+    private void refuse(List<BatchedRead<?>> reads, Failure failure) {
+      reads.forEach(read -> read.refuse(failure));
+      done(reads);
+    }
+
+    private void done(List<BatchedRead<?>> reads) {
+      waiting.giveBack(reads.size(), 0);
+    }
+  }
+}

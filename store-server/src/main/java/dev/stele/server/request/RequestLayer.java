@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import dev.stele.server.admission.DiskSpaceGuard;
+import dev.stele.server.admission.MemberReports;
+import dev.stele.server.admission.WriteAdmission;
+import dev.stele.server.common.LowPriorityExecutor;
+import dev.stele.server.request.LeaderCall.Repeat;
+import dev.stele.server.request.LeaderCall.Waiting;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+
+/**
+ * Routing, admission, quotas and reads, with their threads. A node has one, which all its listeners
+ * share, so a limit holds however a call arrives. Thread-safe.
+ */
+public final class RequestLayer implements AutoCloseable {
+  private static final Waiting UNLIMITED = new Waiting(Duration.ofMillis(50), Optional.empty());
+
+  private final ServerContext context;
+  private final ThreadPoolExecutor readers;
+  private final ThreadPoolExecutor pageReaders =
+      new LowPriorityExecutor("stele-page-reader", ReadExecutor.READS_MAX);
+  private final ThreadPoolExecutor longReaders =
+      new LowPriorityExecutor("stele-long-reader", ReadExecutor.READS_MAX);
+  private final ThreadPoolExecutor checker = pool("stele-checker-", 1, WriteRouter.CHECKS_MAX);
+  private final ScheduledThreadPoolExecutor timer =
+      new ScheduledThreadPoolExecutor(1, daemons("stele-leader-retry-"));
+  private final LeaderRetry retry = new LeaderRetry(timer);
+  private final InFlightLimit replies;
+  private final DiskSpaceGuard disks;
+  private final WriteRouter writes;
+  private final WriteRouter patientWrites;
+  private final ReadExecutor reads;
+  private final MemberReports memberReports;
+
+  /**
+   * @param readerThreads that read the store
+   * @param replyBytes limits the responses that clients have not received yet
+   */
+  public RequestLayer(ServerContext context, int readerThreads, long replyBytes) {
+    this.context = context;
+    readers = pool("stele-reader-", readerThreads, ReadExecutor.READS_MAX);
+    replies = new InFlightLimit(Integer.MAX_VALUE, replyBytes);
+    disks = new DiskSpaceGuard(context.selfId(), context.alarms(), context.ticker());
+    WriteAdmission admission =
+        new WriteAdmission(context.store(), context.ticker(), disks, replyBytes);
+    writes = new WriteRouter(context, retry, admission, readers, checker);
+    patientWrites = writes.patient();
+    reads = new ReadExecutor(context, readers, pageReaders, longReaders, replies);
+    memberReports =
+        new MemberReports(context.log(), context.reports(), context.ticker(), context.meters());
+  }
+
+  public ServerContext context() {
+    return context;
+  }
+
+  public WriteRouter writes() {
+    return writes;
+  }
+
+  /** For writes that may wait long before they are proposed. They have their own queue limit. */
+  public WriteRouter patientWrites() {
+    return patientWrites;
+  }
+
+  public ReadExecutor reads() {
+    return reads;
+  }
+
+  public MemberReports memberReports() {
+    return memberReports;
+  }
+
+  /** Threads that may block on the store. Their queue is bounded. */
+  public Executor readers() {
+    return readers;
+  }
+
+  /** Limits the responses that clients have not received yet. */
+  public InFlightLimit replies() {
+    return replies;
+  }
+
+  /** Needs the other nodes' reports of their disks. */
+  public DiskSpaceGuard disks() {
+    return disks;
+  }
+
+  /**
+   * Has the leader answer a call that proposes no command of its own.
+   *
+   * @param local answers while this node leads. If it fails with NOT_LEADER, the next leader is
+   *     asked
+   */
+  public <R> CompletableFuture<CallResult<R>> atLeader(
+      Call call, Repeat repeat, Supplier<CompletableFuture<CallResult<R>>> local) {
+    LeaderCall.LocalStep<R> step = started -> started.then(local.get(), started::complete);
+    return new LeaderCall<>(context, retry, call, step, repeat, UNLIMITED).start();
+  }
+
+  /** Fails the calls that wait for a leader, now and later, so that listeners can drain. */
+  public void stopWaiting() {
+    retry.stop();
+  }
+
+  /** Stops the threads, after which the store may be closed. Close the listeners first. */
+  @Override
+  public void close() {
+    for (ThreadPoolExecutor threads : List.of(timer, checker, pageReaders, longReaders, readers)) {
+      threads.shutdownNow();
+      try {
+        threads.awaitTermination(2, TimeUnit.SECONDS);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+
+  private static ThreadPoolExecutor pool(String name, int threads, int maxQueued) {
+    return new ThreadPoolExecutor(
+        threads, threads, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(maxQueued), daemons(name));
+  }
+
+  private static ThreadFactory daemons(String name) {
+    AtomicInteger number = new AtomicInteger();
+    return task -> {
+      Thread thread = new Thread(task, name + number.incrementAndGet());
+      thread.setDaemon(true);
+      return thread;
+    };
+  }
+}

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import dev.stele.server.admission.ReportSettings;
+import dev.stele.server.common.AccessGuard;
+import dev.stele.server.common.LastBackup;
+import dev.stele.server.common.NodeTls;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.lease.LeaseRequests;
+import dev.stele.server.port.Alarms;
+import dev.stele.server.port.Checkpoints;
+import dev.stele.server.port.CommandLog;
+import dev.stele.server.port.FaultPolicy;
+import dev.stele.server.port.Leadership;
+import dev.stele.server.port.Membership;
+import dev.stele.server.port.Membership.Nodes;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.port.PeerQueries;
+import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.port.Ticker;
+import dev.stele.server.watch.WatchManager;
+import dev.stele.server.watch.WatcherRegistry;
+import io.micrometer.core.instrument.MeterRegistry;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * The parts of the node that the listeners need.
+ *
+ * @param selfId this node's id
+ * @param cluster the nodes of the cluster
+ * @param membership changes the nodes of the cluster
+ * @param watches the watches at this node. The listener does not close them
+ * @param namedWatchers the named watchers at this node
+ * @param leases the leases, which this node knows while it leads
+ * @param reports settings for the reports of members
+ * @param checkpoints the copying of this node's state, and of another node's to this one
+ * @param identity with which nodes authenticate each other
+ * @param tls how connections are encrypted
+ * @param accesses tells what callers may not do
+ * @param version of this build, for people
+ * @param maxFeatureLevel the highest feature level that this build knows
+ * @param faults stops the node if its store fails during a read
+ */
+public record ServerContext(
+    String selfId,
+    Nodes cluster,
+    Membership membership,
+    Alarms alarms,
+    StateStore store,
+    CommandLog log,
+    ReadIndex readIndex,
+    Leadership leadership,
+    PeerQueries peerQueries,
+    WatchManager watches,
+    WatcherRegistry namedWatchers,
+    LeaseRequests leases,
+    ReportSettings reports,
+    ServerContext.CheckpointSetup checkpoints,
+    PeerIdentity identity,
+    NodeTls tls,
+    AccessGuard accesses,
+    LastBackup lastBackup,
+    Ticker ticker,
+    MeterRegistry meters,
+    String version,
+    int maxFeatureLevel,
+    FaultPolicy faults) {
+
+  /** All nodes of the cluster, including this one. */
+  public List<NodeAddress> nodes() {
+    return cluster.nodes();
+  }
+
+  /** The addresses of node {@code id}; empty if it does not belong to the cluster. */
+  public Optional<NodeAddress> node(String id) {
+    return nodes().stream().filter(node -> node.id().equals(id)).findFirst();
+  }
+
+  /** Adds the id and address of the leader to {@code failure}, if they are known. */
+  public Failure withLeader(Failure failure) {
+    return leadership
+        .standing()
+        .leader()
+        .flatMap(this::node)
+        .map(
+            node ->
+                failure.with(Failure.LEADER, node.id()).with(Failure.LEADER_ENDPOINT, node.api()))
+        .orElse(failure);
+  }
+
+  /**
+   * What the listener needs to send this node's state to others.
+   *
+   * @param configuration the Raft entry of the last applied configuration; empty if there is none
+   * @param bytesPerSecond the most that is sent to all nodes together
+   * @param copying tells people what this node copies from another one; empty if nothing
+   */
+  public record CheckpointSetup(
+      Checkpoints checkpoints,
+      Supplier<Bytes> configuration,
+      long bytesPerSecond,
+      Supplier<Optional<String>> copying) {}
+}

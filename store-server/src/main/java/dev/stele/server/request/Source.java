@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import dev.stele.server.port.Caller;
+import dev.stele.server.port.CommandLog.Origin;
+import java.util.Optional;
+
+/**
+ * Where a call comes from.
+ *
+ * @param peer id of the node that calls, which it has proved; empty for clients
+ * @param forwarded whether that node forwards a client's call
+ * @param origin the client's connection, also if another node has it
+ * @param caller who makes the call; the client, if a node forwards it
+ * @param credential with which the call was admitted
+ */
+public record Source(
+    Optional<String> peer, boolean forwarded, Origin origin, Caller caller, Credential credential) {
+
+  /** One whose credential is never checked again. */
+  public Source(Optional<String> peer, boolean forwarded, Origin origin, Caller caller) {
+    this(peer, forwarded, origin, caller, Credential.PERMANENT);
+  }
+
+  public Source with(Credential admitted) {
+    return new Source(peer, forwarded, origin, caller, admitted);
+  }
+}

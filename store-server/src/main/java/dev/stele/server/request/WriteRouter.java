@@ -1,0 +1,360 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import dev.stele.server.admission.CallerQuotas;
+import dev.stele.server.admission.WriteAdmission;
+import dev.stele.server.admission.WriteAdmission.Verdict;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.command.CallerCommand;
+import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.Footprint;
+import dev.stele.server.core.command.IdempotentWrite;
+import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Caller;
+import dev.stele.server.port.CommandLog.Proposal;
+import dev.stele.server.port.Leadership;
+import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.LeaderCall.Repeat;
+import dev.stele.server.request.LeaderCall.Waiting;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Has the leader decide writes. The leader checks a write, proposes it to the log, and answers with
+ * what the log decided.
+ */
+public final class WriteRouter {
+
+  /** How often a write that waits for a leader looks whether there is one now. */
+  private static final Duration LOOK_EVERY = Duration.ofMillis(10);
+
+  /** The same for writes that may wait long, thousands of them at a time. */
+  private static final Duration LOOK_EVERY_PATIENT = Duration.ofMillis(100);
+
+  /** Writes whose bodies wait to be checked, where that takes long. */
+  public static final int CHECKS_MAX = 1_024;
+
+  /** The most that checking the bodies of one write may take. */
+  private static final Duration CHECK_TIME = Duration.ofSeconds(5);
+
+  private final ServerContext context;
+  private final LeaderRetry retry;
+  private final WriteAdmission admission;
+  private final CallRights rights;
+  private final CallerQuotas quotas;
+  private final Executor readers;
+  private final Executor checker;
+  private final Waiting waiting;
+  final InFlightLimit room =
+      new InFlightLimit(LeaderCall.FORWARD_MAX_CALLS, LeaderCall.FORWARD_MAX_BYTES);
+
+  /**
+   * @param readers threads that may wait for the store
+   * @param checker checks bodies where that takes long
+   */
+  WriteRouter(
+      ServerContext context,
+      LeaderRetry retry,
+      WriteAdmission admission,
+      Executor readers,
+      Executor checker) {
+    this(
+        context,
+        retry,
+        admission,
+        new CallerQuotas(
+            context.accesses(),
+            context.ticker(),
+            (caller, except) -> context.leases().heldBy(caller, except)),
+        readers,
+        checker,
+        LOOK_EVERY);
+  }
+
+  private WriteRouter(
+      ServerContext context,
+      LeaderRetry retry,
+      WriteAdmission admission,
+      CallerQuotas quotas,
+      Executor readers,
+      Executor checker,
+      Duration lookEvery) {
+    this.context = context;
+    this.retry = retry;
+    this.admission = admission;
+    this.quotas = quotas;
+    this.rights = new CallRights(context.accesses());
+    this.readers = readers;
+    this.checker = checker;
+    this.waiting = new Waiting(lookEvery, Optional.of(room));
+  }
+
+  /**
+   * A second router, with as much room again, for writes that may wait long before they are
+   * proposed: they take no room from the others.
+   */
+  WriteRouter patient() {
+    return new WriteRouter(context, retry, admission, quotas, readers, checker, LOOK_EVERY_PATIENT);
+  }
+
+  public WriteAdmission admission() {
+    return admission;
+  }
+
+  /**
+   * Has the leader decide {@code command}.
+   *
+   * @param answer makes the response from the decision
+   */
+  public <R> CompletableFuture<CallResult<R>> write(
+      Call call, Command command, Function<Result, CallResult<R>> answer) {
+
+    return write(call, command, Optional.empty(), answer);
+  }
+
+  /** The same; the leader does not propose the command before {@code gate}, if any, permits it. */
+  public <R> CompletableFuture<CallResult<R>> write(
+      Call call,
+      Command command,
+      Optional<ProposalGate> gate,
+      Function<Result, CallResult<R>> answer) {
+    return new LeaderCall<R>(
+            context,
+            retry,
+            call,
+            leader -> new LocalWrite<>(leader, call, command, gate, answer).enter(State.CHECKING),
+            Repeat.NEVER,
+            waiting)
+        .start();
+  }
+
+  /** The states of a write at the leader, in order. It skips those that do not apply. */
+  private enum State {
+    /** Permissions, quotas, kind policies and disk space are checked on the applied state. */
+    CHECKING,
+    /**
+     * The check failed, and is repeated after a quorum check: a new or deposed leader may lack a
+     * policy or permission that the caller has already seen.
+     */
+    RECHECKING,
+    /** A retry that the log has already decided must not wait at the gate again. */
+    DEDUPLICATING,
+    /** The write waits for its {@link ProposalGate}. */
+    GATED,
+    /** The write is queued for the log. */
+    PROPOSING
+  }
+
+  /**
+   * One write at the leader. It moves between threads, but only one works on it at a time.
+   *
+   * @param <R> the response
+   */
+  private final class LocalWrite<R> {
+    private final LeaderCall<R> leaderCall;
+    private final Call call;
+    private final Command command;
+    private final Optional<ProposalGate> gate;
+    private final Function<Result, CallResult<R>> answer;
+
+    private State state = State.CHECKING;
+
+    /** Tells the gate that the outcome is known. Null unless it granted a permit. */
+    private @Nullable Runnable settled;
+
+    /** Whether the caller was charged for it. A check may be repeated. */
+    private boolean charged;
+
+    LocalWrite(
+        LeaderCall<R> leaderCall,
+        Call call,
+        Command command,
+        Optional<ProposalGate> gate,
+        Function<Result, CallResult<R>> answer) {
+      this.leaderCall = leaderCall;
+      this.call = call;
+      this.command = command;
+      this.gate = gate;
+      this.answer = answer;
+    }
+
+    void enter(State next) {
+      state = next;
+      switch (next) {
+        case CHECKING -> check();
+        case RECHECKING -> onFreshStore(this::check);
+        case DEDUPLICATING ->
+            onFreshStore(() -> enter(wasDecided() ? State.PROPOSING : State.GATED));
+        case GATED -> await(gate.orElseThrow());
+        case PROPOSING -> propose();
+      }
+    }
+
+    /**
+     * Has the bodies checked by a thread that has the time for it. This one may be an event loop,
+     * which moves the bytes of many connections.
+     */
+    private void check() {
+      Footprint footprint = command.footprint();
+      Runnable check =
+          () ->
+              checked(
+                  refusedToCaller(footprint)
+                      .orElseGet(() -> admission.admit(footprint, mayGoOn())));
+      switch (admission.effort(footprint)) {
+        case LITTLE -> check.run();
+        case SOME -> onReader(check);
+        case MUCH -> on(checker, check, "too many writes wait for their bodies to be checked");
+      }
+    }
+
+    /** Why the caller may not do this. The log has the last word; this keeps refusals out of it. */
+    private Optional<Verdict> refusedToCaller(Footprint footprint) {
+      Principal caller = call.caller().principal();
+      Optional<Refusal> mistyped = new PermissionWrites(context.store(), caller).refusal(footprint);
+      if (mistyped.isPresent() || context.store().meta().authRevision() == 0) {
+        return mistyped.map(Verdict.Refused::new);
+      }
+      try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+        Optional<Refusal> forbidden = rights.refusal(snapshot, caller, command);
+        if (forbidden.isPresent() || charged) {
+          return forbidden.map(Verdict.Refused::new);
+        }
+        charged = true;
+        return quotas.take(caller, snapshot.rights(caller), footprint).map(over -> over);
+      }
+    }
+
+    /** Whether the caller still waits, and the check has not taken too long. */
+    private BooleanSupplier mayGoOn() {
+      long end = context.ticker().nanos() + CHECK_TIME.toNanos();
+      return () ->
+          !call.cancelled() && call.remainingNanos() > 0 && context.ticker().nanos() - end < 0;
+    }
+
+    private void checked(Verdict verdict) {
+      if (verdict instanceof Verdict.OverBudget over) {
+        leaderCall.fail(
+            Failure.of(over.reason(), over.field(), over.message()).retryAfter(over.retryAfter()));
+      } else if (verdict instanceof Verdict.Refused && state == State.CHECKING) {
+        if (leaderCall.reserveRoom()) {
+          enter(State.RECHECKING);
+        }
+      } else if (verdict instanceof Verdict.Refused refused && !wasDecided()) {
+        leaderCall.complete(answer.apply(refused.refusal()));
+      } else if (gate.isEmpty()) {
+        enter(State.PROPOSING);
+      } else {
+        enter(command instanceof IdempotentWrite ? State.DEDUPLICATING : State.GATED);
+      }
+    }
+
+    /** Runs {@code next} on a reader's thread once the store is as fresh as for a read. */
+    private void onFreshStore(Runnable next) {
+      leaderCall.then(
+          context.readIndex().linearizable(call.deadlineNanos()),
+          admitted -> {
+            if (admitted instanceof ReadIndex.Denied denied) {
+              notProposed(
+                  new Proposal.NotProposed(denied.reason(), denied.message(), Duration.ZERO));
+            } else {
+              onReader(next);
+            }
+          });
+    }
+
+    private void onReader(Runnable action) {
+      on(readers, action, "no reader is free to look at the store");
+    }
+
+    private void on(Executor threads, Runnable action, String whyNot) {
+      try {
+        threads.execute(() -> leaderCall.attempt(action));
+      } catch (RejectedExecutionException e) {
+        leaderCall.fail(Failure.of(Reason.OVERLOADED, whyNot));
+      }
+    }
+
+    /**
+     * Whether the log has decided this write before. Then the core repeats its answer, whatever the
+     * policies say now.
+     */
+    private boolean wasDecided() {
+      try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+        return WriteAdmission.decidedBefore(command, snapshot);
+      }
+    }
+
+    private void await(ProposalGate asked) {
+      leaderCall.then(
+          asked.permit(call),
+          permit -> {
+            if (permit instanceof ProposalGate.Granted granted) {
+              settled = granted.settled();
+              enter(State.PROPOSING);
+            } else if (permit instanceof ProposalGate.Denied denied) {
+              leaderCall.fail(denied.failure());
+            } else if (permit instanceof ProposalGate.Elsewhere elsewhere) {
+              leadsNoMore(elsewhere.message());
+            }
+          });
+    }
+
+    /**
+     * A caller that has waited here goes to the next leader itself, and tells it how long it may
+     * still wait. Forwarded by this node, its request would ask for the whole wait again.
+     */
+    private void leadsNoMore(String why) {
+      if (context.leadership().role() == Leadership.Role.LEADER) {
+        leaderCall.findLeaderAgain(why);
+      } else {
+        leaderCall.fail(Reason.NOT_LEADER, why);
+      }
+    }
+
+    private void propose() {
+      Caller caller = call.caller();
+      Command sent =
+          caller.kind() == Caller.Kind.ANONYMOUS
+              ? command
+              : CallerCommand.of(caller.principal(), command, context.store().meta());
+      CompletableFuture<Proposal> proposal =
+          context.log().propose(sent, call.deadlineNanos(), call.source().origin());
+      // If nobody waits for the answer, a command that is still in the queue need not be proposed.
+      call.onCancel(() -> proposal.cancel(false));
+      leaderCall.then(proposal, this::proposed);
+      Runnable release = settled;
+      if (release != null) {
+        CompletableFuture<Proposal> unused = proposal.whenComplete((done, thrown) -> release.run());
+      }
+    }
+
+    private void proposed(Proposal proposal) {
+      if (proposal instanceof Proposal.Decided decided) {
+        if (context.store().meta().hasPermissions()) {
+          AdminLog.decided(call.caller().principal(), command, decided.result());
+        }
+        leaderCall.complete(answer.apply(decided.result()));
+      } else if (proposal instanceof Proposal.Unknown unknown) {
+        Failure failure = Failure.of(Reason.OUTCOME_UNKNOWN, unknown.message());
+        leaderCall.fail(call.remainingNanos() <= 0 ? failure.afterDeadline() : failure);
+      } else {
+        notProposed((Proposal.NotProposed) proposal);
+      }
+    }
+
+    private void notProposed(Proposal.NotProposed no) {
+      Failure failure = Failure.of(no.reason(), no.message()).retryAfter(no.retryAfter());
+      leaderCall.complete(new CallResult.Failed<>(context.withLeader(failure)));
+    }
+  }
+}

@@ -1,0 +1,405 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.proto.v1.GetResponse;
+import dev.stele.proto.v1.PutResponse;
+import dev.stele.server.admission.DiskSpaceGuard;
+import dev.stele.server.admission.ReportSettings;
+import dev.stele.server.admission.WriteAdmission;
+import dev.stele.server.common.AccessGuard;
+import dev.stele.server.common.LastBackup;
+import dev.stele.server.common.NodeTls;
+import dev.stele.server.core.command.Expect;
+import dev.stele.server.core.command.FactCommands.Put;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Alarms;
+import dev.stele.server.port.Caller;
+import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.server.port.CommandLog.Proposal;
+import dev.stele.server.port.Leadership;
+import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.port.PeerQueries;
+import dev.stele.server.port.ReadIndex;
+import dev.stele.server.request.ReadExecutor.CancellableSnapshot;
+import dev.stele.server.request.ServerContext.CheckpointSetup;
+import dev.stele.server.storage.MapStateStore;
+import dev.stele.server.watch.WatcherRegistry;
+import dev.stele.server.wire.service.ResponseMessages;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+
+/** What waits is bounded: reads for the gate, writes for a leader. */
+final class DesksTest {
+  private static final long REPLY_BYTES = 4L << 20;
+  private static final Source CLIENT =
+      new Source(Optional.empty(), false, new Origin("a/1"), Caller.ANONYMOUS);
+
+  private final MapStateStore store = new MapStateStore();
+  private final AtomicLong nanos = new AtomicLong();
+  private final CompletableFuture<ReadIndex.Admission> gate = new CompletableFuture<>();
+  private final ServerContext context = context();
+
+  private final InFlightLimit replies = new InFlightLimit(10, REPLY_BYTES);
+  private Leadership.Standing standing =
+      new Leadership.Standing(
+          Leadership.Role.FOLLOWER, 1, Optional.empty(), false, Long.MAX_VALUE, 0);
+
+  @Test
+  void readsWaitUpToTheBoundAndAreRefusedBeyondIt() {
+    ReadExecutor desk =
+        new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run, replies);
+    List<CompletableFuture<CallResult<GetResponse>>> waiting = new ArrayList<>();
+    for (int i = 0; i < ReadExecutor.READS_MAX; i++) {
+      waiting.add(read(desk));
+    }
+    CompletableFuture<CallResult<GetResponse>> beyond = read(desk);
+    assertThat(waiting).noneMatch(CompletableFuture::isDone);
+    assertThat(reason(beyond)).isEqualTo(Reason.OVERLOADED);
+    gate.complete(new ReadIndex.Admitted());
+    assertThat(waiting).allMatch(read -> read.join() instanceof CallResult.Given);
+    assertThat(read(desk).join()).isInstanceOf(CallResult.Given.class);
+  }
+
+  @Test
+  void howeverManyPagesAreAskedForTheyTakeNoReaderFromSmallReads() {
+    List<Runnable> onReaders = new ArrayList<>();
+    List<Runnable> onPages = new ArrayList<>();
+    ReadExecutor desk =
+        new ReadExecutor(context, onReaders::add, onPages::add, onPages::add, replies);
+    gate.complete(new ReadIndex.Admitted());
+    List<CompletableFuture<CallResult<GetResponse>>> pages = new ArrayList<>();
+    for (int i = 0; i < 3; i++) {
+      pages.add(
+          desk.readPage(
+              call(0), new ReadConsistency.Local(), snapshot -> GetResponse.getDefaultInstance()));
+    }
+    CompletableFuture<CallResult<GetResponse>> small = read(desk);
+    assertThat(onReaders).hasSize(1);
+    onReaders.get(0).run();
+    assertThat(small).isCompleted();
+    assertThat(pages).noneMatch(CompletableFuture::isDone);
+    onPages.forEach(Runnable::run);
+    assertThat(pages).allMatch(CompletableFuture::isDone);
+  }
+
+  @Test
+  void aPageIsReadOnlyWhereItsAnswerHasRoom() {
+    ReadExecutor desk =
+        new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run, replies);
+    gate.complete(new ReadIndex.Admitted());
+    AtomicInteger begun = new AtomicInteger();
+    ReadExecutor.SnapshotRead<GetResponse> page =
+        snapshot -> {
+          begun.incrementAndGet();
+          return GetResponse.getDefaultInstance();
+        };
+    long rest = 1 << 20;
+    assertThat(replies.tryTake(REPLY_BYTES - rest)).isTrue();
+    assertThat(reason(desk.readPage(call(0), new ReadConsistency.Local(), page)))
+        .as("a page may come to a little more than a MiB")
+        .isEqualTo(Reason.OVERLOADED);
+    assertThat(begun).hasValue(0);
+    replies.giveBack(REPLY_BYTES - rest);
+    assertThat(desk.readPage(call(0), new ReadConsistency.Local(), page).join())
+        .isInstanceOf(CallResult.Given.class);
+    assertThat(replies.bytes()).as("what it comes to counts elsewhere").isZero();
+  }
+
+  @Test
+  void aPageThatPassesOverMuchEndsWithTheTimeOfItsCaller() {
+    ReadExecutor desk =
+        new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run, replies);
+    Call call = new Call(CLIENT, new LocalRequest(0), 1_000, nanos::get);
+    AtomicInteger rows = new AtomicInteger();
+    CompletableFuture<CallResult<GetResponse>> page =
+        desk.readPage(
+            call,
+            new ReadConsistency.Local(),
+            snapshot -> {
+              while (rows.incrementAndGet() < 1_000_000) {
+                nanos.incrementAndGet();
+                assertThat(snapshot.row(Key.of("desired/a"))).isEmpty();
+              }
+              return GetResponse.getDefaultInstance();
+            });
+    assertThat(reason(page)).isEqualTo(Reason.OVERLOADED);
+    assertThat(rows).hasValueLessThan(1_000 + 2 * CancellableSnapshot.ROWS_PER_CHECK);
+  }
+
+  @Test
+  void aPageIsGivenUpByANodeThatStops() {
+    ReadExecutor desk =
+        new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run, replies);
+    CompletableFuture<CallResult<GetResponse>> page =
+        desk.readPage(
+            call(0),
+            new ReadConsistency.Local(),
+            snapshot -> {
+              Thread.currentThread().interrupt();
+              for (int row = 0; row < CancellableSnapshot.ROWS_PER_CHECK; row++) {
+                assertThat(snapshot.row(Key.of("desired/a"))).isEmpty();
+              }
+              return GetResponse.getDefaultInstance();
+            });
+    assertThat(Thread.interrupted()).isTrue();
+    assertThat(reason(page)).isEqualTo(Reason.NO_QUORUM);
+  }
+
+  @Test
+  void aPageThatTakesLongerThanItsTurnHoldsUpOnlyThoseThatDoSoToo() {
+    List<Runnable> onWalks = new ArrayList<>();
+    ReadExecutor desk =
+        new ReadExecutor(context, Runnable::run, Runnable::run, onWalks::add, replies);
+    CompletableFuture<CallResult<GetResponse>> page =
+        desk.readPage(
+            call(0),
+            new ReadConsistency.Local(),
+            snapshot -> {
+              for (int row = 0; row < CancellableSnapshot.ROWS_PER_CHECK; row++) {
+                nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(5));
+                assertThat(snapshot.row(Key.of("desired/a"))).isEmpty();
+              }
+              return GetResponse.getDefaultInstance();
+            });
+    assertThat(page).isNotDone();
+    assertThat(replies.bytes()).as("what it does not come to yet").isZero();
+    onWalks.remove(0).run();
+    assertThat(page.join()).isInstanceOf(CallResult.Given.class);
+    assertThat(onWalks).isEmpty();
+  }
+
+  @Test
+  void bodiesThatTakeLongToCheckHoldUpNoOtherWrite() {
+    List<Runnable> onChecker = new ArrayList<>();
+    WriteRouter desk = desk(new LeaderRetry(new HeldTimer()), onChecker::add);
+    standing = new Leadership.Standing(Leadership.Role.LEADER, 1, Optional.of("n1"), true, 0, 0);
+    Put policy =
+        new Put(
+            Key.of("kind/docs"),
+            Bytes.utf8("x".repeat(1_000)),
+            Expect.ANYTHING,
+            Optional.empty(),
+            List.of());
+    CompletableFuture<CallResult<PutResponse>> large = write(desk, policy, 1_000);
+    CompletableFuture<CallResult<PutResponse>> small = write(desk, 10);
+    assertThat(small).as("proposed").isDone();
+    assertThat(large).isNotDone();
+    assertThat(onChecker).hasSize(1);
+    gate.complete(new ReadIndex.Admitted());
+    onChecker.remove(0).run();
+    onChecker.forEach(Runnable::run);
+    assertThat(reason(large)).isEqualTo(Reason.INVALID_FIELD);
+  }
+
+  private static CompletableFuture<CallResult<GetResponse>> read(ReadExecutor desk) {
+    return desk.read(
+        call(0), new ReadConsistency.Linearizable(), snapshot -> GetResponse.getDefaultInstance());
+  }
+
+  @Test
+  void writesWaitForALeaderUpToTheBoundAndAreRefusedBeyondIt() {
+    HeldTimer timer = new HeldTimer();
+    WriteRouter desk = desk(timer);
+    for (int i = 0; i < LeaderCall.FORWARD_MAX_CALLS; i++) {
+      assertThat(write(desk, 10)).isNotDone();
+    }
+    assertThat(reason(write(desk, 10))).isEqualTo(Reason.OVERLOADED);
+    timer.shutdownNow();
+    timer.runHeld();
+    assertThat(desk.room.count()).as("all are given back").isZero();
+  }
+
+  @Test
+  void writesWaitForALeaderUpToTheirBytes() {
+    HeldTimer timer = new HeldTimer();
+    WriteRouter desk = desk(timer);
+    int half = (int) (LeaderCall.FORWARD_MAX_BYTES / 2);
+    assertThat(write(desk, half)).isNotDone();
+    assertThat(write(desk, half)).isNotDone();
+    assertThat(reason(write(desk, 1))).isEqualTo(Reason.OVERLOADED);
+    timer.shutdownNow();
+  }
+
+  @Test
+  void writesThatMayWaitLongTakeNoRoomOfTheOthers() {
+    HeldTimer timer = new HeldTimer();
+    WriteRouter desk = desk(timer);
+    WriteRouter patient = desk.patient();
+    for (int i = 0; i < LeaderCall.FORWARD_MAX_CALLS; i++) {
+      assertThat(write(patient, 10)).isNotDone();
+    }
+    assertThat(reason(write(patient, 10))).isEqualTo(Reason.OVERLOADED);
+    assertThat(write(desk, 10)).isNotDone();
+    timer.shutdownNow();
+  }
+
+  @Test
+  void aNodeThatStopsKeepsNoWriteThatWaitsForALeader() {
+    HeldTimer timer = new HeldTimer();
+    LeaderRetry waits = new LeaderRetry(timer);
+    WriteRouter desk = desk(waits);
+    CompletableFuture<CallResult<PutResponse>> waiting = write(desk, 10);
+    assertThat(waiting).isNotDone();
+    waits.stop();
+    timer.runHeld();
+    assertThat(reason(waiting))
+        .as("nothing happened: another node may")
+        .isEqualTo(Reason.NO_QUORUM);
+    assertThat(reason(write(desk, 10))).isEqualTo(Reason.NO_QUORUM);
+    timer.shutdownNow();
+  }
+
+  private WriteRouter desk(HeldTimer timer) {
+    return desk(new LeaderRetry(timer));
+  }
+
+  private WriteRouter desk(LeaderRetry waits) {
+    return desk(waits, Runnable::run);
+  }
+
+  private WriteRouter desk(LeaderRetry waits, Executor checker) {
+    // There is no leader, so nothing is ever passed on.
+    return new WriteRouter(
+        context,
+        waits,
+        new WriteAdmission(
+            store,
+            () -> 0,
+            new DiskSpaceGuard("n0", new Alarms(Alarms.Listener.NONE), () -> 0),
+            1 << 20),
+        Runnable::run,
+        checker);
+  }
+
+  private static CompletableFuture<CallResult<PutResponse>> write(WriteRouter desk, int bytes) {
+    Put put =
+        new Put(Key.of("desired/a"), Bytes.EMPTY, Expect.ANYTHING, Optional.empty(), List.of());
+    return write(desk, put, bytes);
+  }
+
+  private static CompletableFuture<CallResult<PutResponse>> write(
+      WriteRouter desk, Put put, int bytes) {
+    return desk.write(
+        call(bytes),
+        put,
+        ResponseMessages.answer(
+            Put.Written.class, (written, duplicate) -> PutResponse.getDefaultInstance()));
+  }
+
+  private static Call call(int bytes) {
+    return new Call(CLIENT, new LocalRequest(bytes), TimeUnit.SECONDS.toNanos(5), () -> 0);
+  }
+
+  private static Reason reason(CompletableFuture<? extends CallResult<?>> answer) {
+    return ((CallResult.Failed<?>) answer.join()).failure().reason();
+  }
+
+  private ServerContext context() {
+    return new ServerContext(
+        "n1",
+        List::of,
+        // And nobody changes the cluster.
+        null,
+        new Alarms(Alarms.Listener.NONE),
+        store,
+        (command, deadline) ->
+            CompletableFuture.completedFuture(new Proposal.Unknown("there is no log")),
+        new ReadIndex() {
+          @Override
+          public CompletableFuture<Admission> linearizable(long deadlineNanos) {
+            return gate;
+          }
+
+          @Override
+          public CompletableFuture<Admission> atLeast(long revision, long deadlineNanos) {
+            return gate;
+          }
+        },
+        () -> standing,
+        new NoPeers(),
+        // Nothing here watches.
+        null,
+        new WatcherRegistry("n1", 1, () -> 0),
+        // And nothing here is leased.
+        null,
+        ReportSettings.standard(),
+        new CheckpointSetup(
+            () -> {
+              throw new IOException("there is none");
+            },
+            () -> Bytes.EMPTY,
+            1 << 20,
+            Optional::empty),
+        new PeerIdentity("n1", "secret"),
+        NodeTls.OFF,
+        new AccessGuard(
+            new SimpleMeterRegistry(), nanos::get, () -> standing, Duration.ofMinutes(10)),
+        new LastBackup(Optional.empty(), Clock.systemUTC(), new SimpleMeterRegistry()),
+        nanos::get,
+        new SimpleMeterRegistry(),
+        "1",
+        1,
+        (what, cause) -> {});
+  }
+
+  /** Keeps what is scheduled, so that writes stay where they wait. */
+  private static final class HeldTimer extends ScheduledThreadPoolExecutor {
+    private final List<Runnable> held = new ArrayList<>();
+
+    HeldTimer() {
+      super(1);
+    }
+
+    @Override
+    public ScheduledFuture<?> schedule(Runnable task, long delay, TimeUnit unit) {
+      if (isShutdown()) {
+        return super.schedule(task, delay, unit);
+      }
+      held.add(task);
+      return null;
+    }
+
+    void runHeld() {
+      held.forEach(Runnable::run);
+    }
+  }
+
+  private static final class NoPeers implements PeerQueries {
+    @Override
+    public String groupId() {
+      return "group";
+    }
+
+    @Override
+    public long currentTerm() {
+      return 1;
+    }
+
+    @Override
+    public CompletableFuture<IndexAnswer> confirmedIndex(long deadlineNanos) {
+      return CompletableFuture.completedFuture(new NotConfirmed(Reason.NOT_LEADER, "no"));
+    }
+
+    @Override
+    public CompletableFuture<HashAnswer> stateHash(long index, long deadlineNanos) {
+      return CompletableFuture.completedFuture(new HashUnknown("no"));
+    }
+  }
+}
