@@ -84,10 +84,10 @@ final class LevelCommandTest {
   @Test
   void aNodeThatWentBackMeanwhileHoldsItBackToo() {
     knowing(2, 2);
-    cli.store.fail(new CompareFailedException("node n1 knows levels up to 1", "to", 0));
+    cli.store.fail(new CompareFailedException("node n1 supports levels up to 1", "to", 0));
     Result refused = cli.run("cluster", "level", "--raise");
     assertThat(refused.code()).isEqualTo(1);
-    assertThat(refused.err()).contains("node n1 knows levels up to 1");
+    assertThat(refused.err()).contains("node n1 supports levels up to 1");
   }
 
   @Test

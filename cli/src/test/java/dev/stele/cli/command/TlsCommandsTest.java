@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Commands at a node that takes TLS only, and what they say about each mistake. */
+/** Commands at a node that requires TLS, and what they say about each mistake. */
 final class TlsCommandsTest {
   @TempDir private static Path folder;
   private static StoreServer node;
@@ -184,7 +184,7 @@ final class TlsCommandsTest {
       assertThatThrownBy(
               () -> plain.facts().put(Keys.desired("a"), DesiredState.replicas(1)).join())
           .hasCauseInstanceOf(ForbiddenException.class)
-          .hasMessageContainingAll("takes TLS only", "--ca");
+          .hasMessageContainingAll("accepts TLS only", "--ca");
     }
   }
 

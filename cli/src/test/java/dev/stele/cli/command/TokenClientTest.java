@@ -135,7 +135,7 @@ final class TokenClientTest {
   void aTokenIsNeverSentWithoutTls() {
     assertThatThrownBy(() -> client().token(FIRST).build())
         .isInstanceOf(IllegalStateException.class)
-        .hasMessageContaining("over TLS only");
+        .hasMessageContaining("tokens require TLS");
     assertThatThrownBy(() -> client().token("a\nb"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageNotContaining("a\nb");

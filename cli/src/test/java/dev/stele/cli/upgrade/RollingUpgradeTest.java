@@ -51,7 +51,7 @@ final class RollingUpgradeTest {
         assertThatThrownBy(() -> operator.cluster().raiseFeatureLevel(2).join())
             .isInstanceOf(CompletionException.class)
             .hasCauseInstanceOf(CompareFailedException.class)
-            .hasMessageContaining("node n2 knows levels up to 1");
+            .hasMessageContaining("node n2 supports levels up to 1");
         restart(cluster, load, node, 2);
       }
       // It is not raised yet, so that there is a way back.

@@ -76,7 +76,7 @@ public final class CallerQuotas {
 
   private Optional<Verdict.OverBudget> write(Principal caller, Rights rights, CallerLimit limit) {
     ConsumptionProbe probe = bucket(caller.name(), limit.most()).tryConsumeAndReturnRemaining(1);
-    String why = caller.name() + " writes more often than " + limit + " allows";
+    String why = caller.name() + " writes faster than " + limit + " allows";
     return probe.isConsumed() || !accesses.refuses(rights.beyondLimit(), caller.name(), () -> why)
         ? Optional.empty()
         : Optional.of(

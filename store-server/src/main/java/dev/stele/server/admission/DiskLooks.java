@@ -47,7 +47,7 @@ public final class DiskLooks implements AutoCloseable {
     try {
       watch.look();
     } catch (RuntimeException | Error e) {
-      faults.fatal("can't watch the free space of the disk", e);
+      faults.fatal("cannot monitor free disk space", e);
     }
   }
 

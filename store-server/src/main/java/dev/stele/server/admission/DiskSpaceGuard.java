@@ -99,8 +99,8 @@ public final class DiskSpaceGuard {
   private static String message(String reason) {
     return "DISK_LOW: "
         + reason
-        + ". Make room there, or delete facts and run `stele compact REVISION`: deletes, leases and"
-        + " reads go on";
+        + ". Free disk space, or delete facts and run `stele compact REVISION`. Deletes, leases and"
+        + " reads still work";
   }
 
   private record Report(boolean votes, boolean low, long atNanos) {}
@@ -135,7 +135,7 @@ public final class DiskSpaceGuard {
      */
     static Optional<String> obstacle(Voter self, List<Voter> others) {
       if (self.disk() == Disk.LOW) {
-        return Optional.of("the disk of " + self.id() + ", which leads, is low");
+        return Optional.of("the disk of " + self.id() + " (the leader) is low on space");
       }
       List<String> low =
           others.stream()
@@ -152,7 +152,7 @@ public final class DiskSpaceGuard {
       return Optional.of(
           String.format(
               Locale.ROOT,
-              "the disk of %s is low, and only %d of %d nodes have room",
+              "the disk of %s is low on space, and only %d of %d nodes have enough",
               String.join(" and of ", low),
               fine,
               1 + others.size()));

@@ -60,7 +60,7 @@ public final class DiskSpaceMonitor {
   }
 
   private String why(FreeSpace.Least least) {
-    return "%s has %s free, and storage.reserve keeps %s: new data are refused until there are %s"
+    return "%s has %s free, and storage.reserve is %s: writes that add data are rejected until %s is free"
         .formatted(
             least.place(),
             Sizes.print(least.bytes()),
@@ -76,9 +76,9 @@ public final class DiskSpaceMonitor {
     if (!unreadable) {
       unreadable = true;
       unreadableSinceNanos = ticker.nanos();
-      LOG.atWarn().setCause(e).log("can't read the free space of the disk");
+      LOG.atWarn().setCause(e).log("cannot read the free disk space");
     } else if (ticker.nanos() - unreadableSinceNanos >= UNREADABLE_GRACE.toNanos()) {
-      alarms.raise(Alarm.DISK_LOW, "can't read the free space of the disk: " + e);
+      alarms.raise(Alarm.DISK_LOW, "cannot read the free disk space: " + e);
     }
   }
 

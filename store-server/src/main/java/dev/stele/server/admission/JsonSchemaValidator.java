@@ -103,7 +103,7 @@ public final class JsonSchemaValidator {
           violation(
               META.getSchema(SchemaLocation.of(dialect.getId())), node, text.length(), () -> true);
       if (wrong.isPresent()) {
-        throw new BadJsonException("is no JSON Schema: " + wrong.get());
+        throw new BadJsonException("is not a valid JSON Schema: " + wrong.get());
       }
       SchemaRegistry nothingElse =
           SchemaRegistry.withDefaultDialect(
@@ -118,9 +118,9 @@ public final class JsonSchemaValidator {
       evaluate(schema, NullNode.getInstance(), 0, () -> true);
       return new JsonSchemaValidator(schema);
     } catch (SchemaException e) {
-      throw new BadJsonException("can't be used: " + e.getMessage());
+      throw new BadJsonException("cannot be used: " + e.getMessage());
     } catch (BoundedEvaluation.TooMuchException e) {
-      throw new BadJsonException("can't be used: it takes too many steps");
+      throw new BadJsonException("cannot be used: it takes too many steps");
     }
   }
 
@@ -132,7 +132,7 @@ public final class JsonSchemaValidator {
     Dialect dialect = DIALECTS.get(withoutHash(named.asText()));
     if (dialect == null) {
       throw new BadJsonException(
-          "is of an unknown dialect; known are "
+          "has an unknown dialect; supported dialects are "
               + DIALECTS.keySet().stream().sorted().collect(Collectors.joining(", ")));
     }
     return dialect;
@@ -152,7 +152,7 @@ public final class JsonSchemaValidator {
       return Optional.of(
           String.format(
               Locale.ROOT,
-              "more than %d steps, or %d schemas inside each other, are needed to check it",
+              "validation needs more than %d steps or %d nested schemas",
               BoundedEvaluation.maxSteps(bodyBytes),
               BoundedEvaluation.MAX_DEPTH));
     }
@@ -285,7 +285,7 @@ public final class JsonSchemaValidator {
         }
         parser.skipChildren();
         if (parser.nextToken() != null) {
-          throw new BadJsonException("goes on behind its JSON value");
+          throw new BadJsonException("has trailing data after its JSON value");
         }
       } catch (JsonProcessingException e) {
         throw noJson(e);
@@ -319,7 +319,7 @@ public final class JsonSchemaValidator {
                   " in line %d, column %d",
                   e.getLocation().getLineNr(),
                   e.getLocation().getColumnNr());
-      return new BadJsonException("is no JSON" + place + ": " + e.getOriginalMessage());
+      return new BadJsonException("is not valid JSON" + place + ": " + e.getOriginalMessage());
     }
 
     /** Jackson itself would also accept UTF-16 and UTF-32, and ignore invalid bytes. */

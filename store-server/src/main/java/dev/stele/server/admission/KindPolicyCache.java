@@ -162,7 +162,7 @@ final class KindPolicyCache {
         }
         return schema(schemas)
             .violation(JsonText.read(body), body.length(), isWanted)
-            .map(wrong -> "breaks the kind's schema: " + wrong);
+            .map(wrong -> "violates the kind's schema: " + wrong);
       } catch (BadJsonException e) {
         return Optional.of(e.getMessage());
       }
@@ -172,7 +172,7 @@ final class KindPolicyCache {
       try {
         return schemas.get(policy.jsonSchema());
       } catch (BadJsonException e) {
-        throw new BadJsonException("can't be checked: the kind's schema " + e.getMessage());
+        throw new BadJsonException("cannot be validated: the kind's schema " + e.getMessage());
       }
     }
   }

@@ -83,7 +83,10 @@ public final class WriteAdmission {
       return refusal.isPresent() ? new Verdict.Refused(refusal.get()) : budgets.take(steps);
     } catch (AbandonedException e) {
       return new Verdict.OverBudget(
-          Reason.OVERLOADED, "", "its bodies could not be checked in time", Duration.ZERO);
+          Reason.OVERLOADED,
+          "",
+          "validation of the write timed out: retry, or send smaller bodies",
+          Duration.ZERO);
     }
   }
 
@@ -225,7 +228,7 @@ public final class WriteAdmission {
       }
       return Optional.empty();
     } catch (MalformedException e) {
-      return Optional.of(invalid(put.field() + "body", "is no policy: " + e.getMessage()));
+      return Optional.of(invalid(put.field() + "body", "is not a valid policy: " + e.getMessage()));
     } catch (BadJsonException e) {
       return Optional.of(invalid(put.field() + "body.json_schema", e.getMessage()));
     }
@@ -277,7 +280,7 @@ public final class WriteAdmission {
             cost.field(),
             String.format(
                 Locale.ROOT,
-                "%d writes of kind %s at once, its budget lets %d through",
+                "the request has %d writes of kind %s, but its budget allows a burst of %d: split the request",
                 cost.tokens(),
                 name,
                 burst),
@@ -286,7 +289,7 @@ public final class WriteAdmission {
       return new Verdict.OverBudget(
           Reason.OVER_BUDGET,
           cost.field(),
-          "kind %s is written more often than its budget allows".formatted(name),
+          "kind %s has exceeded its write budget: retry with backoff".formatted(name),
           Duration.ofNanos(probe.getNanosToWaitForRefill()));
     }
 

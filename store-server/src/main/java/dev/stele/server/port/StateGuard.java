@@ -29,13 +29,13 @@ public final class StateGuard {
     Map<Alarm, String> raised = alarms.raised();
     if (raised.containsKey(Alarm.CORRUPT)) {
       return Optional.of(
-          "this node's state is corrupt, and it serves no more: replace it"
+          "this node's state is corrupt, so it has stopped serving: replace it"
               + " (docs/operations/corruption.md)");
     }
     if (raised.containsKey(Alarm.DISPUTED)) {
       return Optional.of(
-          "the nodes' states differ and no majority agrees, so nothing is written until it does:"
-              + " start the nodes that are down, or choose (docs/operations/corruption.md)");
+          "the nodes' states differ and no majority agrees, so writes are suspended:"
+              + " start the nodes that are down, or choose a state to keep (docs/operations/corruption.md)");
     }
     return Optional.empty();
   }

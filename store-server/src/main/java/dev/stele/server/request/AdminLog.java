@@ -51,6 +51,6 @@ public final class AdminLog {
     LOG.atInfo()
         .addKeyValue("by", caller.name())
         .addKeyValue("what", what)
-        .log("an administrator changed something");
+        .log("an administrator changed permissions or the cluster");
   }
 }

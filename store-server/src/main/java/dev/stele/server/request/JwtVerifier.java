@@ -43,8 +43,7 @@ public final class JwtVerifier {
   /** How much the clocks of issuer and node may differ. */
   public static final Duration LEEWAY = Duration.ofSeconds(60);
 
-  private static final String NO_TIMES =
-      "does not say when it was issued and expires ('iat', 'exp')";
+  private static final String NO_TIMES = "lacks the 'iat' or 'exp' claim";
 
   private static final int RSA_MIN_BITS = 2_048;
   private static final int SHOWN_MAX_CHARS = 200;
@@ -57,10 +56,10 @@ public final class JwtVerifier {
     try {
       key = JWK.parse(text);
     } catch (ParseException | IllegalArgumentException e) {
-      return Optional.of("has no JWK, which is a key as JSON");
+      return Optional.of("is not a JSON Web Key (JWK)");
     }
     if (key.isPrivate()) {
-      return Optional.of("has a private key, which only the issuer may know: replace it");
+      return Optional.of("contains a private key, which only the issuer may know: rotate it");
     }
     boolean isUsable =
         (key instanceof ECKey ec && ec.getCurve().equals(Curve.P_256))
@@ -83,7 +82,7 @@ public final class JwtVerifier {
     try {
       return restriction(JWK.parse(text));
     } catch (ParseException | IllegalArgumentException e) {
-      return Optional.of("is no JWK");
+      return Optional.of("is not a JWK");
     }
   }
 
@@ -125,7 +124,7 @@ public final class JwtVerifier {
       jwt = SignedJWT.parse(token.text());
       claims = jwt.getJWTClaimsSet();
     } catch (ParseException | IllegalArgumentException e) {
-      return new Bad("a token with two dots is no signed JWT");
+      return new Bad("the token has two dots but is not a signed JWT");
     }
     JWSAlgorithm algorithm = jwt.getHeader().getAlgorithm();
     if (!algorithm.equals(JWSAlgorithm.ES256) && !algorithm.equals(JWSAlgorithm.RS256)) {
@@ -133,7 +132,7 @@ public final class JwtVerifier {
     }
     Optional<JwtIssuer> issuer = permissions.issuer(String.valueOf(claims.getIssuer()));
     if (issuer.isEmpty()) {
-      return new Bad("a JWT is of the unknown issuer '" + shown(claims.getIssuer()) + "'");
+      return new Bad("a JWT has the unknown issuer '" + shown(claims.getIssuer()) + "'");
     }
     String name = issuer.get().name();
     String why = "a JWT is signed with none of the keys of issuer " + name;
@@ -186,7 +185,7 @@ public final class JwtVerifier {
     // A subject that begins like a group could pass for it.
     if (claims.getSubject() == null || !isName(name) || claims.getSubject().startsWith("@")) {
       return new Bad(
-          "a JWT of issuer " + issuer.name() + " has no 'sub' that can be a name", issuer.name());
+          "a JWT of issuer " + issuer.name() + " has no valid name in 'sub'", issuer.name());
     }
     if (!claims.getAudience().contains(issuer.audience())) {
       return new Bad(
@@ -261,7 +260,7 @@ public final class JwtVerifier {
     if (!issued.isAfter(Instant.EPOCH)) {
       return Optional.of(NO_TIMES);
     }
-    String here = ", and here it is " + now.truncatedTo(ChronoUnit.MINUTES);
+    String here = ", but this node's time is " + now.truncatedTo(ChronoUnit.MINUTES);
     if (!now.isBefore(expires.plus(LEEWAY))) {
       return Optional.of("expired at " + expires + here);
     }
@@ -272,7 +271,7 @@ public final class JwtVerifier {
       return Optional.of("is valid from " + begins + " on" + here);
     }
     return Duration.between(issued, expires).compareTo(LIFE_MAX) > 0
-        ? Optional.of("lives longer than " + LIFE_MAX.toHours() + " hours")
+        ? Optional.of("is valid for more than " + LIFE_MAX.toHours() + " hours")
         : Optional.empty();
   }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.request;
 
-
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
@@ -108,7 +107,7 @@ public final class LeaderCall<R> implements Runnable {
     if (context.leadership().role() == Leadership.Role.LEADER) {
       local.begin(this);
     } else if (call.source().forwarded()) {
-      fail(Reason.NOT_LEADER, "this node does not lead, and a call is forwarded only once");
+      fail(Reason.NOT_LEADER, "this node is not the leader, and a call is forwarded only once");
     } else if (reserveRoom()) {
       Optional<NodeAddress> leader =
           context
@@ -127,7 +126,9 @@ public final class LeaderCall<R> implements Runnable {
 
   private void forward(NodeAddress leader) {
     if (call.remainingNanos() <= 0) {
-      fail(Reason.NO_QUORUM, "the deadline passed before the leader could be asked");
+      fail(
+          Reason.NO_QUORUM,
+          "the deadline expired before the call could be forwarded to the leader");
       return;
     }
     then(
@@ -149,7 +150,7 @@ public final class LeaderCall<R> implements Runnable {
       unknownAttempt = repeat == Repeat.IDEMPOTENT ? lost.failure().message() : "";
       lookLater(lost.failure().message());
     } else if (answer instanceof CallResult.PassedFailure<R> refused && refused.isNotLeader()) {
-      lookLater("the node that was taken for the leader does not lead");
+      lookLater("the call was forwarded to a node that is no longer the leader");
     } else if (answer instanceof CallResult.PassedFailure<R> refused && !unknownAttempt.isEmpty()) {
       outcome.complete(new CallResult.Failed<>(unknown(refused.message())));
     } else {
@@ -221,7 +222,7 @@ public final class LeaderCall<R> implements Runnable {
                   Reason.OVERLOADED,
                   String.format(
                       Locale.ROOT,
-                      "%d writes or %d bytes of them wait for the leader, the most that may",
+                      "too many writes are waiting for the leader (limit: %d writes or %d bytes): retry with backoff",
                       FORWARD_MAX_CALLS,
                       FORWARD_MAX_BYTES))
               .retryAfter(room.refuse(context.ticker().nanos())));
@@ -242,7 +243,7 @@ public final class LeaderCall<R> implements Runnable {
         step.whenComplete(
             (result, thrown) -> {
               if (thrown instanceof CancellationException) {
-                fail(Reason.NO_QUORUM, "the caller went away");
+                fail(Reason.NO_QUORUM, "the client cancelled the call");
               } else if (thrown != null) {
                 outcome.completeExceptionally(thrown);
               } else {

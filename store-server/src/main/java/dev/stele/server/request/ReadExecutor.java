@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.request;
 
-
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Session;
@@ -140,7 +139,9 @@ public final class ReadExecutor {
     return snapshot -> {
       if (!replies.tryReserve(maxBytes)) {
         throw new RefusedException(
-            Failure.of(Reason.OVERLOADED, "callers have not taken enough of their replies yet")
+            Failure.of(
+                    Reason.OVERLOADED,
+                    "too many responses are waiting for slow clients: retry with backoff")
                 .retryAfter(replies.refuse(context.ticker().nanos())));
       }
       try {
@@ -276,7 +277,7 @@ public final class ReadExecutor {
           at.field(),
           String.format(
               Locale.ROOT,
-              "%s is revision %d, the store stands at %d",
+              "%s is revision %d, but the current revision is %d",
               at.field(),
               at.revision(),
               meta.revision()));
@@ -288,7 +289,7 @@ public final class ReadExecutor {
                   at.field(),
                   String.format(
                       Locale.ROOT,
-                      "revision %d is compacted, the oldest that can be read is %d",
+                      "revision %d has been compacted: the oldest available revision is %d",
                       at.revision(),
                       meta.floor()))
               .with(Failure.FLOOR, Long.toString(meta.floor())));
@@ -311,12 +312,12 @@ public final class ReadExecutor {
     }
     if (!isInTime(call)) {
       throw new RefusedException(
-          overloaded("the read was not done by its deadline: ask for less, or give it more time"));
+          overloaded("the read exceeded its deadline: request less data, or increase the timeout"));
     }
   }
 
   private Failure late() {
-    return overloaded("the read waited past its deadline for a reader");
+    return overloaded("the read timed out in the queue: retry with backoff");
   }
 
   private Failure failure(ReadIndex.Denied denied) {
@@ -326,7 +327,7 @@ public final class ReadExecutor {
   }
 
   private Failure overloaded() {
-    return overloaded(READS_MAX + " reads are waiting, the most that may");
+    return overloaded(READS_MAX + " reads are queued, which is the limit: retry with backoff");
   }
 
   private Failure overloaded(String message) {

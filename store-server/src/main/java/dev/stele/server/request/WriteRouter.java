@@ -213,7 +213,8 @@ public final class WriteRouter {
       switch (admission.effort(footprint)) {
         case LITTLE -> check.run();
         case SOME -> onReader(check);
-        case MUCH -> on(checker, check, "too many writes wait for their bodies to be checked");
+        case MUCH ->
+            on(checker, check, "too many writes are queued for validation: retry with backoff");
       }
     }
 
@@ -273,7 +274,7 @@ public final class WriteRouter {
     }
 
     private void onReader(Runnable action) {
-      on(readers, action, "no reader is free to look at the store");
+      on(readers, action, "too many reads are queued: retry with backoff");
     }
 
     private void on(Executor threads, Runnable action, String whyNot) {

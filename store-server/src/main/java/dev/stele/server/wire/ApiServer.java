@@ -241,7 +241,7 @@ public final class ApiServer implements AutoCloseable {
       return readiness.obstacle().isEmpty() ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
     } catch (RuntimeException e) {
       // If this were thrown, the timer would stop, and the last status would stay for ever.
-      log.atError().setCause(e).log("can't find out whether the node is ready");
+      log.atError().setCause(e).log("the readiness check failed");
       return ServingStatus.NOT_SERVING;
     }
   }

@@ -339,8 +339,8 @@ public final class HttpListener implements AutoCloseable {
       try {
         return source.get(visitor);
       } catch (RuntimeException e) {
-        log.atError().setCause(e).addKeyValue("path", target).log("can't make a page");
-        return Page.text(500, "failed; the log tells why");
+        log.atError().setCause(e).addKeyValue("path", target).log("cannot serve an HTTP request");
+        return Page.text(500, "internal error; see the server log");
       }
     }
 

@@ -90,19 +90,19 @@ public final class Readiness {
       return Optional.of("the leader was last heard from " + age(standing.contactAgeMillis()));
     }
     if (standing.role() == Leadership.Role.LEADER && !standing.ready()) {
-      return Optional.of("leads, and has not applied an entry of its own term yet");
+      return Optional.of("is the leader, but has not applied an entry of its own term yet");
     }
     long now = context.ticker().nanos();
     if (!hasCaughtUp(now)) {
       return Optional.of(
-          "has not applied yet what was acknowledged before it came"
+          "has not caught up with the writes that were acknowledged before it started"
               + behind(standing.commitIndex(), context.store().applied().index()));
     }
     if (lags(standing.commitIndex(), now)) {
       return Optional.of(
           String.format(
               Locale.ROOT,
-              "has not applied for %d ms what is committed%s",
+              "has lagged behind the commit index for %d ms%s",
               Duration.ofNanos(now - markNanos).toMillis(),
               behind(standing.commitIndex(), context.store().applied().index())));
     }
@@ -209,7 +209,7 @@ public final class Readiness {
       Failure failure =
           Failure.of(
               Reason.CORRUPT,
-              "the state of node " + context.selfId() + " is corrupt, and it serves no more");
+              "the state of node " + context.selfId() + " is corrupt, so it has stopped serving");
       call.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
       return new ServerCall.Listener<>() {};
     }

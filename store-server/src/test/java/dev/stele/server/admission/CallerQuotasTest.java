@@ -62,7 +62,7 @@ final class CallerQuotasTest {
     OverBudget over = take(ALICE, WRITE).orElseThrow();
     assertThat(over.reason()).isEqualTo(Reason.OVER_BUDGET);
     assertThat(over.message())
-        .isEqualTo("alice writes more often than 'limit writes 10' of stele-auth/grant/g allows");
+        .isEqualTo("alice writes faster than 'limit writes 10' of stele-auth/grant/g allows");
     assertThat(over.retryAfter()).isEqualTo(Duration.ofMillis(100));
     assertThat(take(new Principal("bob", Principal.Kind.CLIENT, ""), WRITE)).isEmpty();
     nanos.addAndGet(over.retryAfter().toNanos());

@@ -109,21 +109,21 @@ final class JsonBodiesTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "no JSON at all                       | is no JSON",
-        "7                                    | is no JSON Schema",
-        "[]                                   | is no JSON Schema",
-        "{\"type\":\"nothing\"}               | is no JSON Schema: at /type",
-        "{\"properties\":7}                   | is no JSON Schema: at /properties",
-        "{\"minimum\":\"x\"}                  | is no JSON Schema: at /minimum",
-        "{\"pattern\":\"(a\"}                 | can't be used",
-        "{\"pattern\":\"(?=a)\"}              | can't be used",
-        "{\"$ref\":\"#/$defs/none\"}          | can't be used",
-        "{\"$ref\":\"https://example.com/x\"} | can't be used",
-        "{\"$ref\":\"file:///etc/hostname\"}  | can't be used",
-        "{\"$ref\":\"classpath:draft-07/schema\"} | can't be used",
+        "no JSON at all                       | is not valid JSON",
+        "7                                    | is not a valid JSON Schema",
+        "[]                                   | is not a valid JSON Schema",
+        "{\"type\":\"nothing\"}               | is not a valid JSON Schema: at /type",
+        "{\"properties\":7}                   | is not a valid JSON Schema: at /properties",
+        "{\"minimum\":\"x\"}                  | is not a valid JSON Schema: at /minimum",
+        "{\"pattern\":\"(a\"}                 | cannot be used",
+        "{\"pattern\":\"(?=a)\"}              | cannot be used",
+        "{\"$ref\":\"#/$defs/none\"}          | cannot be used",
+        "{\"$ref\":\"https://example.com/x\"} | cannot be used",
+        "{\"$ref\":\"file:///etc/hostname\"}  | cannot be used",
+        "{\"$ref\":\"classpath:draft-07/schema\"} | cannot be used",
         "{\"$ref\":\"#\"}                     | too many steps",
         "{\"$schema\":\"http://example.com\"} | unknown dialect",
-        "{\"a\":1,\"a\":2}                    | is no JSON"
+        "{\"a\":1,\"a\":2}                    | is not valid JSON"
       })
   void aSchemaThatCantBeUsedIsRefusedBeforeAnyBodyComes(String schema, String why) {
     assertThat(

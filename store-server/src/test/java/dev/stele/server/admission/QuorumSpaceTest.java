@@ -37,14 +37,14 @@ final class QuorumSpaceTest {
   @Test
   void aMajorityWithoutRoomDoes() {
     assertThat(obstacle(FINE, LOW, LOW))
-        .hasValue("the disk of n1 and of n2 is low, and only 1 of 3 nodes have room");
+        .hasValue("the disk of n1 and of n2 is low on space, and only 1 of 3 nodes have enough");
     assertThat(obstacle(FINE, LOW, LOW, LOW, FINE)).isPresent();
     assertThat(obstacle(FINE, LOW)).as("two nodes need both").isPresent();
   }
 
   @Test
   void aLowLeaderDoes() {
-    assertThat(obstacle(LOW, FINE, FINE)).hasValue("the disk of n0, which leads, is low");
+    assertThat(obstacle(LOW, FINE, FINE)).hasValue("the disk of n0 (the leader) is low on space");
     assertThat(obstacle(LOW)).isPresent();
   }
 

@@ -154,7 +154,7 @@ final class JwtVerifierTest {
     assertThat(verify(jwt, NOW.minusSeconds(61)))
         .isEqualTo(
             new Bad(
-                "the JWT of jwt:corp/alice is valid from 2026-01-02T03:04:05Z on, and here it is"
+                "the JWT of jwt:corp/alice is valid from 2026-01-02T03:04:05Z on, but this node's time is"
                     + " 2026-01-02T03:03:00Z",
                 "jwt:corp/alice"));
     Instant end = NOW.plus(Duration.ofHours(1));
@@ -162,7 +162,7 @@ final class JwtVerifierTest {
     assertThat(verify(jwt, end.plusSeconds(60)))
         .isEqualTo(
             new Bad(
-                "the JWT of jwt:corp/alice expired at 2026-01-02T04:04:05Z, and here it is"
+                "the JWT of jwt:corp/alice expired at 2026-01-02T04:04:05Z, but this node's time is"
                     + " 2026-01-02T04:05:00Z",
                 "jwt:corp/alice"));
     assertBad(
@@ -176,10 +176,12 @@ final class JwtVerifierTest {
     assertThat(verify(signed(claims().expirationTime(Date.from(end))), NOW))
         .isInstanceOf(Good.class);
     assertBad(
-        signed(claims().expirationTime(Date.from(end.plusSeconds(1)))), "lives longer than 24");
-    assertBad(signed(claims().expirationTime(null)), "('iat', 'exp')");
-    assertBad(signed(claims().issueTime(null)), "('iat', 'exp')");
-    assertBad(signed(claims().issueTime(Date.from(Instant.EPOCH))), "('iat', 'exp')");
+        signed(claims().expirationTime(Date.from(end.plusSeconds(1)))),
+        "is valid for more than 24");
+    assertBad(signed(claims().expirationTime(null)), "lacks the 'iat' or 'exp' claim");
+    assertBad(signed(claims().issueTime(null)), "lacks the 'iat' or 'exp' claim");
+    assertBad(
+        signed(claims().issueTime(Date.from(Instant.EPOCH))), "lacks the 'iat' or 'exp' claim");
   }
 
   @Test
@@ -187,10 +189,10 @@ final class JwtVerifierTest {
     assertBad(signed(claims().issuer("https://evil\nexample")), "issuer 'https://evil?example'");
     assertBad(signed(claims().issuer(null)), "unknown issuer");
     assertBad(signed(claims().audience("other")), "is for [other], not for 'stele'");
-    assertBad(signed(claims().subject(null)), "has no 'sub'");
-    assertBad(signed(claims().subject("@admins")), "has no 'sub'");
-    assertBad(signed(claims().subject("a\nb")), "has no 'sub'");
-    assertBad(signed(claims().subject("a".repeat(512))), "has no 'sub'");
+    assertBad(signed(claims().subject(null)), "has no valid name in 'sub'");
+    assertBad(signed(claims().subject("@admins")), "has no valid name in 'sub'");
+    assertBad(signed(claims().subject("a\nb")), "has no valid name in 'sub'");
+    assertBad(signed(claims().subject("a".repeat(512))), "has no valid name in 'sub'");
     assertBad(
         signed(claims().claim("roles", 7)),
         "has no list of at most 64 texts and 4096 bytes in 'roles'");
@@ -217,17 +219,17 @@ final class JwtVerifierTest {
     assertBad(signed(hs256, new MACSigner(published), claims()), "signed with HS256");
     String signed = signed(claims());
     assertBad(signed.substring(0, signed.lastIndexOf('.') + 1) + "A".repeat(86), "none of");
-    assertBad(new PlainJWT(claims().build()).serialize() + "A", "is no signed JWT");
-    assertBad("a.b.c", "is no signed JWT");
+    assertBad(new PlainJWT(claims().build()).serialize() + "A", "is not a signed JWT");
+    assertBad("a.b.c", "is not a signed JWT");
   }
 
   @Test
   void whatCannotBeAKeySaysWhy() throws JOSEException {
     assertThat(JwtVerifier.keyViolation(ec.toPublicJWK().toJSONString())).isEmpty();
     assertThat(JwtVerifier.keyViolation(rsa.toPublicJWK().toJSONString())).isEmpty();
-    assertThat(JwtVerifier.keyViolation("MFkw").orElseThrow()).contains("has no JWK");
+    assertThat(JwtVerifier.keyViolation("MFkw").orElseThrow()).contains("is not a JSON Web Key");
     assertThat(JwtVerifier.keyViolation(ec.toJSONString()).orElseThrow())
-        .contains("has a private key");
+        .contains("contains a private key");
     OctetSequenceKey secret = new OctetSequenceKeyGenerator(256).generate();
     assertThat(JwtVerifier.keyViolation(secret.toJSONString())).isPresent();
     ECKey longer = new ECKeyGenerator(Curve.P_384).generate().toPublicJWK();

@@ -59,7 +59,7 @@ final class KindsAtEveryNodeTest {
       other.putBytes(key, text);
       clients.forEach(client -> assertThat(client.get(key).getFact().getBody()).isEqualTo(text));
       assertThatThrownBy(() -> other.putBytes(key, utf8("{")))
-          .hasMessageContaining("body is no JSON");
+          .hasMessageContaining("body is not valid JSON");
     }
   }
 

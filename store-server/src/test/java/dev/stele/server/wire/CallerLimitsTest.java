@@ -171,7 +171,7 @@ final class CallerLimitsTest {
                 return false;
               } catch (io.grpc.StatusRuntimeException over) {
                 assertThat(over.getStatus().getDescription())
-                    .contains(ALICE + " writes more often than 'limit writes 1' of");
+                    .contains(ALICE + " writes faster than 'limit writes 1' of");
                 return true;
               }
             });

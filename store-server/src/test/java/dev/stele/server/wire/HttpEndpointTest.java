@@ -138,7 +138,7 @@ final class HttpEndpointTest {
     node.standing = follower(10, 500);
     assertThat(send("GET", "/readyz").statusCode()).isEqualTo(200);
     node.nanos.addAndGet(Readiness.MAX_UNAPPLIED.toNanos() + 1);
-    saysWhy(follower(10, 700), "has not applied for 1000 ms what is committed: 700 entries");
+    saysWhy(follower(10, 700), "has lagged behind the commit index for 1000 ms: 700 entries");
   }
 
   @Test
@@ -161,9 +161,9 @@ final class HttpEndpointTest {
             return admission;
           }
         };
-    saysWhy(follower(10, 3), "what was acknowledged before it came: 3 entries");
+    saysWhy(follower(10, 3), "acknowledged before it started: 3 entries");
     admission.complete(new ReadIndex.Denied(Reason.NO_QUORUM, "nobody answers"));
-    saysWhy(follower(10, 3), "what was acknowledged before it came");
+    saysWhy(follower(10, 3), "acknowledged before it started");
     node.gate = new TestNode.OpenGate();
     assertThat(send("GET", "/readyz").statusCode()).isEqualTo(200);
     node.gate = null;

@@ -123,7 +123,8 @@ final class OlderPeerTest {
     assertThat(hash.getEqual()).isFalse();
     NodeHash silent = hash.getNodes(0);
     assertThat(silent.hasHash()).isFalse();
-    assertThat(silent.getDetail()).isEqualTo("is of an older release, which can't tell");
+    assertThat(silent.getDetail())
+        .isEqualTo("runs an older release, which does not support this query");
     assertThat(hash.getNodes(1).hasHash()).isTrue();
   }
 
@@ -132,7 +133,7 @@ final class OlderPeerTest {
     startBeside(new OldPeer());
     Refused refused = Refused.by(() -> raise(asked.store.meta().featureLevel() + 1));
     assertThat(refused.reason()).isEqualTo(Reason.COMPARE_FAILED);
-    assertThat(refused.status().getDescription()).contains("node n1 knows levels up to 0");
+    assertThat(refused.status().getDescription()).contains("node n1 supports levels up to 0");
   }
 
   @Test
@@ -142,7 +143,7 @@ final class OlderPeerTest {
     Refused refused = Refused.by(() -> raise(2));
     assertThat(refused.reason()).isEqualTo(Reason.NO_QUORUM);
     assertThat(refused.metadata("mayHaveHappened")).isEqualTo("false");
-    assertThat(refused.status().getDescription()).contains("the leader is of an older release");
+    assertThat(refused.status().getDescription()).contains("the leader runs an older release");
   }
 
   /** What a newer client says is passed on as it is, and what a newer leader answers too. */

@@ -129,7 +129,7 @@ final class TlsPortTest {
     TestNode node = node("n1", Mode.REQUIRE);
     Refused refused = Refused.by(() -> node.facts().put(put("desired/a").build()));
     assertThat(refused.status().getCode()).isEqualTo(Status.Code.UNAUTHENTICATED);
-    assertThat(refused.status().getDescription()).contains("takes TLS only", "--ca");
+    assertThat(refused.status().getDescription()).contains("accepts TLS only", "--ca");
     HealthGrpc.newBlockingStub(node.channel()).check(HealthCheckRequest.getDefaultInstance());
     assertThat(node.revision()).isZero();
   }
@@ -142,7 +142,8 @@ final class TlsPortTest {
     assertThat(belonging(n2, new Metadata()).reason()).isEqualTo("UNAUTHENTICATED");
     End posing = belonging(n2, proof("n3"));
     assertThat(posing.status().getDescription())
-        .isEqualTo("the certificate is for spiffe://test/node/n2; needed is that of the node n3");
+        .isEqualTo(
+            "the certificate is for spiffe://test/node/n2, but the caller claims to be node n3");
     assertThat(belonging(channel(node, authority.client("eve")), proof("n2")).reason())
         .isEqualTo("UNAUTHENTICATED");
   }

@@ -171,11 +171,11 @@ final class TokenTest {
 
     assertNotValid(write(channel, bearer("stele_foreign")));
     assertThat(lastLine())
-        .contains("127.0.0.1: nobody has a token with the SHA-256 ")
+        .contains("127.0.0.1: no token has the SHA-256 ")
         .doesNotContain("stele_foreign");
     for (String bad : List.of("Basic YTpi", "Bearer", "Bearer a b", "")) {
       assertNotValid(write(channel, headers("authorization", bad)));
-      assertThat(lastLine()).contains("has no 'Bearer TOKEN'");
+      assertThat(lastLine()).contains("is not of the form 'Bearer TOKEN'");
     }
     decide(
         new Delete(
@@ -195,8 +195,8 @@ final class TokenTest {
     write("stele-auth/token/ci", "sha256 " + HASH);
     End end = write(node.channel(), SHOWN);
     assertThat(end.status().getCode()).isEqualTo(Status.Code.UNAUTHENTICATED);
-    assertThat(end.status().getDescription()).contains("over TLS only", "replace this one");
-    assertThat(lastLine()).contains("a token came without TLS");
+    assertThat(end.status().getDescription()).contains("tokens require TLS", "rotate this one");
+    assertThat(lastLine()).contains("a token was sent without TLS");
     HealthGrpc.newBlockingStub(node.channel()).check(HealthCheckRequest.getDefaultInstance());
   }
 
@@ -258,7 +258,7 @@ final class TokenTest {
     assertThat(lastLine()).contains("unknown issuer 'https://id.example'").doesNotContain(jwt);
 
     assertThat(putAsAlice("stele-auth/issuer/corp", issuer + key.toJSONString()).getDescription())
-        .contains("body line 4 has a private key");
+        .contains("body line 4 contains a private key");
     assertThat(
             putAsAlice("stele-auth/issuer/corp", issuer + key.toPublicJWK().toJSONString()).isOk())
         .isTrue();
@@ -354,7 +354,7 @@ final class TokenTest {
             new Readiness(node.context),
             metrics)) {
       String at = "http://127.0.0.1:" + pages.port();
-      assertThat(get(client, at + "/version", TOKEN).body()).contains("replace this one");
+      assertThat(get(client, at + "/version", TOKEN).body()).contains("rotate this one");
     }
   }
 

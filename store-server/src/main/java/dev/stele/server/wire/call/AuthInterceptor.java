@@ -111,13 +111,16 @@ public final class AuthInterceptor implements ServerInterceptor {
     boolean claimsPeer = Credentials.isClaimed(headers);
     Optional<String> peer = claimsPeer ? Credentials.caller(identity, headers) : Optional.empty();
     if (claimsPeer && peer.isEmpty()) {
-      return refuse(call, Reason.UNAUTHENTICATED, "these are not the credentials of a node");
+      return refuse(
+          call,
+          Reason.UNAUTHENTICATED,
+          "peer authentication failed: wrong cluster secret or node id");
     }
     if (peer.isPresent() && !connection.mayBe(peer.get())) {
       return refuse(
           call,
           Reason.UNAUTHENTICATED,
-          "the certificate is for %s; needed is that of the node %s"
+          "the certificate is for %s, but the caller claims to be node %s"
               .formatted(connection.client().caller().name(), peer.get()));
     }
     if (peer.isPresent() && !hears.test(peer.get())) {
@@ -125,7 +128,7 @@ public final class AuthInterceptor implements ServerInterceptor {
       return new ServerCall.Listener<>() {};
     }
     if (role.isEmpty()) {
-      return refuse(call, Reason.FORBIDDEN, "nobody may call this method");
+      return refuse(call, Reason.FORBIDDEN, "this method is not available");
     }
     if (role.get() == Role.PEER && peer.isEmpty()) {
       return refuse(
@@ -196,9 +199,10 @@ public final class AuthInterceptor implements ServerInterceptor {
   private <Q, R> ServerCall.Listener<Q> confirm(
       Admission<Q, R> admission, Source source, String why) {
     ServerCall<Q, R> call = admission.call();
-    String unsure = why + ", unless this node lags, and it can't tell: ";
+    String unsure = why + ", unless this node is lagging, which it cannot verify: ";
     if (!unconfirmed.tryTake(0)) {
-      return refuse(call, Reason.OVERLOADED, unsure + "too many refusals wait for a majority");
+      return refuse(
+          call, Reason.OVERLOADED, unsure + "too many denied calls are waiting for a quorum check");
     }
     return after(
         readIndex

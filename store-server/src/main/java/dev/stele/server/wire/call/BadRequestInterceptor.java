@@ -42,7 +42,10 @@ public final class BadRequestInterceptor implements ServerInterceptor {
         } catch (StatusRuntimeException e) {
           refused = true;
           Failure failure =
-              Failure.of(Reason.INVALID_FIELD, "request", "not a message of this method");
+              Failure.of(
+                  Reason.INVALID_FIELD,
+                  "request",
+                  "the request is not a valid message for this method");
           call.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
         }
       }

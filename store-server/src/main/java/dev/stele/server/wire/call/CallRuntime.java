@@ -33,9 +33,11 @@ public record CallRuntime(
             : thrown;
     log.atError().setCause(cause).log("a call failed unexpectedly");
     if (cause instanceof StoreFault) {
-      faults.fatal("the store failed under a call", cause);
-      return Failure.of(Reason.CORRUPT, "the store of this node failed");
+      faults.fatal("storage failed during a call", cause);
+      return Failure.of(Reason.CORRUPT, "this node's storage failed: use another node");
     }
-    return Failure.of(Reason.OUTCOME_UNKNOWN, "this node failed in the middle of the call");
+    return Failure.of(
+        Reason.OUTCOME_UNKNOWN,
+        "internal error during the call, which may have taken effect: see the server log");
   }
 }

@@ -74,7 +74,7 @@ public final class LimitInterceptor implements ServerInterceptor {
     }
     RequestQuota quota = source.forwarded() ? forwarded : clients;
     if (connection.onProbation()) {
-      refuse(call, quota, "this node has as many connections as it takes");
+      refuse(call, quota, "this node has reached its connection limit (api.max-connections)");
       return new ServerCall.Listener<>() {};
     }
     Guarded<Q> guarded = new Guarded<>();
@@ -85,7 +85,7 @@ public final class LimitInterceptor implements ServerInterceptor {
             () -> overrun(call, quota, guarded, tracer),
             () -> unanswered.remove(tracer));
     if (!begun) {
-      refuse(call, quota, "this node has as many calls under way as it takes");
+      refuse(call, quota, "this node has too many calls in flight: retry with backoff");
       return new ServerCall.Listener<>() {};
     }
     unanswered.add(tracer);
@@ -99,10 +99,10 @@ public final class LimitInterceptor implements ServerInterceptor {
     MethodDescriptor.MethodType type = call.getMethodDescriptor().getType();
     if (type.clientSendsOneMessage() || !type.serverSendsOneMessage()) {
       // Another thread may be sending on the stream, so only gRPC itself can end it.
-      tracer.cut("no room for the request");
+      tracer.cut("too many request bytes in flight");
       return;
     }
-    refuse(call, quota, "this node has no room for the request now");
+    refuse(call, quota, "this node has too many request bytes in flight: retry with backoff");
   }
 
   private void refuse(ServerCall<?, ?> call, RequestQuota quota, String message) {
@@ -304,7 +304,7 @@ public final class LimitInterceptor implements ServerInterceptor {
     /** Ends the call if its time is over. */
     void expire(long nowNanos) {
       if (expires && nowNanos - expiresNanos >= 0) {
-        cut("the caller took too long to send its request or to take the reply");
+        cut("the client took too long to send its request or to read the response");
       }
     }
 

@@ -194,7 +194,7 @@ public final class PeerClient implements AutoCloseable {
     there.request(1);
     there.sendMessage(request);
     there.halfClose();
-    call.onCancel(() -> there.cancel("the caller went away", null));
+    call.onCancel(() -> there.cancel("the client cancelled the call", null));
     return forwarded.outcome.thenApply(
         outcome -> {
           if (outcome instanceof Forwarded.NotSent) {
@@ -266,7 +266,7 @@ public final class PeerClient implements AutoCloseable {
   private static String why(Status status) {
     return switch (status.getCode()) {
       case DEADLINE_EXCEEDED -> "did not answer within " + ASK_TIMEOUT.toMillis() + " ms";
-      case UNIMPLEMENTED -> "is of an older release, which can't tell";
+      case UNIMPLEMENTED -> "runs an older release, which does not support this query";
       default -> "did not answer: " + describe(status);
     };
   }
@@ -346,12 +346,13 @@ public final class PeerClient implements AutoCloseable {
         return new Forwarded.Answered<>(olderLeader());
       }
       if (!sent) {
-        return new Forwarded.NotSent<>("the leader can't be reached: " + describe(status));
+        return new Forwarded.NotSent<>("the leader is unreachable: " + describe(status));
       }
       Failure unknown =
           Failure.of(
               Reason.OUTCOME_UNKNOWN,
-              "the leader did not answer (%s): it may have done it".formatted(status.getCode()));
+              "the leader did not respond (%s): the call may have taken effect"
+                  .formatted(status.getCode()));
       boolean late = status.getCode() == Status.Code.DEADLINE_EXCEEDED;
       return new Forwarded.Answered<>(
           new CallResult.Failed<>(late ? unknown.afterDeadline() : unknown));
@@ -365,7 +366,7 @@ public final class PeerClient implements AutoCloseable {
       Failure failure =
           Failure.of(
               Reason.NO_QUORUM,
-              "the leader is of an older release, which does not know this method: upgrade every"
+              "the leader runs an older release, which does not support this method: upgrade every"
                   + " node first");
       return new PeerFailure<>(StatusMapping.status(failure), StatusMapping.trailers(failure));
     }

@@ -46,7 +46,7 @@ public final class TlsAcceptor implements AutoCloseable {
 
   /** What a client of a node that takes only TLS is told when it uses none. */
   static final String ONLY_TLS =
-      "this node takes TLS only: give the client the cluster's authority (--ca)";
+      "this node accepts TLS only: give the client the cluster's CA certificate (--ca)";
 
   /** The first byte of a TLS connection: a record of the handshake (RFC 8446, 5.1). */
   private static final int HANDSHAKE_RECORD = 0x16;

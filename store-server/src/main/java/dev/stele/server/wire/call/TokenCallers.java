@@ -43,7 +43,7 @@ public final class TokenCallers {
 
   /** What callers are told who show a token without TLS. */
   static final String IN_CLEAR =
-      "tokens are taken over TLS only: replace this one, since it was on the wire for others to"
+      "tokens require TLS: rotate this one, because it was sent in plaintext that others could"
           + " read";
 
   /** Tokens that this node does not know, or JWTs that it has not seen, at one time. */
@@ -116,7 +116,7 @@ public final class TokenCallers {
     Optional<AccessToken> token = AccessToken.ofHeader(header);
     if (token.isEmpty()) {
       return CompletableFuture.completedFuture(
-          refused(from, new Bad("the header authorization has no 'Bearer TOKEN'")));
+          refused(from, new Bad("the authorization header is not of the form 'Bearer TOKEN'")));
     }
     Optional<Good> good = known(token.get());
     return good.isPresent()
@@ -158,8 +158,8 @@ public final class TokenCallers {
   }
 
   private static Shown unexpected(Throwable thrown) {
-    log.atWarn().setCause(thrown).log("can't check a token");
-    return new Refused(Failure.of(Reason.NO_QUORUM, "this node can't check tokens now"));
+    log.atWarn().setCause(thrown).log("token verification failed unexpectedly");
+    return new Refused(Failure.of(Reason.NO_QUORUM, "this node cannot verify tokens now"));
   }
 
   /** What the token is worth by the permissions that this node has applied. */
@@ -196,10 +196,10 @@ public final class TokenCallers {
                             + holder.name()
                             + " expired at "
                             + Instant.ofEpochMilli(holder.expiresAtMillis())
-                            + ", and here it is "
+                            + ", but this node's time is "
                             + clock.instant().truncatedTo(ChronoUnit.MINUTES),
                         holder.name()))
-        .orElseGet(() -> new Bad("nobody has a token with the SHA-256 " + sha256));
+        .orElseGet(() -> new Bad("no token has the SHA-256 " + sha256));
   }
 
   /** Judges a bad token once more on a confirmed state: what makes it good may be newer. */
@@ -259,7 +259,7 @@ public final class TokenCallers {
 
   /** Refuses a caller that shows a token without TLS. */
   public Failure inClear(@Nullable SocketAddress from) {
-    return refusal(from, new Bad("a token came without TLS, and has to be replaced"), IN_CLEAR);
+    return refusal(from, new Bad("a token was sent without TLS and must be rotated"), IN_CLEAR);
   }
 
   private Refused refused(@Nullable SocketAddress from, Bad bad) {

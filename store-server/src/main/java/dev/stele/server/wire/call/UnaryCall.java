@@ -250,7 +250,9 @@ public final class UnaryCall<Q extends Message, R extends Message>
     private void send(ResponseBytes reply) {
       if (!hold(reply.sizeBytes())) {
         refuse(
-            Failure.of(Reason.OVERLOADED, "callers have not taken enough of their replies yet")
+            Failure.of(
+                    Reason.OVERLOADED,
+                    "too many responses are waiting for slow clients: retry with backoff")
                 .retryAfter(runtime.replies().refuse(runtime.ticker().nanos())));
         return;
       }

@@ -38,10 +38,11 @@ public final class AddressParser {
     }
     if (!isHost(address.substring(0, colon))) {
       throw invalid(
-          field, "has a host that is no name, no IPv4 address and no IPv6 address in brackets");
+          field,
+          "has a host that is not a host name, an IPv4 address or an IPv6 address in brackets");
     }
     if (!isPort(address.substring(colon + 1))) {
-      throw invalid(field, "has another port than 1 to " + PORT_MAX);
+      throw invalid(field, "must have a port from 1 to " + PORT_MAX);
     }
   }
 

@@ -102,7 +102,7 @@ public final class BodyCodec {
 
     private static void checkDrain(Claim message, String field) {
       if (message.getDrainMillis() != 0 && message.getState() != Claim.State.DRAINING) {
-        throw invalid(field, "goes with state DRAINING only");
+        throw invalid(field, "is only allowed with state DRAINING");
       }
       if (message.getDrainMillis() > Limits.DRAIN_MAX_MILLIS) {
         throw invalid(
@@ -192,7 +192,7 @@ public final class BodyCodec {
     private static Optional<WriteBudget> budget(
         dev.stele.proto.v1.KindPolicy message, String field) {
       if (message.hasWriteBurst() && !message.hasWritesPerSecond()) {
-        throw invalid(field + ".write_burst", "goes with writes_per_second");
+        throw invalid(field + ".write_burst", "requires writes_per_second");
       }
       if (!message.hasWritesPerSecond()) {
         return Optional.empty();

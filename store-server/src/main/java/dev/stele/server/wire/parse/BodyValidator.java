@@ -293,9 +293,7 @@ final class BodyValidator {
         throw invalid(field + ".service", "is not set");
       }
       if (!key.name().startsWith(endpoint.getService() + "/")) {
-        throw invalid(
-            field + ".service",
-            "is not what the key's name begins with: endpoint/<service>/<instance>");
+        throw invalid(field + ".service", "does not match the key: endpoint/<service>/<instance>");
       }
       AddressParser.require(endpoint.getAddress(), field + ".address");
     }

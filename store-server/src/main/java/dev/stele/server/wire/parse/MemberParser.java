@@ -80,7 +80,7 @@ public final class MemberParser {
     BodyValidator.checkKnown(member, "member");
     AddressParser.require(member.getAddress(), "member.address");
     if (member.getHealth() == Member.Health.LOST) {
-      throw invalid("member.health", "is LOST, which is no health to begin with");
+      throw invalid("member.health", "is LOST, which only the server can set");
     }
     new LeaseRecord(name, request.getTtlMillis(), Bytes.EMPTY)
         .violation()
@@ -154,7 +154,7 @@ public final class MemberParser {
   static LeaseRef lease(boolean present, dev.stele.proto.v1.LeaseRef ref, String field) {
     LeaseRef lease = RequestFields.heldLease(present, ref, field);
     if (!lease.name().startsWith(PREFIX)) {
-      throw invalid(field + ".name", "is not that of a member's lease, " + PREFIX + "<name>");
+      throw invalid(field + ".name", "is not the name of a member's lease, " + PREFIX + "<name>");
     }
     return lease;
   }

@@ -28,7 +28,8 @@ public final class NodeParser {
 
   public static String id(String id) {
     if (!ID.matcher(id).matches()) {
-      throw invalid("id", "is not 1 to 63 of a-z, 0-9 and -, no - first");
+      throw invalid(
+          "id", "must be 1 to 63 characters of a-z, 0-9 and -, and must not start with -");
     }
     return id;
   }

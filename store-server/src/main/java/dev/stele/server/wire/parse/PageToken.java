@@ -82,7 +82,7 @@ public record PageToken(Paged paged, long epoch, long revision, int targetSum, B
     }
     PageToken token = parse(bytes, Paged.FACTS, range);
     if (Key.violation(token.place).isPresent() || !range.contains(token.last())) {
-      throw invalid(FIELD, "ends outside of the target");
+      throw invalid(FIELD, "points outside the requested range");
     }
     return Optional.of(token);
   }
@@ -93,30 +93,30 @@ public record PageToken(Paged paged, long epoch, long revision, int targetSum, B
     }
     PageToken token = parse(bytes, Paged.CHANGES, KeyRange.single(key));
     if (token.place.length() != POSITION_BYTES || token.lastChange().index() < 0) {
-      throw invalid(FIELD, "is not one of ours");
+      throw invalid(FIELD, "is not a valid page token");
     }
     if (token.lastChange().revision() < 1 || token.lastChange().revision() > token.revision) {
-      throw invalid(FIELD, "goes on outside of its revision");
+      throw invalid(FIELD, "points beyond its revision");
     }
     return Optional.of(token);
   }
 
   private static PageToken parse(ByteString bytes, Paged wanted, KeyRange target) {
     if (bytes.size() <= HEAD_BYTES + Integer.BYTES || bytes.size() > MAX_BYTES) {
-      throw invalid(FIELD, "is not one of ours");
+      throw invalid(FIELD, "is not a valid page token");
     }
     ByteBuffer buffer = ByteBuffer.wrap(bytes.toByteArray());
     int end = buffer.limit() - Integer.BYTES;
     boolean whole = buffer.getInt(end) == sum(buffer.array(), end);
     if (!whole || buffer.get() != FORMAT) {
-      throw invalid(FIELD, "is not one of ours");
+      throw invalid(FIELD, "is not a valid page token");
     }
     boolean sameCall = buffer.get() == wanted.code;
     long epoch = buffer.getLong();
     long revision = buffer.getLong();
     int targetSum = buffer.getInt();
     if (!sameCall || targetSum != sum(target)) {
-      throw invalid(FIELD, "is of another target");
+      throw invalid(FIELD, "belongs to a different query");
     }
     byte[] place = new byte[end - buffer.position()];
     buffer.get(place);

@@ -59,7 +59,7 @@ public final class ReportParser {
       return Optional.empty();
     }
     return switch (message.getHealth()) {
-      case LOST -> throw invalid(field, "is LOST, which is nobody's to report");
+      case LOST -> throw invalid(field, "is LOST, which only the server can set");
       case UNRECOGNIZED ->
           throw invalid(field, "is " + message.getHealthValue() + ", which is not known");
       default -> Optional.of(MemberBody.health(message.getHealth()));

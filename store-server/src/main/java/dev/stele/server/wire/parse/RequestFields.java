@@ -47,7 +47,9 @@ public final class RequestFields {
   static void refuseLeases(String kind, String field) {
     if (kind.equals(KindNames.LEASE)) {
       throw new RefusedException(
-          Reason.UNKNOWN_KIND, field, field + " is of kind lease, which takes no puts and deletes");
+          Reason.UNKNOWN_KIND,
+          field,
+          field + " is of kind lease, which does not allow puts or deletes");
     }
   }
 
@@ -174,7 +176,7 @@ public final class RequestFields {
     static KeyRange prefixToDelete(ByteString value, String field) {
       Bytes prefix = prefix(value, field);
       if (prefix.indexOf((byte) '/') < 0) {
-        throw invalid(field, "reaches into more than one kind; it holds at least kind/");
+        throw invalid(field, "spans more than one kind; it must start with KIND/");
       }
       RequestFields.refuseLeases(Key.trusted(prefix).kind(), field);
       return KeyRange.prefix(prefix);
@@ -203,7 +205,7 @@ public final class RequestFields {
       Bytes from = bounded(range.getFrom(), field + ".from", BOUND_MAX_BYTES);
       Bytes to = bounded(range.getTo(), field + ".to", BOUND_MAX_BYTES);
       if (to.compareTo(from) <= 0) {
-        throw invalid(field + ".to", "is not behind " + field + ".from");
+        throw invalid(field + ".to", "must be greater than " + field + ".from");
       }
       return new KeyRange(from, Optional.of(to));
     }
@@ -212,13 +214,13 @@ public final class RequestFields {
       KeyRange keys = rangeToRead(range, field);
       int slash = keys.from().indexOf((byte) '/');
       if (slash < 1) {
-        throw invalid(field + ".from", "is outside of any kind; it holds at least kind/");
+        throw invalid(field + ".from", "is outside any kind; it must start with KIND/");
       }
       String kind = Key.trusted(keys.from()).kind();
       RequestFields.refuseLeases(kind, field + ".from");
       Bytes end = Bytes.utf8(kind + "/").prefixEnd().orElseThrow();
       if (keys.to().orElseThrow().compareTo(end) > 0) {
-        throw invalid(field + ".to", "reaches beyond kind " + kind);
+        throw invalid(field + ".to", "extends beyond kind " + kind);
       }
       return keys;
     }

@@ -29,7 +29,7 @@ public final class SessionParser {
   /** A read needs no session: it may simply be repeated. */
   public static void refuseOnRead(RequestHeader header) {
     if (header.hasSession()) {
-      throw RequestFields.invalid(TAG, "goes with writes only");
+      throw RequestFields.invalid(TAG, "is only allowed on writes");
     }
   }
 

@@ -89,7 +89,7 @@ public final class TxnParser {
       case EXISTS -> {
         if (relation != Compare.Relation.EQUAL && relation != Compare.Relation.NOT_EQUAL) {
           throw invalid(
-              prefix + "relation", "is " + relation + "; exists goes with EQUAL and NOT_EQUAL");
+              prefix + "relation", "is " + relation + "; exists requires EQUAL or NOT_EQUAL");
         }
         yield new Compare.Exists(message.getExists());
       }

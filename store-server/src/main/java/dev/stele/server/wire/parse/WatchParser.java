@@ -34,7 +34,7 @@ public final class WatchParser {
     String field = "create.";
     long id = RequestFields.atLeastOne(request.getWatchId(), field + "watch_id");
     if (request.getWithoutPuts() && request.getWithoutDeletes()) {
-      throw invalid(field + "without_deletes", "leaves nothing, together with without_puts");
+      throw invalid(field + "without_deletes", "cannot be combined with without_puts");
     }
     return new WatchSpec(
         id,
@@ -64,7 +64,7 @@ public final class WatchParser {
       return Selector.range(range);
     }
     if (selector.getTargetCase() != WatchSelector.TargetCase.TARGET_NOT_SET) {
-      throw invalid(field + ".kinds", "go without a prefix and without a range");
+      throw invalid(field + ".kinds", "cannot be combined with a prefix or a range");
     }
     if (kinds.size() > WatchSpec.KINDS_MAX) {
       throw invalid(
@@ -129,7 +129,7 @@ public final class WatchParser {
 
   private static void requireTrue(boolean value, String field) {
     if (!value) {
-      throw invalid(field, "is false, which says nothing; leave it out");
+      throw invalid(field, "is false; leave it out instead");
     }
   }
 
@@ -158,7 +158,7 @@ public final class WatchParser {
           "has " + name.length() + " characters, 1 to " + WatcherName.MAX_CHARS + " are allowed");
     }
     if (!NAME.matcher(name).matches()) {
-      throw invalid(field + ".name", "holds other characters than letters, digits, - _ . and /");
+      throw invalid(field + ".name", "may contain only letters, digits, - _ . and /");
     }
     return new WatcherName(
         name,

@@ -67,7 +67,7 @@ public final class WriteParser {
       return OptionalLong.empty();
     }
     if (!request.hasKey()) {
-      throw invalid("if_revision", "goes with key only");
+      throw invalid("if_revision", "is only allowed with key");
     }
     return OptionalLong.of(RequestFields.atLeastOne(request.getIfRevision(), "if_revision"));
   }
@@ -100,7 +100,7 @@ public final class WriteParser {
           Reach second = later ? reach : furthest;
           throw invalid(
               second.field(),
-              "writes what " + first.field() + " wrote; once is allowed in one branch");
+              "writes what " + first.field() + " wrote; a branch may write each key only once");
         }
         furthest = furthest == null || reach.to().compareTo(furthest.to()) > 0 ? reach : furthest;
       }

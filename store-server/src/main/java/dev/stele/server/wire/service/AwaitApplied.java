@@ -102,7 +102,8 @@ public final class AwaitApplied {
       return CallResult.now(
           Failure.of(
                   Reason.OVERLOADED,
-                  AWAIT_MAX_CALLS + " calls wait for watchers, the most that may")
+                  AWAIT_MAX_CALLS
+                      + " calls are waiting for watchers, which is the limit: retry with backoff")
               .retryAfter(unanswered.refuse(context.ticker().nanos())));
     }
     return requests
@@ -130,7 +131,10 @@ public final class AwaitApplied {
       throw new RefusedException(
           Reason.INVALID_FIELD,
           "revision",
-          "revision is " + asked.question().revision() + ", the store stands at " + revision);
+          "revision is "
+              + asked.question().revision()
+              + ", but the current revision is "
+              + revision);
     }
   }
 
@@ -167,7 +171,8 @@ public final class AwaitApplied {
 
   Failure overloaded() {
     return Failure.of(
-            Reason.OVERLOADED, "the nodes' answers about their watchers take as much as they may")
+            Reason.OVERLOADED,
+            "the nodes' watcher reports exceed their memory limit: retry with backoff")
         .retryAfter(nodeAnswers.refuse(context.ticker().nanos()));
   }
 
@@ -212,7 +217,9 @@ public final class AwaitApplied {
   private void respondLater(AppliedCall waiting, SharedVerdict verdict) {
     if (waiting.call().remainingNanos() <= 0 || waiting.call().cancelled()) {
       waiting.fail(
-          Failure.of(Reason.OVERLOADED, "callers have not taken enough of their replies yet")
+          Failure.of(
+                  Reason.OVERLOADED,
+                  "too many responses are waiting for slow clients: retry with backoff")
               .retryAfter(replies.refuse(context.ticker().nanos())));
       return;
     }
@@ -231,7 +238,7 @@ public final class AwaitApplied {
     try {
       readers.execute(() -> respond(waiting, verdict));
     } catch (RejectedExecutionException e) {
-      waiting.fail(Failure.of(Reason.OVERLOADED, "too many reads are waiting"));
+      waiting.fail(Failure.of(Reason.OVERLOADED, "too many reads are queued"));
     }
   }
 

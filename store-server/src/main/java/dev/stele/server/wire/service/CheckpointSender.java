@@ -173,7 +173,8 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
     if (context.alarms().isRaised(Alarm.DISPUTED)
         && context.leadership().role() != Leadership.Role.LEADER) {
       return Optional.of(
-          Failure.of(Reason.CORRUPT, "the nodes' states differ: only the leader gives its own"));
+          Failure.of(
+              Reason.CORRUPT, "the nodes' states differ, so only the leader serves checkpoints"));
     }
     return Optional.empty();
   }
@@ -212,10 +213,10 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
           .addKeyValue("index", made.checkpoint().manifest().applied().index())
           .addKeyValue("bytes", made.checkpoint().manifest().bytes())
           .addKeyValue("tookMillis", (context.ticker().nanos() - lastUseNanos) / 1_000_000)
-          .log("made a checkpoint for another node");
+          .log("created a checkpoint for another node");
       return made;
     } catch (StoreFault e) {
-      context.faults().fatal("the store can't be copied", e);
+      context.faults().fatal("cannot create a checkpoint of the store", e);
       throw new IOException("the store failed", e);
     }
   }
@@ -240,7 +241,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
     lastUseNanos = context.ticker().nanos();
     Kept last = kept;
     if (last == null || !last.checkpoint().manifest().id().equals(id)) {
-      throw new IOException("the copy " + id + " is not kept any more");
+      throw new IOException("the copy " + id + " has expired");
     }
     return last.checkpoint();
   }
@@ -342,7 +343,9 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
       if (readers == READERS_MAX) {
         over = true;
         responses.fail(
-            Failure.of(Reason.OVERLOADED, READERS_MAX + " nodes copy this one's state already"));
+            Failure.of(
+                Reason.OVERLOADED,
+                READERS_MAX + " nodes are already downloading a checkpoint from this node"));
         return;
       }
       readers++;

@@ -112,7 +112,9 @@ public final class ClusterService {
     headers.checkIfFormed(request.getHeader());
     if (!unanswered.tryTake(0)) {
       return CallResult.now(
-          Failure.of(Reason.OVERLOADED, STATUS_MAX_CALLS + " calls for the status are under way")
+          Failure.of(
+                  Reason.OVERLOADED,
+                  STATUS_MAX_CALLS + " status calls are in flight, which is the limit")
               .retryAfter(unanswered.refuse(context.ticker().nanos())));
     }
     // The list may change while the nodes answer.
@@ -199,7 +201,9 @@ public final class ClusterService {
     headers.checkIfFormed(request.getHeader());
     if (!unanswered.tryTake(0)) {
       return CallResult.now(
-          Failure.of(Reason.OVERLOADED, STATUS_MAX_CALLS + " calls to all nodes are under way"));
+          Failure.of(
+              Reason.OVERLOADED,
+              STATUS_MAX_CALLS + " calls to all nodes are in flight, which is the limit"));
     }
     long index = Math.max(0, context.store().applied().index());
     return statuses
@@ -279,7 +283,7 @@ public final class ClusterService {
     int known = answer.response().get().getStatus().getMaxFeatureLevel();
     return known >= wanted
         ? Optional.empty()
-        : Optional.of("node " + node.id() + " knows levels up to " + known);
+        : Optional.of("node " + node.id() + " supports levels up to " + known);
   }
 
   private static ProposalGate.Permit permitLevel(
@@ -292,7 +296,7 @@ public final class ClusterService {
             Failure.of(
                 Reason.COMPARE_FAILED,
                 "to",
-                "feature level " + to + " has to be known by every node: " + objections));
+                "feature level " + to + " must be supported by every node: " + objections));
   }
 
   public CompletableFuture<CallResult<ChangeResponse>> addNode(Call call, AddNodeRequest request) {

@@ -336,7 +336,7 @@ public final class FactsService {
         snapshot.change(last).map(change -> !change.key().equals(history.key())).orElse(false);
     if (othersChange) {
       throw new RefusedException(
-          Reason.INVALID_FIELD, "page_token", "page_token is of another target");
+          Reason.INVALID_FIELD, "page_token", "page_token belongs to a different query");
     }
     return KeyHistory.behind(last, snapshot, history.limit(), snapshot.meta().floor());
   }
@@ -347,7 +347,7 @@ public final class FactsService {
       throw new RefusedException(
           Reason.WRONG_EPOCH,
           "page_token",
-          "page_token is of epoch " + token.get().epoch() + ", this is epoch " + epoch);
+          "page_token is from cluster epoch " + token.get().epoch() + ", this is epoch " + epoch);
     }
     return epoch;
   }

@@ -183,7 +183,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       boolean leads = leads();
       if (relayed && !leads) {
         // Two nodes that take each other for the leader would relay in a circle.
-        end(notLeader("this node does not lead, and a renewal is relayed only once"));
+        end(notLeader("this node is not the leader, and a renewal is relayed only once"));
         return;
       }
       responses.begin(leases.size());
@@ -257,7 +257,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
                 Reason.OVERLOADED,
                 String.format(
                     Locale.ROOT,
-                    "%d renewals or %d bytes of them are under way, the most that may",
+                    "too many renewals are in flight (limit: %d renewals or %d bytes)",
                     NODE_MAX_RENEWALS,
                     NODE_MAX_BYTES));
         answer(batch, lease, NOTHING_HELD, refused);
@@ -282,7 +282,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
         answer(batch, lease, bytes, renewal);
       } else {
         unanswered.giveBack(bytes);
-        end(Failure.of(Reason.NO_QUORUM, "the renewal broke off: " + thrown));
+        end(Failure.of(Reason.NO_QUORUM, "the renewal was interrupted: " + thrown));
       }
     }
 

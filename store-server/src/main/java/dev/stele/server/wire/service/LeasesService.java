@@ -328,17 +328,18 @@ public final class LeasesService {
           return new Denied(
               Failure.of(
                       Reason.OVERLOADED,
-                      LeaseRequests.MAX_WAITERS + " wait for this lease, the most that may")
+                      LeaseRequests.MAX_WAITERS
+                          + " callers are waiting for this lease, which is the limit")
                   .retryAfter(retryDelay.refuse(ticker.nanos(), 1)));
         }
         if (turn instanceof LeaseRequests.Turn.Replaced) {
           return new Denied(
               Failure.of(
                   Reason.OUTCOME_UNKNOWN,
-                  "a later call of the same session and sequence waits in this one's place"));
+                  "a retry with the same session and sequence number has replaced this call"));
         }
         return turn instanceof LeaseRequests.Turn.Elsewhere
-            ? new Elsewhere("this node stopped leading, or is not ready to")
+            ? new Elsewhere("this node is no longer the leader, or is not ready yet")
             : new Granted(() -> {});
       }
 

@@ -53,7 +53,7 @@ public final class NodeStatusReader implements PeerStateHashes {
               answer ->
                   answer instanceof CallResult.Given<NodeResponse> given
                       ? PeerAnswer.of(given.message())
-                      : PeerAnswer.none("too busy to look at itself"));
+                      : PeerAnswer.none("too busy to report its status"));
     }
     NodeRequest request =
         NodeRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
@@ -68,7 +68,7 @@ public final class NodeStatusReader implements PeerStateHashes {
       readers.execute(() -> complete(answer));
     } catch (RejectedExecutionException e) {
       answer.complete(
-          new CallResult.Failed<>(Failure.of(Reason.OVERLOADED, "too many reads are waiting")));
+          new CallResult.Failed<>(Failure.of(Reason.OVERLOADED, "too many reads are queued")));
     }
     return answer;
   }
@@ -109,7 +109,7 @@ public final class NodeStatusReader implements PeerStateHashes {
             .setObservedCalls(context.accesses().observedCalls())
             .setTerm(standing.term());
     if (context.alarms().isRaised(Alarm.CORRUPT)) {
-      status.setDetail("corrupt, serves no more");
+      status.setDetail("corrupt, not serving");
     } else {
       // A node that copies another's state is not ready for that reason, so this is told first.
       context.checkpoints().copying().get().or(() -> obstacle).ifPresent(status::setDetail);

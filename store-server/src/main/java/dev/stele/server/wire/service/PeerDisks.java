@@ -65,7 +65,7 @@ public final class PeerDisks {
       }
     } catch (RuntimeException e) {
       // If this were thrown, the timer would never ask again.
-      LOG.atError().setCause(e).log("can't ask the other nodes for their disk space");
+      LOG.atError().setCause(e).log("cannot query the other nodes' disk space");
     }
   }
 
@@ -79,7 +79,7 @@ public final class PeerDisks {
     LOG.atWarn()
         .addKeyValue("node", context.selfId())
         .addKeyValue("to", heir)
-        .log("this node leads, and its disk is low: it hands leadership over");
+        .log("transferring leadership, because this node is low on disk space");
     CompletableFuture<?> unused =
         context
             .membership()
@@ -93,7 +93,7 @@ public final class PeerDisks {
       LOG.atWarn()
           .addKeyValue("node", context.selfId())
           .addKeyValue("why", outcome)
-          .log("leadership was not taken; new data are refused");
+          .log("the leadership transfer failed; writes that add data are rejected");
     }
   }
 

@@ -92,7 +92,7 @@ public final class PipelineService implements StreamMethod<CallBatch> {
       case GET -> facts.get(call, pipelined.message().getGet(), reads);
       case NOTHING ->
           throw new RefusedException(
-              Reason.INVALID_FIELD, "request", "request holds nothing that is known");
+              Reason.INVALID_FIELD, "request", "request is empty or of an unknown type");
     };
   }
 }

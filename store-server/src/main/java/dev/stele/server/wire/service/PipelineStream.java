@@ -147,7 +147,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
         throw wrongId(i, "must not be 0");
       }
       if (unanswered.putIfAbsent(message.getId(), call) != null) {
-        throw wrongId(i, "is that of another call under way");
+        throw wrongId(i, "is already used by a call in flight");
       }
       call.setCounted(quota.take(call.bytes()));
       calls.add(call);
@@ -188,7 +188,8 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     }
     if (!call.isCounted()) {
       call.refuse(
-          Failure.of(Reason.OVERLOADED, "this node has as many calls under way as it takes")
+          Failure.of(
+                  Reason.OVERLOADED, "this node has too many calls in flight: retry with backoff")
               .retryAfter(quota.refuse(runtime().ticker().nanos())));
       return;
     }

@@ -147,7 +147,9 @@ final class PipelinedCall
     if (isRead && !tryHold(bare.getSerializedSize())) {
       InFlightLimit replies = stream.runtime().replies();
       refused(
-          Failure.of(Reason.OVERLOADED, "callers have not taken enough of their replies yet")
+          Failure.of(
+                  Reason.OVERLOADED,
+                  "too many responses are waiting for slow clients: retry with backoff")
               .retryAfter(replies.refuse(stream.runtime().ticker().nanos())));
       return;
     }

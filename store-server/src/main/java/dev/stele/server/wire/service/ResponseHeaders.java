@@ -87,7 +87,9 @@ public final class ResponseHeaders {
       throw new RefusedException(
           Reason.WRONG_EPOCH,
           "header.cluster_id",
-          "this is cluster " + own.clusterId() + ", not the one that the request is for");
+          "this is cluster "
+              + own.clusterId()
+              + ", but the request is for another cluster: check the endpoints");
     }
     boolean told = !header.getClusterId().isEmpty() || header.getEpoch() != 0;
     if (told && header.getEpoch() != own.epoch()) {

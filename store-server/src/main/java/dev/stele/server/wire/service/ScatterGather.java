@@ -118,7 +118,8 @@ final class ScatterGather {
       leave(call);
       return true;
     }
-    call.call().onCancel(() -> call.fail(Failure.of(Reason.NO_QUORUM, "the caller went away")));
+    call.call()
+        .onCancel(() -> call.fail(Failure.of(Reason.NO_QUORUM, "the client cancelled the call")));
     begin();
     return true;
   }
@@ -204,7 +205,7 @@ final class ScatterGather {
       service.readers.execute(this::look);
     } catch (RejectedExecutionException e) {
       looking = false;
-      failAll(Failure.of(Reason.OVERLOADED, "too many reads are waiting"));
+      failAll(Failure.of(Reason.OVERLOADED, "too many reads are queued"));
     }
   }
 
@@ -314,7 +315,7 @@ final class ScatterGather {
         Reason.LIMIT_REACHED,
         String.format(
             Locale.ROOT,
-            "more than %d watchers are known: select some, or name those that count",
+            "there are more than %d watchers: use a selector, or list the expected ones",
             AppliedQuestion.EXPECTED_MAX));
   }
 

@@ -30,7 +30,7 @@ public final class SlowWatchLimiter {
   /** The usual size of what a watch that is behind sends at a time. */
   private static final int USUAL_BYTES = 64 << 10;
 
-  private static final String STALLED = "the caller did not take what its watches were sent";
+  private static final String STALLED = "the client stopped reading its watch stream";
 
   private final long maxBytes;
   private final Ticker ticker;

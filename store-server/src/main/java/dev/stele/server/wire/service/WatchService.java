@@ -98,7 +98,7 @@ public final class WatchService implements StreamMethod<WatchRequest> {
         case REPORT -> report(request.getReport());
         case REQUEST_NOT_SET ->
             throw new RefusedException(
-                Reason.INVALID_FIELD, "request", "request holds nothing that is known");
+                Reason.INVALID_FIELD, "request", "request is empty or of an unknown type");
       }
     }
 

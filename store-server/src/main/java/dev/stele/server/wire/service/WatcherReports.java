@@ -74,7 +74,7 @@ public final class WatcherReports {
       return CallResult.now(
           Failure.of(
                   Reason.OVERLOADED,
-                  HELD_MAX_CALLS + " questions for watchers wait, the most that may")
+                  HELD_MAX_CALLS + " watcher queries are queued, which is the limit")
               .retryAfter(waiting.refuse(ticker.nanos())));
     }
     return news(call, request.getSeenVersion())
@@ -125,7 +125,7 @@ public final class WatcherReports {
                       WatcherMessages.response(registry.snapshot(), registry.start(), selector))));
     } catch (RejectedExecutionException e) {
       answer.complete(
-          new CallResult.Failed<>(Failure.of(Reason.OVERLOADED, "too many reads are waiting")));
+          new CallResult.Failed<>(Failure.of(Reason.OVERLOADED, "too many reads are queued")));
     }
     return answer;
   }

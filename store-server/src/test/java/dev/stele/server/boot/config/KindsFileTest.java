@@ -109,8 +109,8 @@ final class KindsFileTest {
         "kinds: {member: {on-lease-loss: retire}}            | kind member: on-lease-loss is RETIRE",
         "kinds: {claim: {on-lease-loss: mark-lost}}          | kind claim: on-lease-loss is MARK_LOST",
         "kinds: {a: {type: bytes, schema: '{}'}}             | kind a: schema goes with",
-        "kinds: {a: {type: json, schema: '{'}}               | kind a: schema is no JSON",
-        "kinds: {a: {type: json, schema: '{\"type\":1}'}}    | kind a: schema is no JSON Schema",
+        "kinds: {a: {type: json, schema: '{'}}               | kind a: schema is not valid JSON",
+        "kinds: {a: {type: json, schema: '{\"type\":1}'}}    | kind a: schema is not a valid JSON Schema",
         "kind: {a: {type: json}}                             | \"kind\" is unknown;"
             + " expected kinds",
         "kinds: [a]                                          | expected a mapping for"
