@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.request;
 
-
 /**
  * What happened to a call that was to be forwarded.
  *
