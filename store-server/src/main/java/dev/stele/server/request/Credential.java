@@ -5,7 +5,7 @@ import java.util.Optional;
 
 /**
  * The certificate and token with which a call was admitted. A stream outlives that check, so it
- * asks again. {@link StreamCall} does this for every streaming method. Thread-safe.
+ * asks again. A listener does this for every streaming method. Thread-safe.
  */
 public interface Credential {
   /** One that is never withdrawn. */

@@ -168,27 +168,6 @@ public record ConsensusSettings(
         tls);
   }
 
-  /** The same with another bound of what is kept of the log for members that are behind. */
-  public ConsensusSettings withLaggardLog(long newLaggardLogBytes) {
-    return new ConsensusSettings(
-        clusterName,
-        selfId,
-        nodes,
-        place,
-        raftListen,
-        raftDirectory,
-        electionTimeoutMin,
-        electionTimeoutMax,
-        segmentBytes,
-        newLaggardLogBytes,
-        minFreeBytes,
-        handoverTimeout,
-        kinds,
-        authMode,
-        maxFeatureLevel,
-        tls);
-  }
-
   /** The same with other kinds and another mode of permissions for a new cluster. */
   public ConsensusSettings beginningWith(
       SortedMap<String, KindPolicy> newKinds, String newAuthMode) {
