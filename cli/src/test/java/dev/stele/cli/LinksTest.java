@@ -52,7 +52,7 @@ final class LinksTest {
         }
       }
     }
-    assertThat(mentioning).contains("alerts.yaml", "stele-dashboard.json", "Alarms.java");
+    assertThat(mentioning).contains("alerts.yaml", "stele-dashboard.json", "Alarm.java");
     assertThat(broken).isEmpty();
   }
 

@@ -135,7 +135,7 @@ final class TokenClientTest {
   void aTokenIsNeverSentWithoutTls() {
     assertThatThrownBy(() -> client().token(FIRST).build())
         .isInstanceOf(IllegalStateException.class)
-        .hasMessageContaining("tokens require TLS");
+        .hasMessageContaining("over TLS only");
     assertThatThrownBy(() -> client().token("a\nb"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageNotContaining("a\nb");
