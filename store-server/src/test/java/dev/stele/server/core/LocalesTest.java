@@ -99,12 +99,9 @@ final class LocalesTest {
 
   /** Sends writes under a session, which keeps their results. */
   private static Command inSession(long sequence, Command command) {
-    try {
-      return new IdempotentWrite(
-          new SessionTag(new SessionId(1, 2), sequence, 1, 0), (ClientWrite) command);
-    } catch (IllegalArgumentException noWriteOfACallers) {
-      return command;
-    }
+    return command instanceof ClientWrite write
+        ? new IdempotentWrite(new SessionTag(new SessionId(1, 2), sequence, 1, 0), write)
+        : command;
   }
 
   @Provide
