@@ -29,7 +29,7 @@ final class FactBlock {
   void add(SnapshotFact fact) {
     byte[] key = fact.key().getBytes(StandardCharsets.UTF_8);
     if (Arrays.compareUnsigned(lastKey, key) >= 0) {
-      throw new IllegalArgumentException(fact.key() + " does not come behind the key before it");
+      throw new IllegalArgumentException(fact.key() + " is not greater than the previous key");
     }
     byte[] lease =
         fact.lease().map(SnapshotLease::name).orElse("").getBytes(StandardCharsets.UTF_8);
@@ -44,7 +44,7 @@ final class FactBlock {
       throw new IllegalArgumentException(
           String.format(
               Locale.ROOT,
-              "%s has %d bytes, the most that a snapshot takes are %d",
+              "%s has %d bytes, but a snapshot allows at most %d per fact",
               fact.key(),
               size,
               SnapshotWriter.MAX_FACT_BYTES));

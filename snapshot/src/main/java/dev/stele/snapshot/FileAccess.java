@@ -13,18 +13,18 @@ import java.util.Optional;
 /**
  * The mode, owner and group of a file, which its replacement inherits.
  *
- * @param uid -1 for the user of this process
+ * @param uid -1 for this process's user
  * @param gid -1 for the default group
  */
 public record FileAccess(int mode, int uid, int gid) {
-  /** For secrets. */
+  /** Readable by the owner only, for secrets. */
   public static final FileAccess OWNER_ONLY = new FileAccess(0600, -1, -1);
 
   private static final int PERMISSIONS = 0777;
   private static final int GROUP_READS = 0040;
   private static final int OTHERS_READ = 0004;
 
-  /** Of a regular file; empty if there is none, or if its file system has no modes. */
+  /** Reads the access of a regular file; empty if it does not exist, or if its file system has no modes. */
   public static Optional<FileAccess> of(Path file) throws IOException {
     if (!isSupported(file) || !Files.isRegularFile(file)) {
       return Optional.empty();
@@ -46,8 +46,8 @@ public record FileAccess(int mode, int uid, int gid) {
   }
 
   /**
-   * Gives them to {@code replacement}. Only root can give a file away. Any other user becomes the
-   * owner, provided that the readers of the file can still read it.
+   * Applies the mode, owner and group to {@code replacement}. Only root can change a file's owner. Any other user
+   * becomes the owner, provided that the readers of the file can still read it.
    *
    * @param replaced is named in the exception
    * @throws FileSystemException if the replacement would lock out the readers of the file

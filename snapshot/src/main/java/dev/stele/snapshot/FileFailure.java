@@ -9,13 +9,13 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /**
- * Says of which file a failure is, and what is wrong. What the system says of a write names no file
- * ("No space left on device"), and some exceptions hold no more than the file's name.
+ * Describes a file failure with both the path and the cause. The system's message for a failed write has no path ("No
+ * space left on device"), and some exceptions have only the path.
  */
 public final class FileFailure {
   private FileFailure() {}
 
-  /** The failure of {@code file}, if it does not name one already. */
+  /** Adds {@code file} to a failure that does not already name a file. */
   public static IOException of(Path file, IOException failure) {
     if (failure instanceof FileSystemException || failure instanceof ClosedChannelException) {
       return failure;
@@ -25,7 +25,7 @@ public final class FileFailure {
     return named;
   }
 
-  /** One line for people. */
+  /** A one-line, human-readable description. */
   public static String text(Throwable failure) {
     String message = failure.getMessage();
     if (message == null) {
@@ -33,12 +33,12 @@ public final class FileFailure {
     }
     if (failure instanceof FileSystemException file && file.getReason() == null) {
       if (failure instanceof NoSuchFileException) {
-        return message + " is not there";
+        return message + " does not exist";
       }
       return message
           + ": "
           + (failure instanceof AccessDeniedException
-              ? "access is denied"
+              ? "permission denied"
               : failure.getClass().getSimpleName());
     }
     return message;

@@ -54,7 +54,7 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
           return type;
         }
       }
-      throw damaged(offset, "the head of a block is damaged");
+      throw damaged(offset, "a block header is damaged");
     }
   }
 
@@ -89,7 +89,7 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
         || read.plainLength > MAX_PAYLOAD_BYTES
         || read.storedLength < 0
         || read.storedLength > MAX_PAYLOAD_BYTES) {
-      throw damaged(offset, "the head of a block is damaged");
+      throw damaged(offset, "a block header is damaged");
     }
     return read;
   }
@@ -97,7 +97,7 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
   static Frame checked(Head head, byte[] headBytes, byte[] payload, long offset)
       throws SnapshotException {
     if (checksum(headBytes, payload) != head.checksum) {
-      throw damaged(offset, "block " + head.number + " is damaged: its checksum is another one");
+      throw damaged(offset, "block " + head.number + " is damaged: checksum mismatch");
     }
     return new Frame(offset, head.snapshot, head.type, head.number, head.plainLength, payload);
   }
@@ -151,14 +151,14 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
       }
       int magic = Math.min(preface.length, SnapshotWriter.MAGIC.length);
       if (!Arrays.equals(preface, 0, magic, SnapshotWriter.MAGIC, 0, magic)) {
-        throw new SnapshotException(Problem.FOREIGN, 0, "this is no snapshot of Stele");
+        throw new SnapshotException(Problem.FOREIGN, 0, "not a Stele snapshot");
       }
       if (preface.length < PREFACE_BYTES) {
         throw truncated();
       }
       int format = ByteBuffer.wrap(preface).getInt(SnapshotWriter.MAGIC.length);
       if (format < 1) {
-        throw new SnapshotException(Problem.DAMAGED, offset, "there is no format " + format);
+        throw new SnapshotException(Problem.DAMAGED, offset, "unknown snapshot format " + format);
       }
       if (format > SnapshotWriter.FORMAT) {
         throw new SnapshotException(
@@ -166,8 +166,7 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
             offset,
             String.format(
                 Locale.ROOT,
-                "its format is %d, and this release knows formats up to %d: use the release that"
-                    + " wrote it",
+                "the file has format %d, but this release supports formats up to %d: use" + " the release that wrote it",
                 format,
                 SnapshotWriter.FORMAT));
       }
@@ -224,7 +223,7 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
     private static SnapshotException cannotUnpack(Frame frame, @Nullable Throwable cause) {
       SnapshotException wrong =
           new SnapshotException(
-              Problem.DAMAGED, frame.offset(), "block " + frame.number() + " can't be unpacked");
+              Problem.DAMAGED, frame.offset(), "block " + frame.number() + " cannot be decompressed");
       wrong.initCause(cause);
       return wrong;
     }
@@ -236,7 +235,7 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
 
     private SnapshotException truncated() {
       return new SnapshotException(
-          Problem.TRUNCATED, offset, "the file is cut off: its end is missing");
+          Problem.TRUNCATED, offset, "the file is truncated: its trailer is missing");
     }
   }
 }

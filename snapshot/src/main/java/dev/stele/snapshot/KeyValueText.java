@@ -43,7 +43,7 @@ final class KeyValueText {
     StringBuilder text = new StringBuilder();
     for (int i = 0; i < namesAndValues.length; i += 2) {
       if (namesAndValues[i + 1].indexOf('\n') >= 0) {
-        throw new IllegalArgumentException(namesAndValues[i] + " holds a line break");
+        throw new IllegalArgumentException(namesAndValues[i] + " contains a line break");
       }
       text.append(namesAndValues[i]).append('=').append(namesAndValues[i + 1]).append('\n');
     }
@@ -95,7 +95,7 @@ final class KeyValueText {
     try {
       return Long.parseLong(value(name));
     } catch (NumberFormatException e) {
-      throw wrong(name + " is no number");
+      throw wrong(name + " is not a number");
     }
   }
 
@@ -108,7 +108,7 @@ final class KeyValueText {
   }
 
   private SnapshotException wrong(String what) {
-    return new SnapshotException(Problem.DAMAGED, offset, "its text can't be understood: " + what);
+    return new SnapshotException(Problem.DAMAGED, offset, "cannot parse its metadata: " + what);
   }
 
   /** SHA-256, which every Java has. */

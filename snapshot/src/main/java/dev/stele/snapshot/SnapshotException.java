@@ -3,7 +3,7 @@ package dev.stele.snapshot;
 
 import java.io.IOException;
 
-/** A file is not a snapshot, or not a complete one. The message says what is wrong, and where. */
+/** A file is not a valid, complete snapshot. The message has the problem and its position. */
 public final class SnapshotException extends IOException {
   private static final long serialVersionUID = 1;
 
@@ -16,7 +16,7 @@ public final class SnapshotException extends IOException {
     this.offset = offset;
   }
 
-  /** What may be wrong with a file. */
+  /** The type of problem. */
   public enum Problem {
     /** The file has no bytes. */
     EMPTY,
@@ -24,11 +24,11 @@ public final class SnapshotException extends IOException {
     FOREIGN,
     /** A newer release wrote the file, in a format that this one does not know. */
     NEWER,
-    /** The file ends too early. */
+    /** The file is truncated. */
     TRUNCATED,
     /** Some bytes have changed since the file was written. */
     DAMAGED,
-    /** A part of the file is missing, in the wrong place, or from another snapshot. */
+    /** A part of the file is missing, out of order, or from another snapshot. */
     MIXED
   }
 
@@ -36,7 +36,7 @@ public final class SnapshotException extends IOException {
     return problem;
   }
 
-  /** The position of the wrong part, in bytes from the start of the file. */
+  /** The position of the invalid part, in bytes from the start of the file. */
   public long offset() {
     return offset;
   }

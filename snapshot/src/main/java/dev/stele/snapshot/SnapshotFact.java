@@ -7,13 +7,13 @@ import java.util.Optional;
 /**
  * A fact as it was at the snapshot's revision. The body is not copied: do not change it.
  *
- * @param key with its kind, for instance {@code desired/prod/web}
+ * @param key with its kind, for example {@code desired/prod/web}
  * @param body as it is stored
  * @param createRevision revision of the put that created the fact
  * @param modRevision revision of its last put
- * @param version 1 after it was created, and one more after each further put
+ * @param version 1 when it is created, incremented by each later put
  * @param lease the lease that the fact is bound to, if any
- * @param by the name of who put it last; empty if it is not known, as in all files of format 1
+ * @param by the author of the last put; empty if unknown, as in all files of format 1
  */
 // A snapshot may have millions of facts. Copying each body would buy an equality that nobody needs.
 @SuppressWarnings("ArrayRecordComponent")
@@ -32,7 +32,7 @@ public record SnapshotFact(
     Objects.requireNonNull(by, "by");
   }
 
-  /** A fact of which nobody knows who put it. */
+  /** A fact whose author is unknown. */
   public SnapshotFact(
       String key,
       byte[] body,

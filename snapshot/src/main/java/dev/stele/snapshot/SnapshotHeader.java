@@ -6,20 +6,18 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Says which state a snapshot has.
+ * Identifies the state in a snapshot.
  *
- * @param clusterId of the cluster that the facts are from
- * @param epoch of that cluster. It grows when the store is restored: revisions of different epochs
- *     are not comparable
- * @param revision of all facts
- * @param storeTimeMillis the store's own time at that revision
- * @param featureLevel the level of the rules that the store ran by; 0 if unknown
- * @param takenAt when the snapshot was taken, by the wall clock of the program that took it, in
- *     milliseconds; for people and for ages
- * @param kinds the kinds whose facts are in it, sorted; empty: all of them, so that the snapshot
- *     can be restored
- * @param producer the program that wrote it, for people
- * @param format of the file: 1, which every release reads, or 2, which has the names of callers too
+ * @param clusterId the cluster that the facts are from
+ * @param epoch the cluster epoch, incremented by a restore. Revisions of different epochs are not comparable
+ * @param revision the revision of all facts
+ * @param storeTimeMillis store time at that revision
+ * @param featureLevel the store's feature level; 0 if unknown
+ * @param takenAt when the snapshot was taken, by its producer's wall clock, with millisecond precision; used for
+ *     display and to compute its age
+ * @param kinds the included kinds, sorted; empty: all kinds, so that the snapshot can be restored
+ * @param producer the program that wrote it, human-readable
+ * @param format the file format: 1, which every release reads, or 2, which adds authors
  */
 public record SnapshotHeader(
     String clusterId,
@@ -37,10 +35,10 @@ public record SnapshotHeader(
       throw new IllegalArgumentException("clusterId is empty");
     }
     if (epoch < 0 || revision < 0 || storeTimeMillis < 0 || featureLevel < 0) {
-      throw new IllegalArgumentException("a number of the header is negative");
+      throw new IllegalArgumentException("the header contains a negative number");
     }
     if (format < 1 || format > SnapshotWriter.FORMAT) {
-      throw new IllegalArgumentException("there is no format " + format);
+      throw new IllegalArgumentException("unknown snapshot format " + format);
     }
     takenAt = Instant.ofEpochMilli(takenAt.toEpochMilli());
     kinds = kinds.stream().sorted().distinct().toList();
@@ -59,7 +57,7 @@ public record SnapshotHeader(
     this(clusterId, epoch, revision, storeTimeMillis, featureLevel, takenAt, kinds, producer, 1);
   }
 
-  /** Whether the file has the names of callers. */
+  /** Whether the file records each fact's author. */
   boolean isNamed() {
     return format >= SnapshotWriter.FORMAT_NAMED;
   }

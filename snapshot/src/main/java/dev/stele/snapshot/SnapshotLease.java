@@ -7,7 +7,7 @@ import java.util.Objects;
  * The lease that a fact is bound to.
  *
  * @param name without the kind: {@code controllers/scheduler}
- * @param token of the holding
+ * @param token the holder's fencing token
  */
 public record SnapshotLease(String name, long token) {
   public SnapshotLease {

@@ -12,9 +12,9 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Reads a snapshot in one pass and with the memory of one block. Do not rely on any fact before
- * {@link #next} has returned empty: only then is it certain that the file is complete and
- * undamaged. Not thread-safe. It blocks when the stream does.
+ * Reads a snapshot in one pass, holding one block in memory. Do not rely on any fact before {@link #next} has returned
+ * empty: only then is it certain that the file is complete and undamaged. Not thread-safe. It blocks when the stream
+ * does.
  *
  * <pre>{@code
  * try (SnapshotReader reader = SnapshotReader.open(file)) {
@@ -119,8 +119,8 @@ public final class SnapshotReader implements AutoCloseable {
         Problem.MIXED,
         frame.offset(),
         frame.snapshot() != snapshot
-            ? "a block is of another snapshot"
-            : "block " + frame.number() + " stands where " + (blocks + 1) + " should");
+            ? "a block belongs to another snapshot"
+            : "found block " + frame.number() + " where block " + (blocks + 1) + " was expected");
   }
 
   private SnapshotSummary confirmed(Frame end) throws IOException {
@@ -130,10 +130,10 @@ public final class SnapshotReader implements AutoCloseable {
         || lines.number("blocks") != blocks
         || !sha256.equals(in.sha256())) {
       throw new SnapshotException(
-          Problem.MIXED, end.offset(), "what was read is not what the end says of it");
+          Problem.MIXED, end.offset(), "the contents do not match the trailer");
     }
     if (!in.isAtEnd()) {
-      throw new SnapshotException(Problem.DAMAGED, in.offset(), "there is more behind its end");
+      throw new SnapshotException(Problem.DAMAGED, in.offset(), "unexpected data after the trailer");
     }
     return new SnapshotSummary(count, blocks, in.offset(), sha256);
   }

@@ -45,8 +45,8 @@ public final class SnapshotVerifier {
   /**
    * Checks {@code file}. Blocks until all of it was read.
    *
-   * @param progress called now and then with the number of bytes that were read
-   * @throws IOException if the file cannot be read. Damage is no exception: the result describes it
+   * @param progress called periodically with the number of bytes that were read
+   * @throws IOException if the file cannot be read. Damage is reported in the result, not as an exception
    */
   public static Verification verify(Path file, LongConsumer progress) throws IOException {
     SnapshotVerifier verifier = new SnapshotVerifier(file, progress);
@@ -70,7 +70,7 @@ public final class SnapshotVerifier {
       from = resume(from);
     }
     if (!ended && damages.isEmpty()) {
-      found(new SnapshotException(Problem.TRUNCATED, Files.size(file), "its end is missing"));
+      found(new SnapshotException(Problem.TRUNCATED, Files.size(file), "the file is truncated: its trailer is missing"));
     }
   }
 
@@ -116,7 +116,7 @@ public final class SnapshotVerifier {
     expected = frame.number() + 1;
     if (frame.snapshot() != snapshot) {
       expected = number + 1;
-      throw new SnapshotException(Problem.MIXED, frame.offset(), "a block is of another snapshot");
+      throw new SnapshotException(Problem.MIXED, frame.offset(), "a block belongs to another snapshot");
     }
     boolean inPlace = frame.number() == number || torn;
     torn = false;
@@ -124,7 +124,7 @@ public final class SnapshotVerifier {
       throw new SnapshotException(
           Problem.MIXED,
           frame.offset(),
-          "block " + frame.number() + " stands where " + number + " should");
+          "found block " + frame.number() + " where block " + number + " was expected");
     }
   }
 
@@ -145,10 +145,10 @@ public final class SnapshotVerifier {
     if (damages.isEmpty()
         && (lines.number("facts") != facts || !lines.value("sha256").equals(in.sha256()))) {
       throw new SnapshotException(
-          Problem.MIXED, end.offset(), "what was read is not what the end says of it");
+          Problem.MIXED, end.offset(), "the contents do not match the trailer");
     }
     if (!in.isAtEnd()) {
-      throw new SnapshotException(Problem.DAMAGED, in.offset(), "there is more behind its end");
+      throw new SnapshotException(Problem.DAMAGED, in.offset(), "unexpected data after the trailer");
     }
   }
 

@@ -12,9 +12,8 @@ import java.util.Arrays;
 import java.util.HexFormat;
 
 /**
- * Writes a snapshot to a stream, in one pass and with the memory of one block. Before {@link
- * #finish} the result is not a snapshot, and readers refuse it. Not thread-safe. It blocks when the
- * stream does, and does not close it.
+ * Writes a snapshot to a stream, in one pass, holding one block in memory. Before {@link #finish} the result is not a
+ * snapshot, and readers reject it. Not thread-safe. It blocks when the stream does, and does not close it.
  *
  * <pre>{@code
  * try (SnapshotWriter writer = new SnapshotWriter(out, header)) {
@@ -29,16 +28,16 @@ public final class SnapshotWriter implements AutoCloseable {
   /** The first bytes of a file. */
   static final byte[] MAGIC = {'S', 'T', 'E', 'L', 'E', 'S', 'N', 'P'};
 
-  /** The newest format. Readers refuse a greater one. */
+  /** The newest format. Readers reject a higher one. */
   public static final int FORMAT = 2;
 
-  /** The first format whose facts have the names of callers. */
+  /** The first format that records authors. */
   static final int FORMAT_NAMED = 2;
 
   /** The size at which a block is complete, in bytes before compression. */
   static final int BLOCK_BYTES = 256 << 10;
 
-  /** The largest fact, in bytes: more than any store accepts. */
+  /** The maximum size of a fact, in bytes, which is more than any store accepts. */
   static final int MAX_FACT_BYTES = 4 << 20;
 
   /** The greatest size of a fact's lengths and numbers. */
@@ -56,7 +55,7 @@ public final class SnapshotWriter implements AutoCloseable {
   private long facts;
   private long bytes;
 
-  /** Writes the header, which says in which format the file is. */
+  /** Writes the header, which determines the file's format. */
   public SnapshotWriter(OutputStream out, SnapshotHeader header) throws IOException {
     this.out = out;
     block = new FactBlock(header.isNamed());

@@ -6,14 +6,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What was found in a file.
+ * The result of verifying a file.
  *
- * @param header what the snapshot says it is of; empty when that can't be read
- * @param facts that can be read
- * @param bytes of the file
- * @param sha256 as in {@link SnapshotSummary}, as the end of the file says; empty when there is
- *     none
- * @param damages what is wrong, from the start of the file on; the first {@link #MAX_DAMAGES}
+ * @param header the snapshot's header; empty if it cannot be read
+ * @param facts the number of readable facts
+ * @param bytes the file's size
+ * @param sha256 the checksum that the file's trailer records, as in {@link SnapshotSummary}; empty if there is none
+ * @param damages the problems, in file order; the first {@link #MAX_DAMAGES}
  */
 public record Verification(
     Optional<SnapshotHeader> header,
@@ -21,23 +20,23 @@ public record Verification(
     long bytes,
     Optional<String> sha256,
     List<Damage> damages) {
-  /** Whoever has so many has seen enough. */
+  /** The maximum number of problems that are listed. */
   public static final int MAX_DAMAGES = 100;
 
   public Verification {
     damages = List.copyOf(damages);
   }
 
-  /** Whether every byte is the one that was written. */
+  /** Whether the file is complete and undamaged. */
   public boolean isSound() {
     return damages.isEmpty();
   }
 
   /**
-   * One thing that is wrong.
+   * One problem in a file.
    *
-   * @param offset of the part, in bytes from the start of the file
-   * @param message for people
+   * @param offset the position of the damaged part, in bytes from the start of the file
+   * @param message human-readable
    */
   public record Damage(Problem problem, long offset, String message) {}
 }

@@ -17,14 +17,14 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Optional;
 
 /**
- * Writes files so that they are complete or do not exist, even if the process or the machine dies.
- * It writes and syncs a file beside the target, and then renames it.
+ * Writes files atomically, even if the process or the machine crashes. It writes and syncs a temporary file next to the
+ * target, and then renames it.
  *
- * <p>A replaced file keeps its mode, owner and group. Symbolic links are followed and stay. A pipe
- * or a device cannot be replaced, so it is written directly.
+ * <p>A replaced file keeps its mode, owner and group. Symbolic links are followed and preserved. A pipe or a device
+ * cannot be replaced, so it is written directly.
  */
 public final class WholeFile {
-  /** The end of the name of an unfinished file. If one was left behind, it can be deleted. */
+  /** The suffix of an unfinished file. One that was left behind is safe to delete. */
   public static final String PART_SUFFIX = ".part";
 
   private static final int BUFFER_BYTES = 256 << 10;
@@ -50,7 +50,7 @@ public final class WholeFile {
     return write(target, Optional.empty(), content);
   }
 
-  /** The same; a file that does not exist yet gets {@code ifNew} instead of the default mode. */
+  /** Like {@link #write(Path, Content)}, but a new file gets {@code ifNew} instead of the default mode. */
   public static <T> T write(Path target, Optional<FileAccess> ifNew, Content<T> content)
       throws IOException {
     if (isStream(target)) {
@@ -136,7 +136,7 @@ public final class WholeFile {
     }
   }
 
-  /** Makes files durable that were created, renamed or deleted in {@code folder}. */
+  /** Syncs a directory, which makes file creations, renames and deletions in it durable. */
   public static void sync(Path folder) throws IOException {
     DirectorySync.sync(folder);
   }

@@ -8,13 +8,13 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Asks whether named watchers have applied a revision, for {@link Cluster#awaitApplied}. Immutable.
+ * A query for {@link Cluster#awaitApplied}: have the named watchers applied a revision? Immutable.
  *
- * @param revision the watchers must have applied every change up to this one; at least 1
- * @param expected names of the watchers that count; empty: all that the cluster knows
+ * @param revision the watchers must have applied every change through this revision; at least 1
+ * @param expected the names of the watchers to count; empty: all that the cluster knows
  * @param need how many of them must have applied it
- * @param selector counts only watchers of exactly this selector; empty: all, whatever they watch
- * @param timeout how long to wait for them; empty: the client's request timeout
+ * @param selector counts only watchers with exactly this selector; empty: any selector
+ * @param timeout how long to wait; empty: the client's request timeout
  */
 public record AppliedQuery(
     long revision,
@@ -22,12 +22,12 @@ public record AppliedQuery(
     Need need,
     Optional<Selector> selector,
     Optional<Duration> timeout) {
-  /** The longest wait. */
+  /** The maximum timeout. */
   public static final Duration TIMEOUT_MAX = Duration.ofSeconds(60);
 
   public AppliedQuery {
     if (revision < 1) {
-      throw new IllegalArgumentException("revision is " + revision + ", at least 1 is needed");
+      throw new IllegalArgumentException("revision must be at least 1, but is " + revision);
     }
     expected = List.copyOf(expected);
     Objects.requireNonNull(need, "need");
@@ -38,7 +38,7 @@ public record AppliedQuery(
   private static void checkTimeout(Duration timeout) {
     if (timeout.isNegative() || timeout.isZero() || timeout.compareTo(TIMEOUT_MAX) > 0) {
       throw new IllegalArgumentException(
-          "timeout is " + timeout + ", more than zero and at most " + TIMEOUT_MAX + " is allowed");
+          "timeout must be positive and at most " + TIMEOUT_MAX + ", but is " + timeout);
     }
   }
 
@@ -48,24 +48,23 @@ public record AppliedQuery(
   }
 
   /**
-   * Counts these watchers, at most 10,000 names. One that the cluster has never heard of counts as
-   * not having applied anything.
+   * Counts these watchers, at most 10,000. A watcher that the cluster does not know counts as having applied nothing.
    */
   public AppliedQuery expecting(String... names) {
     return new AppliedQuery(revision, Arrays.asList(names), need, selector, timeout);
   }
 
-  /** Needs every one of the watchers. The default. */
+  /** Requires all watchers. The default. */
   public AppliedQuery all() {
     return needing(new All());
   }
 
-  /** Needs at least this many watchers. */
+  /** Requires at least this many watchers. */
   public AppliedQuery count(int watchers) {
     return needing(new Count(watchers));
   }
 
-  /** Needs at least this percentage of the watchers. */
+  /** Requires at least this percentage of the watchers. */
   public AppliedQuery percent(int percent) {
     return needing(new Percent(percent));
   }
@@ -74,20 +73,20 @@ public record AppliedQuery(
     return new AppliedQuery(revision, expected, other, selector, timeout);
   }
 
-  /** Counts only watchers of exactly this selector. */
+  /** Counts only watchers with exactly this selector. */
   public AppliedQuery selector(Selector of) {
     return new AppliedQuery(revision, expected, need, Optional.of(of), timeout);
   }
 
-  /** Waits this long, at most {@link #TIMEOUT_MAX}. */
+  /** Sets the timeout, at most {@link #TIMEOUT_MAX}. */
   public AppliedQuery timeout(Duration wait) {
     return new AppliedQuery(revision, expected, need, selector, Optional.of(wait));
   }
 
-  /** How many watchers must have applied it. */
+  /** How many watchers must have applied the revision. */
   public sealed interface Need {}
 
-  /** Every one. */
+  /** All watchers. */
   public record All() implements Need {}
 
   /**
@@ -96,7 +95,7 @@ public record AppliedQuery(
   public record Count(int watchers) implements Need {
     public Count {
       if (watchers < 1) {
-        throw new IllegalArgumentException("count is " + watchers + ", at least 1 is needed");
+        throw new IllegalArgumentException("count must be at least 1, but is " + watchers);
       }
     }
   }
@@ -107,7 +106,7 @@ public record AppliedQuery(
   public record Percent(int percent) implements Need {
     public Percent {
       if (percent < 1 || percent > 100) {
-        throw new IllegalArgumentException("percent is " + percent + ", 1 to 100 are allowed");
+        throw new IllegalArgumentException("percent must be between 1 and 100, but is " + percent);
       }
     }
   }

@@ -4,13 +4,12 @@ package dev.stele.client;
 import java.util.List;
 
 /**
- * Which watchers have applied a revision: the answer to an {@link AppliedQuery}.
+ * The result of an {@link AppliedQuery}: which watchers have applied a revision.
  *
- * @param outcome the answer in one word
- * @param watchers in the order of their names: the expected ones, or all known ones if none were
- *     named
- * @param unheardNodes ids of nodes that did not answer, so that their watchers are unknown
- * @param info the node that answered
+ * @param outcome the overall result
+ * @param watchers in name order: the expected watchers, or all known ones if none were named
+ * @param unheardNodes the ids of nodes that did not respond, whose watchers are therefore unknown
+ * @param info the node that responded
  */
 public record AppliedReport(
     Outcome outcome, List<Watcher> watchers, List<String> unheardNodes, ResponseInfo info) {
@@ -19,7 +18,7 @@ public record AppliedReport(
     unheardNodes = List.copyOf(unheardNodes);
   }
 
-  /** Whether enough watchers have applied the revision. True is never a guess. */
+  /** Whether enough watchers have applied the revision. False if that is unknown. */
   public boolean applied() {
     return outcome == Outcome.APPLIED;
   }
@@ -28,15 +27,15 @@ public record AppliedReport(
   public enum Outcome {
     /** Enough watchers have applied it. */
     APPLIED,
-    /** Too few watchers had applied it when the time was over. */
+    /** Too few watchers applied it before the timeout. */
     LAGGING,
-    /** So many watchers refused it that too few are left. */
+    /** So many watchers refused it that the requirement cannot be met. */
     REFUSED,
-    /** A node did not answer, so the cluster cannot tell. */
+    /** A node did not respond, so the result is unknown. */
     INCOMPLETE
   }
 
-  /** How a watcher counts. */
+  /** The state of a watcher with respect to the revision. */
   public enum State {
     APPLIED,
     LAGGING,
@@ -48,18 +47,16 @@ public record AppliedReport(
   /**
    * A named watcher.
    *
-   * @param name the name that it gave itself
-   * @param state how it counts
-   * @param node the id of the node that it is or was connected to last; empty if it was never heard
-   *     of
-   * @param incarnation grows with each of its connections; 0 if it was never heard of
-   * @param applied it has applied every change up to this revision; 0 if it reported nothing
-   * @param refused the earliest revision that it refused and has not applied since; 0 if there is
-   *     none
+   * @param name the watcher's name
+   * @param state its state with respect to the revision
+   * @param node the id of the node that it last connected to; empty if it has never connected
+   * @param incarnation increases with each of its connections; 0 if it has never connected
+   * @param applied it has applied every change up to this revision; 0 if it has not reported
+   * @param refused the earliest revision that it refused and has not applied since; 0 if there is none
    * @param refusal why it refused that revision
    * @param connected whether it is connected now
-   * @param lastRefused the latest revision that it refused and has not applied since; 0 if there is
-   *     none. Nodes of earlier releases report only {@code refused}
+   * @param lastRefused the latest revision that it refused and has not applied since; 0 if there is none. Nodes of
+   *     earlier releases report only {@code refused}
    * @param lastRefusal why it refused that revision
    */
   public record Watcher(

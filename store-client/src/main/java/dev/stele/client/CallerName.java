@@ -2,11 +2,10 @@
 package dev.stele.client;
 
 /**
- * Who a client is to the cluster.
+ * A client's identity.
  *
- * @param name by which it is granted roles, such as {@code spiffe://prod/client/alice}; {@code
- *     anonymous} if it showed neither a certificate nor a token; empty if the node is of a release
- *     that does not tell
- * @param cluster the cluster's name, as certificates have it; empty if the node has none
+ * @param name the name that roles are granted to, such as {@code spiffe://prod/client/alice}; {@code anonymous} if the
+ *     client presented neither a certificate nor a token; empty if the node's release does not report it
+ * @param cluster the cluster name, as in certificates; empty if the node has none
  */
 public record CallerName(String name, String cluster) {}

@@ -6,29 +6,28 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 
-/** Waits for answers where the code is to read from top to bottom. */
+/** Helpers for blocking on the client's futures. */
 public final class Calls {
   private Calls() {}
 
   /**
-   * Waits for an answer, and throws what the request failed with: a {@link
-   * dev.stele.client.error.SteleException}, which {@code join()} wraps into a {@link
-   * CompletionException}. So {@code catch} can tell what to do next:
+   * Waits for a result. On failure, throws the {@link dev.stele.client.error.SteleException} itself, whereas {@code
+   * join()} wraps it in a {@link CompletionException}. You can therefore catch it by type:
    *
    * <pre>{@code
    * try {
    *   Calls.await(store.facts().put(key, body, Expect.absent()));
    * } catch (AlreadyExistsException taken) {
-   *   // somebody else was first
+   *   // another writer created it first
    * }
    * }</pre>
    *
-   * <p>The line that waited is in the stack trace of a suppressed exception, since the failure
-   * itself was made on another thread. An interrupt ends the wait and not the request.
+   * <p>The failure is created on another thread, so the caller's stack trace is attached as a suppressed exception. An
+   * interrupt ends the wait but does not cancel the request.
    *
-   * @throws InterruptedException when this thread is interrupted
-   * @throws CancellationException when the future was cancelled
-   * @throws CompletionException around a checked exception, which requests don't fail with
+   * @throws InterruptedException if this thread is interrupted
+   * @throws CancellationException if the future was cancelled
+   * @throws CompletionException wrapping a checked exception; requests never fail with one
    */
   public static <T> T await(CompletableFuture<T> future) throws InterruptedException {
     try {

@@ -4,12 +4,12 @@ package dev.stele.client;
 import dev.stele.client.kind.Claim;
 
 /**
- * A claim that this client took.
+ * A claim that this client acquired.
  *
  * @param key {@code claim/<pool>/<item>}
- * @param owner the holder of the lease that the claim was taken under
- * @param epoch grows by one with each owner
- * @param revision of the change that made the claim owned
+ * @param owner the holder of the lease that the claim was acquired under
+ * @param epoch the claim epoch, incremented for each new owner
+ * @param revision the revision at which the claim became owned
  */
 public record ClaimGrant(FactKey<Claim> key, String owner, long epoch, long revision) {
   /** The name of the pool. */

@@ -5,22 +5,21 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A claim that this process owns. The client watches it in the store, so it learns when the claim
- * is to be given back. Thread-safe; no method blocks.
+ * A claim that this process owns. The client watches the claim, so it learns when the claim is drained or lost.
+ * Thread-safe; no method blocks.
  *
- * <p>The claim is LOST when the store says that somebody else owns it, or nobody does, and at once
- * when its lease is lost here. This process may hear of it late. So put effects that must not
- * happen twice into a transaction with {@link #stillOwned}, or pass the epoch to a system that
- * refuses older ones.
+ * <p>The claim becomes LOST when the store reports another owner or none, and immediately when its lease is lost
+ * locally. The notification can be delayed. Guard effects that must not happen twice with {@link #stillOwned} in a
+ * transaction, or pass the claim epoch to a system that rejects older ones.
  *
- * <p>Futures complete on the threads that run the listeners of watches or leases. A callback that
- * blocks there delays what other claims of the pool are told.
+ * <p>Futures complete on the threads that run watch or lease listeners. A callback that blocks there delays
+ * notifications for the pool's other claims.
  */
 public interface ClaimHandle extends AutoCloseable {
   /** The claim, its owner and its epoch. */
   ClaimGrant grant();
 
-  /** The state as far as this process knows. It only ever moves forward. */
+  /** The last known state. It never returns to an earlier state. */
   State state();
 
   /** Whether new work may begin: the claim is owned and not draining. */
@@ -29,31 +28,30 @@ public interface ClaimHandle extends AutoCloseable {
   }
 
   /**
-   * A condition for a {@link Txn}: it holds while this process owns the claim and the claim is not
-   * draining. The store decides, whatever this process knows.
+   * A {@link Txn} condition that holds while this process owns the claim and the claim is not draining. The store
+   * evaluates it, so it does not depend on this handle's state.
    */
   Compare stillOwned();
 
   /**
-   * Completes when the claim begins to drain, with the time that is left to give it back, counted
-   * from the moment when this client was told. Completes with zero if the claim is lost without
-   * draining, or if the drain began while the client could not reach the store.
+   * Completes when the claim starts draining, with the time left to release it, counted from when this client was
+   * notified. Completes with zero if the claim is lost without draining, or if the drain started while the client was
+   * disconnected.
    */
   CompletableFuture<Duration> draining();
 
-  /** Completes when the claim is lost or was given back. */
+  /** Completes when the claim is lost or released. */
   CompletableFuture<Void> lost();
 
   /**
-   * Gives the claim back, so that others can take it. The handle is LOST at once, so stop acting
-   * first. If the request fails, the claim stays bound to its lease and is given back when that
-   * ends. Later calls get the same answer.
+   * Releases the claim, so that others can take it. The handle becomes LOST immediately, so stop acting first. If the
+   * request fails, the claim is released when its lease ends. Later calls return the same result.
    *
    * @return the revision of the change
    */
   CompletableFuture<Long> release();
 
-  /** Like {@link #release}, but nobody can ever take the claim again. */
+  /** Like {@link #release}, but the claim can never be taken again. */
   CompletableFuture<Long> retire();
 
   /**
@@ -66,9 +64,7 @@ public interface ClaimHandle extends AutoCloseable {
   /** The state of a claim. */
   enum State {
     OWNED,
-    /**
-     * The owner must give the claim back within the time that {@link ClaimHandle#draining} tells.
-     */
+    /** The owner must release the claim within the time that {@link ClaimHandle#draining} reports. */
     DRAINING,
     LOST
   }

@@ -3,21 +3,18 @@ package dev.stele.client;
 
 import java.util.concurrent.CompletableFuture;
 
-/**
- * The requests of operators: status, nodes, compaction, upgrades. Thread-safe; no method blocks.
- */
+/** Cluster administration: status, membership, compaction and upgrades. Thread-safe; no method blocks. */
 public interface Cluster {
-  /** Reads the status of the cluster as one of its nodes sees it. Works without a majority too. */
+  /** Returns the cluster's status as one node sees it. Works without a quorum. */
   CompletableFuture<ClusterStatus> status();
 
-  /** Asks who this client is to the cluster: the name that roles are granted to. */
+  /** Returns this client's identity: the name that roles are granted to. */
   CompletableFuture<CallerName> whoAmI();
 
   /**
-   * Tells the nodes that a full backup has just been stored, which resets the metric {@code
-   * stele_backup_age_seconds}. {@code stele snapshot save} and {@code publish} do this themselves.
-   * Needs the role {@code backup} or {@code admin}. Nodes of earlier releases refuse it with {@link
-   * dev.stele.client.error.InvalidRequestException}.
+   * Records that a full backup has just been stored, which resets the metric {@code stele_backup_age_seconds}. {@code
+   * stele snapshot save} and {@code publish} do this themselves. Needs the role {@code backup} or {@code admin}. Nodes
+   * of earlier releases reject it with {@link dev.stele.client.error.InvalidRequestException}.
    */
   default CompletableFuture<Void> reportBackup() {
     return CompletableFuture.failedFuture(new UnsupportedOperationException("reportBackup"));
@@ -27,61 +24,57 @@ public interface Cluster {
   CompletableFuture<StateComparison> compareStates();
 
   /**
-   * Adds a node that was started with {@code cluster.join} and waits to be added. It starts as a
-   * learner, which gets all facts but does not vote. It becomes a voter once it has caught up,
-   * unless {@code node} says that it stays a learner.
+   * Adds a node that was started with {@code cluster.join}. It starts as a learner, which replicates the log but does
+   * not vote. It becomes a voter once it has caught up, unless {@code node} is marked as a learner.
    *
-   * <p>This and the next three methods do as much as they can within the time of a request. If the
-   * answer is not {@link NodeChange#done}, call the same method again: the change continues where
-   * it is, whoever leads, and an extra call does no harm. Only one change runs at a time; another
-   * one is refused meanwhile.
+   * <p>This and the next three methods make as much progress as the request timeout allows. If the result is not {@link
+   * NodeChange#done}, call the same method again. The calls are idempotent, and the change resumes even after a leader
+   * change. Only one change runs at a time; others are rejected meanwhile.
    */
   CompletableFuture<NodeChange> addNode(ClusterNode node);
 
-  /** Makes a learner a voter, once it has caught up. */
+  /** Creates a learner a voter, once it has caught up. */
   CompletableFuture<NodeChange> promoteNode(String id);
 
   /**
-   * Removes a node, whether it runs or not. One that runs then stops by itself. Fails with {@link
-   * dev.stele.client.error.UnsafeChangeException} if too few of the other voters answer.
+   * Removes a live or dead node. A live node then exits. Fails with {@link
+   * dev.stele.client.error.UnsafeChangeException} if too few of the other voters are reachable.
    */
   CompletableFuture<NodeChange> removeNode(String id);
 
-  /** Makes this voter the leader. */
+  /** Transfers leadership to this voter. */
   CompletableFuture<NodeChange> transferLeadership(String id);
 
   /**
-   * Discards old history: {@code revision} becomes the oldest revision that can be read, which is
-   * called the floor. Reads of earlier revisions, and watches from there, are refused from then on.
-   * The nodes free the space in the background. The floor never goes back: if it is higher already,
-   * nothing changes, so an extra call does no harm.
+   * Discards old history: {@code revision} becomes the compaction revision (floor), the oldest one that can be read.
+   * Reads of earlier revisions, and watches that start there, are then rejected. The nodes free the space in the
+   * background. The compaction revision never decreases, so the call is idempotent.
    *
-   * @param revision from 1 to the store's own revision; a higher one fails with {@link
+   * @param revision from 1 to the current revision; a higher one fails with {@link
    *     dev.stele.client.error.InvalidRequestException}
-   * @return the floor after the call
+   * @return the resulting compaction revision
    * @throws IllegalArgumentException if {@code revision} is not positive
    */
   CompletableFuture<Long> compact(long revision);
 
   /**
-   * Switches the cluster to the rules of the next feature level. There is no way back: nodes of an
-   * older release refuse to serve from then on. An extra call does no harm.
+   * Permanently enables the next feature level. Nodes of a release that does not support it can no longer serve.
+   * Idempotent.
    *
-   * <p>Fails with {@link dev.stele.client.error.CompareFailedException} unless every node answers
-   * and knows the level, and with {@link dev.stele.client.error.InvalidRequestException} for any
-   * other level than the current or the next one.
+   * <p>Fails with {@link dev.stele.client.error.CompareFailedException} unless every node responds and supports the
+   * level, and with {@link dev.stele.client.error.InvalidRequestException} for any level other than the current or the
+   * next one.
    *
    * @param to the next level: one more than {@link ClusterStatus#featureLevel}
-   * @return the level after the call
+   * @return the resulting level
    * @throws IllegalArgumentException if {@code to} is not positive
    */
   CompletableFuture<Integer> raiseFeatureLevel(int to);
 
   /**
-   * Waits until enough named watchers have applied a revision. Also completes when so many refused
-   * it that there will not be enough, or when the query's time is over. The report tells how far
-   * each watcher is. After a refusal, those that lag have not had their time: to judge them, ask
-   * again without the ones that refused.
+   * Waits until enough named watchers have applied a revision. Also completes when so many have refused it that the
+   * requirement cannot be met, or when the query times out. The report shows each watcher's progress. A refusal ends
+   * the wait early; to wait for the lagging watchers, query again without those that refused.
    */
   CompletableFuture<AppliedReport> awaitApplied(AppliedQuery query);
 }

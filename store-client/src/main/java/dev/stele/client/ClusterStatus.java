@@ -6,13 +6,12 @@ import java.util.List;
 /**
  * The status of the cluster as one node sees it.
  *
- * @param floor the oldest revision that can be read
- * @param featureLevel the level of the rules that the cluster runs by, from 1; 0 while the cluster
- *     is being formed
+ * @param floor the compaction revision: the oldest revision that can be read
+ * @param featureLevel the current feature level, from 1; 0 while the cluster is forming
  * @param nodes one for each configured node
- * @param permissions whether the store has permissions, or marks such as the denial of a node that
- *     was removed; they are facts of kind {@code stele-auth}
- * @param info the node that answered, with cluster id, epoch, leader, term and revision
+ * @param permissions whether the store has facts of kind {@code stele-auth}: permissions, or records such as the denial
+ *     of a removed node
+ * @param info the node that responded, with cluster id, epoch, leader, term and revision
  */
 public record ClusterStatus(
     long floor, int featureLevel, List<NodeStatus> nodes, boolean permissions, ResponseInfo info) {

@@ -4,7 +4,7 @@ package dev.stele.client;
 import java.util.Objects;
 
 /**
- * A condition of a transaction on one key. Use the static methods to make one.
+ * A transaction condition on one key. Create one with the static methods.
  *
  * @param key the fact that is compared
  * @param relation how the fact's value must relate to the given one
@@ -42,7 +42,7 @@ public record Compare(FactKey<?> key, Relation relation, Target target) {
     return new Compare(key, relation, new Version(version));
   }
 
-  /** Compares the body byte by byte. Without a fact only NOT_EQUAL holds. */
+  /** Compares the body byte by byte. For a missing fact, only NOT_EQUAL holds. */
   public static <T> Compare body(FactKey<T> key, Relation relation, T body) {
     return new Compare(key, relation, new Body(key.kind().codec().encode(body)));
   }

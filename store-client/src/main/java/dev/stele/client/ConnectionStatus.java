@@ -8,7 +8,7 @@ import java.util.Optional;
  *
  * @param node the id of the node that responded; empty if none did
  * @param leader the id of the leader; present only if the state is {@link State#CONNECTED}
- * @param problem why the state is not {@link State#CONNECTED}, for people
+ * @param problem a human-readable reason why the state is not {@link State#CONNECTED}
  */
 public record ConnectionStatus(
     State state, Optional<String> node, Optional<String> leader, Optional<String> problem) {

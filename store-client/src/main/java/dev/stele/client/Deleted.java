@@ -2,11 +2,11 @@
 package dev.stele.client;
 
 /**
- * The answer to a delete.
+ * The result of a delete.
  *
- * @param revision the store's revision after the delete; the same as before if nothing was found
- * @param count how many facts were deleted
- * @param duplicate whether an earlier attempt of the same request did the delete
- * @param info the node that answered
+ * @param revision the store's revision after the delete; not incremented if nothing was deleted
+ * @param count the number of deleted facts
+ * @param duplicate whether an earlier attempt of the same request performed the delete
+ * @param info the node that responded
  */
 public record Deleted(long revision, long count, boolean duplicate, ResponseInfo info) {}

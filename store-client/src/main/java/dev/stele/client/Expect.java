@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
-/** A condition for a write. If it does not hold, the write is refused and nothing happens. */
+/** A precondition for a write. If it does not hold, the write is rejected and nothing changes. */
 public sealed interface Expect {
   /** No condition: writes whether the fact exists or not. */
   static Expect anything() {
@@ -9,8 +9,8 @@ public sealed interface Expect {
   }
 
   /**
-   * Requires that the last put of the fact was at this revision. Otherwise the write fails with
-   * {@link dev.stele.client.error.CompareFailedException}.
+   * Requires that the fact has this mod revision. Otherwise the write fails with {@link
+   * dev.stele.client.error.CompareFailedException}.
    */
   static AtRevision revision(long revision) {
     return new AtRevision(revision);
@@ -24,10 +24,7 @@ public sealed interface Expect {
     return revision(read.modRevision());
   }
 
-  /**
-   * Requires that nothing has changed since {@code read}: neither the fact, nor that there was
-   * none.
-   */
+  /** Requires that the fact is unchanged since {@code read}, or still absent if it was absent. */
   static Expect unchanged(Got<?> read) {
     return read.fact().isPresent() ? unchanged(read.fact().get()) : absent();
   }

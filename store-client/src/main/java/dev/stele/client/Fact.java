@@ -5,16 +5,16 @@ import dev.stele.client.kind.FactKind;
 import java.util.Optional;
 
 /**
- * A fact as it was at some revision.
+ * A fact at some revision.
  *
  * @param key its key
- * @param body its body; for a raw fact the stored bytes, which you may change
- * @param createRevision revision of the put that created the fact
- * @param modRevision revision of its last put
- * @param version 1 after it was created, and one more after each further put
+ * @param body its body; for a raw fact, the stored bytes, which you may modify
+ * @param createRevision the revision of the put that created the fact
+ * @param modRevision the revision of its last put
+ * @param version 1 when it is created, incremented by each later put
  * @param lease the lease that the fact is bound to, if any
- * @param by the name of who put it last, for instance {@code spiffe://prod/client/alice}; {@code
- *     store} for the store itself; empty if it is not known
+ * @param by the author of the last put, such as {@code spiffe://prod/client/alice}; {@code store} for the store itself;
+ *     empty if unknown
  * @param <T> the type of the body
  */
 public record Fact<T>(
@@ -25,7 +25,7 @@ public record Fact<T>(
     long version,
     Optional<LeaseRef> lease,
     String by) {
-  /** A fact of which nobody knows who put it. */
+  /** A fact whose author is unknown. */
   public Fact(
       FactKey<T> key,
       T body,

@@ -5,9 +5,8 @@ import dev.stele.client.kind.FactKind;
 import java.util.Objects;
 
 /**
- * The key of a fact, {@code kind/name}, with the type of its body. The server checks the syntax.
- * Immutable; two keys are equal if their texts are. Keep keys that you use often: each holds its
- * encoded bytes.
+ * The key of a fact, {@code kind/name}, with the type of its body. The server checks the syntax. Immutable; two keys
+ * are equal if their texts are. Reuse keys that you use often: each caches its encoded bytes.
  *
  * @param <T> the type of the body
  */
@@ -23,7 +22,7 @@ public final class FactKey<T> {
   }
 
   /**
-   * Makes the key of {@code name} in {@code kind}.
+   * Creates the key of {@code name} in {@code kind}.
    *
    * @throws IllegalArgumentException if the name is not well-formed Unicode
    */
@@ -32,8 +31,7 @@ public final class FactKey<T> {
   }
 
   /**
-   * Makes a key from its whole text. Wrong text is accepted here, so that the server can say what
-   * is wrong with it.
+   * Creates a key from its full text. The server validates the syntax.
    *
    * @throws IllegalArgumentException if the text is not well-formed Unicode
    */
@@ -46,12 +44,12 @@ public final class FactKey<T> {
     return kind;
   }
 
-  /** The whole text, {@code kind/name}. */
+  /** The full text, {@code kind/name}. */
   public String text() {
     return text;
   }
 
-  /** The text after {@code kind/}; the whole text if there is no slash. */
+  /** The text after {@code kind/}; the full text if there is no slash. */
   public String name() {
     return text.substring(text.indexOf('/') + 1);
   }

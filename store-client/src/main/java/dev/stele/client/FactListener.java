@@ -5,10 +5,7 @@ import dev.stele.client.kind.FactKind;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/**
- * Gives a consumer one event after the other. Facts that existed before the watch began arrive as
- * puts.
- */
+/** Passes events to a consumer one at a time. Facts of the initial state arrive as puts. */
 record FactListener<T>(FactKind<T> kind, Consumer<? super FactEvent<T>> listener)
     implements WatchListener {
   @Override

@@ -17,34 +17,30 @@ import java.util.function.Function;
  * facts.put(web.key(), DesiredState.replicas(5), Expect.unchanged(web)).join();
  * }</pre>
  *
- * <p><b>Failures.</b> A future fails with a {@link dev.stele.client.error.SteleException}. Its type
- * says what to do next, and whether a write may have happened. Before that, the client tries the
- * request again at other endpoints, as long as the request's timeout and the {@link RetryBudget}
- * allow. It does so for reads, for writes that never reached the log, and for writes whose answer
- * was lost.
+ * <p><b>Failures.</b> A future fails with a {@link dev.stele.client.error.SteleException}. Its type shows what to do
+ * next, and whether a write may have happened. Before failing, the client retries at other endpoints, as far as the
+ * request timeout and the {@link RetryBudget} allow. It retries reads, writes that never reached the log, and writes
+ * whose response was lost.
  *
- * <p><b>Exactly once.</b> A put, delete or transaction takes effect at most once, however often the
- * client sends it, across leader changes and restarts. If its future succeeds, it took effect
- * exactly once. If nobody could say what became of a write until its time was over, the future
- * fails with {@link dev.stele.client.error.OutcomeUnknownException}; a longer {@link
- * StoreClientBuilder#requestTimeout} makes that rarer. If you then make the same request again,
- * that is another write. The promise holds for one client object and ends with the process.
+ * <p><b>Exactly once.</b> A put, delete or transaction takes effect at most once, however often the client retries it,
+ * across leader changes and restarts. If its future succeeds, it took effect exactly once. If the outcome is still
+ * unknown at the timeout, the future fails with {@link dev.stele.client.error.OutcomeUnknownException}; a longer {@link
+ * StoreClientBuilder#requestTimeout} makes that rarer. Calling the method again is a new write, and is not
+ * deduplicated. The guarantee holds for one client object and ends with the process.
  *
- * <p><b>Limits.</b> A client can have 4,096 writes in progress. Up to 8,192 more wait for room
- * within their timeout. Further ones are refused with {@link
- * dev.stele.client.error.Reason#WINDOW_FULL}, and nothing happened. A transaction that both reads
- * and writes may return at most 4 KiB; a larger one is refused with {@link
- * dev.stele.client.error.Reason#REPLY_TOO_LARGE}, and nothing happened. Transactions that only read
- * do not have this limit.
+ * <p><b>Limits.</b> A client can have 4,096 writes in flight. Up to 8,192 more are queued, within their timeout.
+ * Further writes are rejected with {@link dev.stele.client.error.Reason#WINDOW_FULL}, and change nothing. A transaction
+ * that both reads and writes can return at most 4 KiB; a larger one is rejected with {@link
+ * dev.stele.client.error.Reason#REPLY_TOO_LARGE}, and changes nothing. Read-only transactions do not have this limit.
  *
- * <p><b>Threads.</b> Futures complete on the client's own threads, unless {@link
- * StoreClientBuilder#callbackExecutor} names an executor. Callbacks may block, and may wait for
- * other requests: the client starts more threads when all are taken.
+ * <p><b>Threads.</b> Futures complete on the client's own threads, unless you set a {@link
+ * StoreClientBuilder#callbackExecutor}. Callbacks may block, and may wait for other requests: the client starts more
+ * threads when all are busy.
  *
- * <p><b>Durability.</b> A write that succeeded is on the disks of a majority of the nodes.
+ * <p><b>Durability.</b> A successful write is on the disks of a quorum.
  */
 public interface Facts {
-  /** How often {@link #update} writes at most. */
+  /** The maximum number of write attempts by {@link #update}. */
   int MAX_UPDATE_TRIES = 10;
 
   /** Writes a fact, whether it exists or not. */
@@ -57,30 +53,28 @@ public interface Facts {
     return put(key, body, PutOptions.none().expect(expect));
   }
 
-  /** Writes a fact. The future has the fact as this write left it. */
+  /** Writes a fact, and completes with the fact as written. */
   <T> CompletableFuture<Fact<T>> put(FactKey<T> key, T body, PutOptions options);
 
-  /** Reads a fact. The answer includes every write that succeeded before this call. */
+  /** Reads a fact. The read is linearizable: it reflects every write that succeeded before this call. */
   default <T> CompletableFuture<Got<T>> get(FactKey<T> key) {
     return get(key, ReadMode.linearizable());
   }
 
-  /** Reads a fact as fresh as {@code mode} asks. */
+  /** Reads a fact with the given consistency. */
   <T> CompletableFuture<Got<T>> get(FactKey<T> key, ReadMode mode);
 
   /**
-   * Reads one page of the facts of {@code kind} whose names begin with {@code namePrefix}, in key
-   * order.
+   * Reads one page of the facts of {@code kind} whose names begin with {@code namePrefix}, in key order.
    *
-   * @throws IllegalArgumentException if the options leave out the bodies; {@link RawFacts#list} can
-   *     do that
+   * @throws IllegalArgumentException if the options omit the bodies; use {@link RawFacts#list} for that
    */
   <T> CompletableFuture<Page<T>> list(FactKind<T> kind, String namePrefix, ListOptions options);
 
   /**
-   * Reads all facts of {@code kind} whose names begin with {@code namePrefix}, at one revision, and
-   * gives each to {@code visitor}. Only one page is in memory at a time. The visitor runs on the
-   * threads that complete futures; an exception that it throws ends the walk and fails the future.
+   * Reads all facts of {@code kind} whose names begin with {@code namePrefix}, at one revision, and passes each to
+   * {@code visitor}. Only one page is in memory at a time. The visitor runs on the threads that complete futures; an
+   * exception that it throws ends the iteration and fails the future.
    */
   <T> CompletableFuture<Walked> forEach(
       FactKind<T> kind, String namePrefix, ListOptions options, Consumer<? super Fact<T>> visitor);
@@ -89,30 +83,29 @@ public interface Facts {
   <T> CompletableFuture<HistoryPage<T>> history(FactKey<T> key, HistoryOptions options);
 
   /**
-   * Changes a fact by what it is: reads it, has {@code change} make the new body of the old one,
-   * and writes that if nobody else wrote meanwhile. Otherwise it does all of it again, at most
-   * {@link #MAX_UPDATE_TRIES} times, and then fails as the last write did. An equal body is not
-   * written.
+   * Performs a read-modify-write: reads the fact, applies {@code change} to its body, and writes the result if the fact
+   * has not changed meanwhile. On a conflict it starts over, for at most {@link #MAX_UPDATE_TRIES} attempts, and then
+   * fails with the last error. An unchanged body is not written.
    *
    * <pre>{@code
    * facts.update(key, old -> DesiredState.replicas(old.map(DesiredState::replicas).orElse(0L) + 1));
    * }</pre>
    *
-   * <p>A write of unknown outcome is not made again: it may have taken effect.
+   * <p>A write with an unknown outcome is not repeated, because it may have taken effect.
    *
-   * @param change gets the body, or nothing when there is no fact. It may be called several times,
-   *     where futures complete; what it throws fails the future
-   * @return the fact as it stands then
+   * @param change receives the body, or empty if the fact does not exist. It may be called several times, on the
+   *     threads that complete futures. An exception fails the future
+   * @return the resulting fact
    */
   default <T> CompletableFuture<Fact<T>> update(
       FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
     return FactUpdate.start(this, key, change);
   }
 
-  /** Deletes a fact. Succeeds also if there is none. */
+  /** Deletes a fact. Also succeeds if it does not exist. */
   CompletableFuture<Deleted> delete(FactKey<?> key);
 
-  /** Deletes a fact if its last put was at the expected revision. */
+  /** Deletes a fact if it has the expected mod revision. */
   CompletableFuture<Deleted> delete(FactKey<?> key, Expect.AtRevision expect);
 
   /** Deletes all selected facts at one revision. They must all be of one kind. */
@@ -122,21 +115,21 @@ public interface Facts {
   Txn txn();
 
   /**
-   * Returns the same facts, guarded by leases: a write fails with {@link
-   * dev.stele.client.error.FencedException} unless all these leases are held.
+   * Returns a view that is guarded by leases: a write fails with {@link dev.stele.client.error.FencedException} unless
+   * all these leases are held.
    */
   Facts guardedBy(LeaseRef... guards);
 
   /**
-   * Returns the same facts, guarded by a lease of this process: a write fails with {@link
-   * dev.stele.client.error.FencedException} unless the lease is held. Once the handle is lost, the
-   * client refuses writes without sending them.
+   * Returns a view that is guarded by a lease of this process: a write fails with {@link
+   * dev.stele.client.error.FencedException} unless the lease is held. Once the handle is lost, the client rejects
+   * writes without sending them.
    */
   Facts guardedBy(LeaseHandle lease);
 
-  /** Returns the same facts with their bodies as bytes, under the same guards. */
+  /** Returns a view with bodies as bytes, under the same guards. */
   RawFacts raw();
 
-  /** The leases that guard the writes made here. */
+  /** The leases that guard this view's writes. */
   List<LeaseRef> guards();
 }

@@ -4,10 +4,10 @@ package dev.stele.client;
 import java.util.Optional;
 
 /**
- * The answer to a get.
+ * The result of a get.
  *
- * @param fact empty if there is no such fact
- * @param info the node that answered, the revision of the answer, and how old it may be
+ * @param fact empty if the fact does not exist
+ * @param info the node that responded, the revision of the response, and its maximum staleness
  * @param <T> the type of the body
  */
 public record Got<T>(Optional<Fact<T>> fact, ResponseInfo info) {}

@@ -5,11 +5,11 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * How to read the history of a key. Immutable.
+ * Options for reading a key's history. Immutable.
  *
- * @param mode how fresh the first page must be
- * @param limit changes on a page; 0: as many as fit
- * @param from the token of the page before; empty for the first page
+ * @param mode the consistency of the first page
+ * @param limit the maximum number of changes per page; 0: a full page
+ * @param from the previous page's token; empty for the first page
  */
 public record HistoryOptions(ReadMode mode, int limit, Optional<PageToken> from) {
   private static final HistoryOptions DEFAULTS =
@@ -20,22 +20,22 @@ public record HistoryOptions(ReadMode mode, int limit, Optional<PageToken> from)
     Objects.requireNonNull(from, "from");
   }
 
-  /** The defaults: linearizable, as many changes on a page as fit, from the newest one. */
+  /** The defaults: linearizable, full pages, starting at the newest change. */
   public static HistoryOptions defaults() {
     return DEFAULTS;
   }
 
-  /** The same options with this freshness. */
+  /** Returns a copy with this read consistency. */
   public HistoryOptions mode(ReadMode freshness) {
     return new HistoryOptions(freshness, limit, from);
   }
 
-  /** The same options with at most this many changes on a page. */
+  /** Returns a copy with at most this many changes per page. */
   public HistoryOptions limit(int changesPerPage) {
     return new HistoryOptions(mode, changesPerPage, from);
   }
 
-  /** The same options for the page that {@code token} names. */
+  /** Returns a copy that continues at {@code token}. */
   public HistoryOptions from(PageToken token) {
     return new HistoryOptions(mode, limit, Optional.of(token));
   }

@@ -5,11 +5,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A page of the changes of a key, newest first, as far back as history was not compacted.
+ * A page of a key's changes, newest first, back to the compaction revision.
  *
- * @param changes on this page
- * @param next token of the next page; empty on the last page
- * @param info the node that answered
+ * @param changes the changes on this page
+ * @param next the token for the next page; empty on the last page
+ * @param info the node that responded
  * @param <T> the type of the body
  */
 public record HistoryPage<T>(

@@ -12,10 +12,7 @@ import dev.stele.client.kind.Member;
 import dev.stele.client.kind.Pool;
 import dev.stele.client.kind.Rollout;
 
-/**
- * Makes keys. Those of the built-in kinds take the name without the kind, the others the whole
- * text.
- */
+/** Key factories. Those for built-in kinds take the name without the kind; the others take the full key. */
 public final class Keys {
   private Keys() {}
 
@@ -65,24 +62,21 @@ public final class Keys {
   }
 
   /**
-   * Makes the key of a fact whose kind an operator defined with bodies of type JSON. {@code text}
-   * is the whole key, {@code kind/name}; the body is the JSON text.
+   * Creates a key of a user-defined kind with JSON bodies. {@code text} is the full key, {@code kind/name}. The body is
+   * the JSON text.
    */
   public static FactKey<String> json(String text) {
     return FactKey.parse(Kinds.json(kindOf(text)), text);
   }
 
-  /**
-   * Makes the key of a fact whose kind an operator defined with bodies of type BYTES. {@code text}
-   * is the whole key, {@code kind/name}.
-   */
+  /** Creates a key of a user-defined kind with BYTES bodies. {@code text} is the full key, {@code kind/name}. */
   public static FactKey<byte[]> bytes(String text) {
     return raw(text);
   }
 
   /**
-   * Makes any key from its whole text, {@code kind/name}, with the body as it is stored. Wrong text
-   * is accepted here, so that the server can say what is wrong with it.
+   * Creates a key of any kind from its full text, {@code kind/name}, with the body as stored bytes. The server
+   * validates the syntax.
    */
   public static FactKey<byte[]> raw(String text) {
     return FactKey.parse(Kinds.raw(kindOf(text)), text);

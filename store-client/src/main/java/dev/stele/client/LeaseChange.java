@@ -2,10 +2,10 @@
 package dev.stele.client;
 
 /**
- * The answer to a release or a hand-over.
+ * The result of a release or a handover.
  *
- * @param lease the released lease; after a hand-over the lease of the next holder
- * @param revision of the change
- * @param duplicate whether an earlier attempt of the same request did it
+ * @param lease the released lease; after a handover, the new holder's lease
+ * @param revision the revision of the change
+ * @param duplicate whether an earlier attempt of the same request made the change
  */
 public record LeaseChange(LeaseRef lease, long revision, boolean duplicate) {}

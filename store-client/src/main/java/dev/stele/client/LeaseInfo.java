@@ -13,7 +13,7 @@ public final class LeaseInfo {
   private final long boundFacts;
   private final int waiters;
 
-  /** Made by {@link Leases}; public for tests of programs that read leases. */
+  /** Created by {@link Leases}; public so that applications can create one in tests. */
   public LeaseInfo(
       LeaseRef lease,
       String holder,
@@ -31,12 +31,12 @@ public final class LeaseInfo {
     this.waiters = waiters;
   }
 
-  /** The name and the token. */
+  /** The name and the fencing token. */
   public LeaseRef lease() {
     return lease;
   }
 
-  /** Who holds the lease. */
+  /** The holder's name. */
   public String holder() {
     return holder;
   }
@@ -46,22 +46,22 @@ public final class LeaseInfo {
     return ttl;
   }
 
-  /** The time until the leader ends the lease if no renewal comes; zero if it is ending it now. */
+  /** The time until expiry without a renewal; zero while the lease is expiring. */
   public Duration remaining() {
     return remaining;
   }
 
-  /** The bytes that the holder stored with the lease. */
+  /** The metadata that the holder stored with the lease. */
   public byte[] metadata() {
     return metadata.clone();
   }
 
-  /** How many facts are bound to it. */
+  /** The number of facts that are bound to the lease. */
   public long boundFacts() {
     return boundFacts;
   }
 
-  /** How many requests wait for the lease. */
+  /** The number of queued acquisitions. */
   public int waiters() {
     return waiters;
   }

@@ -4,22 +4,21 @@ package dev.stele.client;
 import java.time.Duration;
 
 /**
- * Is told how a lease stands. The methods of one listener are called one at a time and in order, on
- * one of the client's own threads. If states change faster than the listener returns, it is told
- * only the latest.
+ * Receives a lease's status changes. A listener's methods are called one at a time and in order, on one of the client's
+ * threads. If the state changes faster than the listener returns, it receives only the latest.
  *
- * <p>An exception that the listener throws is logged. The listener is still told of the next state,
- * so that it cannot miss the loss of the lease.
+ * <p>An exception from the listener is logged. The listener still receives the next state, so it cannot miss the loss
+ * of the lease.
  */
 @FunctionalInterface
 public interface LeaseListener {
-  /** The status has changed. LOST comes exactly once, and last. */
+  /** Called when the status changes. LOST is delivered exactly once, and last. */
   void onStatus(LeaseHandle lease, LeaseStatus status);
 
   /**
-   * The store acknowledged a renewal in time.
+   * Called when the store acknowledges a renewal in time.
    *
-   * @param roundTrip from a moment before the renewal was sent until its acknowledgement arrived
+   * @param roundTrip the time from just before the renewal was sent until its acknowledgement arrived
    */
   default void onRenewed(LeaseHandle lease, Duration roundTrip) {}
 }

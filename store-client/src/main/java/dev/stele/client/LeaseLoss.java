@@ -5,12 +5,12 @@ package dev.stele.client;
 public enum LeaseLoss {
   /** No renewal was acknowledged in time, by the holder's own clock. */
   EXPIRED,
-  /** The store says that the lease is not held with this token. */
+  /** The store reported that the lease is not held with this token. */
   FENCED,
   /** This process released the lease: {@link LeaseHandle#release} or {@link LeaseHandle#close}. */
   RELEASED,
   /** This process handed the lease over: {@link LeaseHandle#handOver}. */
   HANDED_OVER,
-  /** The client was closed, so that nobody renews the lease. */
+  /** The client was closed, so the lease is no longer renewed. */
   CLIENT_CLOSED
 }

@@ -6,11 +6,11 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Options of an acquisition. Immutable. The server checks the lengths and the TTL (500 ms to 24 h),
- * and names the field that is wrong.
+ * Options for acquiring a lease. Immutable. The server validates the lengths and the TTL (500 ms to 24 h), and names
+ * the invalid field.
  */
 public final class LeaseOptions {
-  /** The longest duration that is accepted here, so that all can be counted in nanoseconds. */
+  /** The maximum duration, chosen so that every duration fits in nanoseconds. */
   public static final Duration MAX_DURATION = Duration.ofDays(366);
 
   private final Duration ttl;
@@ -26,9 +26,8 @@ public final class LeaseOptions {
   }
 
   /**
-   * A lease that lives this long without a renewal, in whole milliseconds. The holder is named
-   * after this client (host, process id and a random number). There is no metadata, and the
-   * acquisition does not wait.
+   * Creates options with this TTL, in whole milliseconds. The holder is named after this client (host, process id and a
+   * random number). There is no metadata, and the acquisition does not wait.
    *
    * @throws IllegalArgumentException if the TTL is negative or longer than {@link #MAX_DURATION}
    */
@@ -37,8 +36,8 @@ public final class LeaseOptions {
   }
 
   /**
-   * The same options with this name of the holder, 1 to 256 bytes. People read it, and hand-overs
-   * use it. Two processes may use the same name; still only one of them gets the lease.
+   * Returns a copy with this holder name, 1 to 256 bytes, which is used for display and for handovers. Two processes
+   * may use the same name, but only one of them gets the lease.
    *
    * @throws IllegalArgumentException if the name is not well-formed Unicode
    */
@@ -47,17 +46,13 @@ public final class LeaseOptions {
     return new LeaseOptions(ttl, Optional.of(name), metadata, wait);
   }
 
-  /**
-   * The same options with these bytes stored beside the lease, at most 1 KiB, for anybody who reads
-   * it.
-   */
+  /** Returns a copy with this metadata, at most 1 KiB, which readers of the lease can see. */
   public LeaseOptions metadata(byte[] bytes) {
     return new LeaseOptions(ttl, holder, bytes.clone(), wait);
   }
 
   /**
-   * The same options, but if somebody else holds the lease, the acquisition waits up to this long,
-   * in order of arrival.
+   * Returns a copy that waits up to this long if the lease is held. Waiters are served in order of arrival.
    *
    * @throws IllegalArgumentException if the time is negative or longer than {@link #MAX_DURATION}
    */
@@ -69,7 +64,7 @@ public final class LeaseOptions {
     return ttl;
   }
 
-  /** The name of the holder; empty: the client's own. */
+  /** The holder's name; empty: the client's default name. */
   public Optional<String> holder() {
     return holder;
   }
@@ -78,7 +73,7 @@ public final class LeaseOptions {
     return metadata.clone();
   }
 
-  /** How long the acquisition waits; zero: not at all. */
+  /** How long the acquisition waits; zero: it does not wait. */
   public Duration longestWait() {
     return wait;
   }
@@ -87,7 +82,7 @@ public final class LeaseOptions {
     Objects.requireNonNull(duration, name);
     if (duration.isNegative() || duration.compareTo(MAX_DURATION) > 0) {
       throw new IllegalArgumentException(
-          name + " is " + duration + ", zero to " + MAX_DURATION + " is allowed");
+          name + " must be between zero and " + MAX_DURATION + ", but is " + duration);
     }
     return duration;
   }

@@ -4,11 +4,11 @@ package dev.stele.client;
 import java.util.List;
 
 /**
- * A page of held leases, in the order of their names.
+ * A page of held leases, in name order.
  *
- * @param leases on this page
- * @param more whether there are more behind the last one
- * @param info the node that answered
+ * @param leases the leases on this page
+ * @param more whether more leases follow the last one
+ * @param info the node that responded
  */
 public record LeasePage(List<LeaseInfo> leases, boolean more, ResponseInfo info) {
   public LeasePage {

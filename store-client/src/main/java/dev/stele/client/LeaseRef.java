@@ -2,10 +2,10 @@
 package dev.stele.client;
 
 /**
- * A lease as one holder has it: its name and the holder's token.
+ * A lease's name with one holder's fencing token.
  *
- * @param name without the kind, for instance {@code controllers/scheduler}
- * @param token the revision of the acquisition, at least 1
+ * @param name without the kind, such as {@code controllers/scheduler}
+ * @param token the fencing token: the revision of the acquisition, at least 1
  */
 public record LeaseRef(String name, long token) {
   public LeaseRef {

@@ -10,6 +10,6 @@ public enum LeaseState {
    * work, or be ready to stop. The state goes back to HELD when a renewal succeeds.
    */
   IN_DOUBT,
-  /** The lease is not held any more: stop acting. This state is final. */
+  /** The lease is no longer held: stop acting. This state is final. */
   LOST
 }

@@ -4,10 +4,10 @@ package dev.stele.client;
 import java.util.Optional;
 
 /**
- * The state of a lease, and why it is so.
+ * The state of a lease and its cause.
  *
- * @param state of the lease
+ * @param state the lease's state
  * @param loss why the lease is LOST; empty in other states
- * @param detail an explanation for people; may be empty
+ * @param detail a human-readable explanation; may be empty
  */
 public record LeaseStatus(LeaseState state, Optional<LeaseLoss> loss, String detail) {}

@@ -6,42 +6,37 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Leases: rights with a name that one process holds at a time and that end unless they are renewed.
- * Each holder gets a token that is greater than all earlier ones, so that its writes can be told
- * from those of a former holder.
+ * Leases: named locks that expire unless they are renewed. Each holder gets a fencing token that is greater than all
+ * earlier ones, so that writes from a former holder can be rejected.
  *
  * <pre>{@code
  * LeaseHandle lease = leases.acquire("controllers/scheduler", LeaseOptions.ttl(Duration.ofSeconds(10))).join();
- * client.facts().guardedBy(lease).put(key, body).join(); // refused once somebody else has the lease
+ * client.facts().guardedBy(lease).put(key, body).join(); // rejected once the lease changes hands
  * }</pre>
  *
- * <p>An acquisition takes effect at most once, however often the client sends it. If it fails with
- * {@link dev.stele.client.error.OutcomeUnknownException}, the lease may be held although nobody
- * renews it; it then ends after its TTL.
+ * <p>An acquisition takes effect at most once, however often the client retries it. If it fails with {@link
+ * dev.stele.client.error.OutcomeUnknownException}, the lease may be held without being renewed; it then expires after
+ * its TTL.
  *
  * <p>Thread-safe; no method blocks. {@link Facts} describes failures, retries and threads.
  */
 public interface Leases {
-  /** How many leases one client renews. Further ones are refused with LIMIT_REACHED. */
+  /** The maximum number of leases that one client renews. Further ones are rejected with LIMIT_REACHED. */
   int MAX_HELD = 100_000;
 
   /**
-   * Acquires a lease and renews it until it is released. If somebody else holds it, the request
-   * waits in a queue, in order of arrival and across leader changes, for as long as {@link
-   * LeaseOptions#waitingUpTo} says. Then, or at once without waiting, it fails with {@link
-   * dev.stele.client.error.LeaseHeldException}.
+   * Acquires a lease and renews it until it is released. If the lease is held, the request is queued for up to {@link
+   * LeaseOptions#waitingUpTo}, in order of arrival and across leader changes. After that, or immediately if no wait is
+   * set, it fails with {@link dev.stele.client.error.LeaseHeldException}.
    *
-   * <p>If you cancel the future or it times out, the request leaves the queue. If the lease was
-   * granted all the same, the client releases it at once.
+   * <p>If you cancel the future or it times out, the request leaves the queue. If the lease was granted anyway, the
+   * client releases it immediately.
    *
-   * @param name without the kind, for instance {@code controllers/scheduler}
+   * @param name without the kind, such as {@code controllers/scheduler}
    */
   CompletableFuture<LeaseHandle> acquire(String name, LeaseOptions options);
 
-  /**
-   * Acquires a lease whose name the store chooses. Use it where only the existence of the process
-   * matters.
-   */
+  /** Acquires a lease with a name that the store generates. Use it when only the process's liveness matters. */
   CompletableFuture<LeaseHandle> acquireAnonymous(LeaseOptions options);
 
   /**
@@ -51,16 +46,13 @@ public interface Leases {
    */
   CompletableFuture<LeaseHandle> adopt(LeaseRef lease);
 
-  /**
-   * Acquires a lease like {@link #acquire}, but does not renew it: whoever gets the token does
-   * that.
-   */
+  /** Acquires a lease like {@link #acquire}, but does not renew it. The recipient of the token must do that. */
   CompletableFuture<LeaseGrant> grant(String name, LeaseOptions options);
 
   /**
    * Renews a lease once. This writes nothing to the log.
    *
-   * @return the TTL. It counts from a moment after this call began
+   * @return the TTL, which counts from some time after this call started
    */
   CompletableFuture<Duration> renew(LeaseRef lease);
 
@@ -76,14 +68,14 @@ public interface Leases {
    */
   CompletableFuture<LeaseChange> handOver(LeaseRef lease, String to);
 
-  /** Reads who holds a lease; empty if nobody does. */
+  /** Returns the lease and its holder; empty if it is not held. */
   CompletableFuture<Optional<LeaseInfo>> get(String name);
 
   /**
-   * Reads one page of the held leases whose names begin with {@code prefix}, in the order of names.
+   * Reads one page of the held leases whose names begin with {@code prefix}, in name order.
    *
-   * @param limit at most 1,000; 0: as many as fit
-   * @param after only names behind this one; empty: from the first
+   * @param limit at most 1,000; 0: a full page
+   * @param after only names after this one; empty: from the start
    */
   CompletableFuture<LeasePage> list(String prefix, int limit, String after);
 }

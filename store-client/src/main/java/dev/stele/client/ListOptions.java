@@ -5,12 +5,12 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * How to list facts. Immutable.
+ * Options for listing facts. Immutable.
  *
- * @param mode how fresh the first page must be; the others have the same revision
- * @param limit facts on a page, up to 1,000; 0: as many as fit
- * @param keysOnly leaves out the bodies; only for raw lists
- * @param from the token of the page before; empty for the first page
+ * @param mode the consistency of the first page; later pages have the same revision
+ * @param limit the maximum number of facts per page, up to 1,000; 0: a full page
+ * @param keysOnly omits the bodies; only for raw lists
+ * @param from the previous page's token; empty for the first page
  */
 public record ListOptions(ReadMode mode, int limit, boolean keysOnly, Optional<PageToken> from) {
   private static final ListOptions DEFAULTS =
@@ -21,29 +21,27 @@ public record ListOptions(ReadMode mode, int limit, boolean keysOnly, Optional<P
     Objects.requireNonNull(from, "from");
   }
 
-  /**
-   * The defaults: linearizable, with bodies, as many facts on a page as fit, from the first one.
-   */
+  /** The defaults: linearizable, with bodies, full pages, starting at the first fact. */
   public static ListOptions defaults() {
     return DEFAULTS;
   }
 
-  /** The same options with this freshness. */
+  /** Returns a copy with this read consistency. */
   public ListOptions mode(ReadMode freshness) {
     return new ListOptions(freshness, limit, keysOnly, from);
   }
 
-  /** The same options with at most this many facts on a page. */
+  /** Returns a copy with at most this many facts per page. */
   public ListOptions limit(int factsPerPage) {
     return new ListOptions(mode, factsPerPage, keysOnly, from);
   }
 
-  /** The same options without bodies. */
+  /** Returns a copy that omits the bodies. */
   public ListOptions withoutBodies() {
     return new ListOptions(mode, limit, true, from);
   }
 
-  /** The same options for the page that {@code token} names. */
+  /** Returns a copy that continues at {@code token}. */
   public ListOptions from(PageToken token) {
     return new ListOptions(mode, limit, keysOnly, Optional.of(token));
   }

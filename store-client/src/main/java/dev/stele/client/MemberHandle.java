@@ -6,15 +6,14 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A registered member that this process keeps alive. Thread-safe; no method blocks. When its {@link
- * #lease} is lost, the registration is over: stop acting, and register again if there is more to
- * do.
+ * A registered member that this process keeps alive. Thread-safe; no method blocks. When its {@link #lease} is lost,
+ * the registration has ended: stop acting, and register again to continue.
  */
 public interface MemberHandle extends AutoCloseable {
   /** The member's name, without the kind. */
   String name();
 
-  /** Which registration of the member this is; grows with each. */
+  /** The number of this registration. It increases each time the member registers. */
   long incarnation();
 
   /** The lease of this registration. Take claims and guard writes with it. */
@@ -29,7 +28,7 @@ public interface MemberHandle extends AutoCloseable {
   /** Reports health and capacity together. */
   CompletableFuture<ReportOutcome> report(Member.Health health, Map<String, Long> capacity);
 
-  /** Deregisters the member. Its lease is lost here at once, so stop acting first. */
+  /** Deregisters the member. Its lease handle becomes LOST immediately, so stop acting first. */
   CompletableFuture<LeaseChange> deregister();
 
   /**

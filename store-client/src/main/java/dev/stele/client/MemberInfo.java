@@ -10,6 +10,6 @@ import java.util.Optional;
  * @param name without the kind
  * @param member its address, health, capacity and labels
  * @param modRevision revision of its last change
- * @param lease that keeps it alive; empty if the member is lost
+ * @param lease the lease that keeps it alive; empty if the member is lost
  */
 public record MemberInfo(String name, Member member, long modRevision, Optional<LeaseRef> lease) {}

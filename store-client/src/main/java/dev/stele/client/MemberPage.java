@@ -6,11 +6,10 @@ import java.util.List;
 /**
  * One page of members, all at one revision.
  *
- * @param revision of all pages
- * @param members on this page
- * @param more whether there are more
- * @param last pass it to {@link MemberQuery#behind} for the next page; empty if {@code more} is
- *     false
+ * @param revision the revision of all pages
+ * @param members the members on this page
+ * @param more whether more members follow
+ * @param last pass it to {@link MemberQuery#behind} for the next page; empty if {@code more} is false
  */
 public record MemberPage(long revision, List<MemberInfo> members, boolean more, String last) {
   public MemberPage {

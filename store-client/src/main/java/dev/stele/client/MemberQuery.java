@@ -10,12 +10,11 @@ import java.util.TreeMap;
 /**
  * Selects members. Immutable.
  *
- * @param prefix of their names; empty: all
- * @param labels that members must all have, at most 16; an empty value matches any value of that
- *     label
+ * @param prefix a name prefix; empty: all
+ * @param labels labels that must all match, at most 16; an empty value matches any value of that label
  * @param health members must have one of these; empty: any health
- * @param limit members on a page; 0: as many as fit (1,000)
- * @param after only names behind this one; empty: from the first
+ * @param limit the maximum number of members per page; 0: a full page (1,000)
+ * @param after only names after this one; empty: from the start
  */
 public record MemberQuery(
     String prefix,

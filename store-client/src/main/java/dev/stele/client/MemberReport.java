@@ -8,10 +8,10 @@ import java.util.Optional;
 /**
  * A report about a member.
  *
- * @param lease of its registration
+ * @param lease the lease of its registration
  * @param health empty: unchanged
- * @param capacity empty: unchanged; otherwise replaces all of it
- * @param labels empty: unchanged; otherwise replaces all of them
+ * @param capacity empty: unchanged; otherwise replaces all capacities
+ * @param labels empty: unchanged; otherwise replaces all labels
  */
 public record MemberReport(
     LeaseRef lease,

@@ -8,8 +8,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /**
- * Members: the processes or machines that a control plane looks after. A member registers, keeps
- * its registration alive by a lease, and reports its health.
+ * Members: the processes or machines that a control plane manages. A member registers, keeps its registration alive
+ * with a lease, and reports its health.
  *
  * <pre>{@code
  * MemberHandle self = members.register(Registration.of("rack1/node7", "10.0.1.7:8080")).join();
@@ -20,55 +20,46 @@ import java.util.function.Predicate;
  */
 public interface Members {
   /**
-   * Registers a member and renews its lease. Each registration is a new incarnation of the member;
-   * what the former incarnation left behind ends in the same revision. Fails with
+   * Registers a member and renews its lease. Each registration is a new incarnation of the member; the previous
+   * incarnation is cleaned up in the same revision. Fails with
    *
    * <ul>
-   *   <li>{@link dev.stele.client.error.FencedException} if the incarnation is lower than the last
-   *       one, or is the same and its lease is still held,
-   *   <li>{@link dev.stele.client.error.AlreadyExistsException} if somebody else has the key of one
-   *       of its endpoints.
+   *   <li>{@link dev.stele.client.error.FencedException} if the incarnation is lower than the last one, or is the same
+   *       and its lease is still held,
+   *   <li>{@link dev.stele.client.error.AlreadyExistsException} if another owner has the key of one of its endpoints.
    * </ul>
    *
-   * <p>If you cancel the future, the client deregisters a member that it registered all the same. A
-   * request that fails with {@link dev.stele.client.error.OutcomeUnknownException} may have
-   * registered the member although nobody renews its lease; it then ends after its TTL.
+   * <p>If you cancel the future, the client deregisters the member if it was registered anyway. A request that fails
+   * with {@link dev.stele.client.error.OutcomeUnknownException} may have registered the member without its lease being
+   * renewed; it then expires after its TTL.
    */
   CompletableFuture<MemberHandle> register(Registration registration);
 
   /**
-   * Reports the state of members. The store writes only what matters; the rest costs no log entry.
+   * Reports the state of members. Only significant changes are written to the log.
    *
-   * @param reports 1 to 1,000, each about another member
+   * @param reports 1 to 1,000, each for a different member
    * @return one outcome for each report, in the same order
    */
   CompletableFuture<List<ReportOutcome>> report(List<MemberReport> reports);
 
-  /**
-   * Deregisters a member: it is removed, and facts that are bound to its lease are treated as their
-   * kind's policy says.
-   */
+  /** Deregisters a member. It is deleted, and facts that are bound to its lease follow their kind's policy. */
   CompletableFuture<LeaseChange> deregister(LeaseRef lease);
 
-  /**
-   * Reads one page of the members that match, in the order of their names. The answer includes
-   * every write that succeeded before this call.
-   */
+  /** Reads one page of the matching members, in name order. The read is linearizable. */
   CompletableFuture<MemberPage> list(MemberQuery query);
 
   /** Reads all members that match, page by page. */
   CompletableFuture<List<MemberInfo>> listAll(MemberQuery query);
 
   /**
-   * Waits until the members that match {@code query} are as you want them, and completes with them.
-   * The client watches the store; it does not poll. Fails with {@link
-   * java.util.concurrent.TimeoutException} after {@code timeout}, and with any exception that
-   * {@code enough} throws. Cancel the future to stop waiting. It completes on the threads that run
-   * the listeners of watches.
+   * Waits until the members that match {@code query} satisfy {@code enough}, and completes with them. The client
+   * watches the store; it does not poll. Fails with {@link java.util.concurrent.TimeoutException} after {@code
+   * timeout}, and with any exception that {@code enough} throws. Cancel the future to stop waiting. It completes on the
+   * threads that run watch listeners.
    *
-   * @param query which members; its limit and start are ignored
-   * @param enough is given all members that match, in the order of their names, as they were at one
-   *     revision
+   * @param query selects the members; its limit and start are ignored
+   * @param enough receives all matching members, in name order, at one revision
    * @param timeout zero to {@link LeaseOptions#MAX_DURATION}
    * @throws IllegalArgumentException if the timeout is out of that range
    */

@@ -4,13 +4,13 @@ package dev.stele.client;
 import java.util.List;
 
 /**
- * How far a change of the cluster's nodes has come.
+ * The progress of a membership change.
  *
- * @param done false if it takes longer than a request may: call the same method again
- * @param waitingFor what it waits for, for people; empty if it is done
- * @param lagEntries how many log entries a joining node is behind the leader
- * @param nodes of the cluster now
- * @param info the node that answered
+ * @param done false if the change outlasted the request: call the same method again
+ * @param waitingFor what the change is waiting for, human-readable; empty when done
+ * @param lagEntries the joining node's lag behind the leader, in log entries
+ * @param nodes the current membership
+ * @param info the node that responded
  */
 public record NodeChange(
     boolean done, String waitingFor, long lagEntries, List<ClusterNode> nodes, ResponseInfo info) {

@@ -4,27 +4,26 @@ package dev.stele.client;
 import java.util.List;
 
 /**
- * The status of one node. If the node did not answer, only its id and addresses are known, and
- * {@code detail} says why.
+ * The status of one node. If the node did not respond, only its id and addresses are known, and {@code detail} has the
+ * cause.
  *
- * @param id of the node
- * @param client {@code host:port} where clients reach it
- * @param peer {@code host:port} of its Raft listener
- * @param role in the cluster
- * @param healthy whether it answered and serves requests
- * @param applied Raft index of the last applied entry
- * @param revision of its state
- * @param lagEntries how many entries it is behind the leader's commit index
- * @param storeBytes size of its store on disk
- * @param version of its software
- * @param term of Raft that it is in
- * @param durable Raft index after which a restart would replay the log
- * @param hash of its state at {@code applied}
- * @param maxFeatureLevel the highest feature level whose rules it knows
- * @param detail why it is not healthy, for people; empty if it is
- * @param alarms problems that an operator has to look at; unmodifiable
- * @param observedCalls how many calls it has served since its start though no permission allows
- *     them, because the store does not enforce permissions
+ * @param id the node's id
+ * @param client its API address, {@code host:port}
+ * @param peer its Raft address, {@code host:port}
+ * @param role its role in the cluster
+ * @param healthy whether it responded and serves requests
+ * @param applied the Raft index of the last applied entry
+ * @param revision the revision of its state
+ * @param lagEntries its lag behind the leader's commit index, in log entries
+ * @param storeBytes the size of its store on disk
+ * @param version its software version
+ * @param term its current Raft term
+ * @param durable the Raft index after which a restart would replay the log
+ * @param hash the hash of its state at {@code applied}
+ * @param maxFeatureLevel the highest feature level that it supports
+ * @param detail why it is unhealthy, human-readable; empty if it is healthy
+ * @param alarms active alarms; unmodifiable
+ * @param observedCalls requests served since startup that no role allows, because permissions are not enforced
  */
 public record NodeStatus(
     String id,
@@ -48,7 +47,7 @@ public record NodeStatus(
     alarms = List.copyOf(alarms);
   }
 
-  /** A node that has served no call without a permission. */
+  /** A status with no observed calls. */
   public NodeStatus(
       String id,
       String client,
@@ -87,11 +86,10 @@ public record NodeStatus(
   }
 
   /**
-   * A problem that the node cannot solve by itself; {@code docs/operations/monitor.md} says what to
-   * do.
+   * A problem that needs an operator; see {@code docs/operations/monitor.md}.
    *
-   * @param name {@code CORRUPT}, {@code DISPUTED} or {@code DISK_LOW}; newer nodes may know more
-   * @param detail why, for people
+   * @param name such as {@code CORRUPT}, {@code DISPUTED} or {@code DISK_LOW}; newer nodes may report others
+   * @param detail the cause, human-readable
    */
   public record Alarm(String name, String detail) {}
 

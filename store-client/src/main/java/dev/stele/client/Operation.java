@@ -4,7 +4,7 @@ package dev.stele.client;
 import java.util.Objects;
 import java.util.Optional;
 
-/** One operation of a transaction. Operations run in order, and each sees what earlier ones did. */
+/** One operation of a transaction. Operations run in order, and each sees the effects of earlier ones. */
 public sealed interface Operation {
   /** Writes a fact. */
   static <T> Operation put(FactKey<T> key, T body) {
@@ -16,7 +16,7 @@ public sealed interface Operation {
     return new Put(key, key.kind().codec().encode(body), Optional.of(lease));
   }
 
-  /** Deletes one fact, if it is there. */
+  /** Deletes one fact, if it exists. */
   static Operation delete(FactKey<?> key) {
     return new Delete(key);
   }
@@ -34,8 +34,8 @@ public sealed interface Operation {
   /**
    * Reads the selected facts.
    *
-   * @param limit up to 1,000 facts; 0: as many as fit on a page
-   * @param keysOnly leaves out the bodies
+   * @param limit up to 1,000 facts; 0: a full page
+   * @param keysOnly omits the bodies
    */
   static Operation list(Selector selector, int limit, boolean keysOnly) {
     return new ListFacts(selector, limit, keysOnly);

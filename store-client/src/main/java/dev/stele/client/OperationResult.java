@@ -27,7 +27,7 @@ public sealed interface OperationResult {
    * The result of a list.
    *
    * @param facts in key order
-   * @param more whether the limit left out some
+   * @param more whether the limit truncated the result
    */
   record Listed(List<Fact<byte[]>> facts, boolean more) implements OperationResult {
     public Listed {

@@ -7,10 +7,10 @@ import java.util.Optional;
 /**
  * A page of facts, in key order.
  *
- * @param revision of all pages of the list
+ * @param revision the revision of all pages
  * @param facts at most 1,000, and about 1 MiB
  * @param next token of the next page; empty on the last page
- * @param info the node that answered
+ * @param info the node that responded
  * @param <T> the type of the bodies
  */
 public record Page<T>(

@@ -3,10 +3,7 @@ package dev.stele.client;
 
 import java.util.Arrays;
 
-/**
- * Says where the next page begins. It is good for the same query only, and keeps the revision of
- * the first page.
- */
+/** The position of the next page. It is valid only for the same query, and pins the revision of the first page. */
 public final class PageToken {
   private final byte[] bytes;
   private final long revision;
@@ -16,12 +13,12 @@ public final class PageToken {
     this.revision = revision;
   }
 
-  /** Makes a token again from the parts of one that a page had. */
+  /** Recreates a token from its {@link #bytes} and {@link #revision}. */
   public static PageToken of(byte[] bytes, long revision) {
     return new PageToken(bytes, revision);
   }
 
-  /** The server's part of the token, copied. Its content has no meaning for clients. */
+  /** A copy of the server's part of the token, which is opaque to clients. */
   public byte[] bytes() {
     return bytes.clone();
   }

@@ -30,20 +30,17 @@ public record PutOptions(Expect expect, Optional<LeaseRef> lease, List<LeaseRef>
     return NONE;
   }
 
-  /** The same options with this condition. */
+  /** Returns a copy with this condition. */
   public PutOptions expect(Expect condition) {
     return new PutOptions(condition, lease, guards);
   }
 
-  /**
-   * The same options, and the fact is bound to this lease: when the lease ends, the fact is treated
-   * as its kind's policy says.
-   */
+  /** Returns a copy that binds the fact to this lease. When the lease ends, the fact follows its kind's policy. */
   public PutOptions boundTo(LeaseRef held) {
     return new PutOptions(expect, Optional.of(held), guards);
   }
 
-  /** The same options, guarded by these leases too. */
+  /** Returns a copy that is also guarded by these leases. */
   public PutOptions guardedBy(List<LeaseRef> held) {
     if (held.isEmpty()) {
       return this;

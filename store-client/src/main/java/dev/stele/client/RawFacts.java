@@ -12,16 +12,16 @@ public interface RawFacts {
   /** Writes a fact. */
   CompletableFuture<Written> put(FactKey<?> key, byte[] body, PutOptions options);
 
-  /** Reads a fact as fresh as {@code mode} asks. */
+  /** Reads a fact with the given consistency. */
   CompletableFuture<Got<byte[]>> get(FactKey<?> key, ReadMode mode);
 
   /** Reads one page of the selected facts, in key order. */
   CompletableFuture<Page<byte[]>> list(Selector selector, ListOptions options);
 
   /**
-   * Reads all selected facts at one revision and gives each to {@code visitor}. Only one page is in
-   * memory at a time. The visitor runs on the threads that complete futures; an exception that it
-   * throws ends the walk and fails the future.
+   * Reads all selected facts at one revision and passes each to {@code visitor}. Only one page is in memory at a time.
+   * The visitor runs on the threads that complete futures; an exception that it throws ends the iteration and fails the
+   * future.
    */
   CompletableFuture<Walked> forEach(
       Selector selector, ListOptions options, Consumer<? super Fact<byte[]>> visitor);

@@ -1,27 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
-/** How fresh a read must be. */
+/** The consistency of a read. */
 public sealed interface ReadMode {
-  /**
-   * The answer includes every write that succeeded before the read began. The default. Needs a
-   * majority of the nodes.
-   */
+  /** The read reflects every write that succeeded before it started. The default. Requires a quorum. */
   static ReadMode linearizable() {
     return Linearizable.INSTANCE;
   }
 
   /**
-   * Any node answers once it has applied {@code revision}. With {@link StoreClient#lastRevision} a
-   * read never shows less than this client has seen already.
+   * Any node responds once it has applied {@code revision}. With {@link StoreClient#lastRevision}, reads are monotonic:
+   * they never return older data than this client has seen.
    */
   static ReadMode atLeast(long revision) {
     return new AtLeast(revision);
   }
 
   /**
-   * The node that is asked answers at once from what it has. That may be older than what this
-   * client has seen already; {@link ResponseInfo#leaderContactAge} tells how old.
+   * The node responds immediately from its local state. That may be older than what this client has already seen;
+   * {@link ResponseInfo#leaderContactAge} bounds the staleness.
    */
   static ReadMode local() {
     return Local.INSTANCE;

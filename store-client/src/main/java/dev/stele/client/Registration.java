@@ -9,19 +9,18 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * How a member registers. Immutable. The server checks names, addresses and ranges, and names the
- * field that is wrong.
+ * A member's registration request. Immutable. The server validates names, addresses and ranges, and names the invalid
+ * field.
  *
- * @param name without the kind, for instance {@code rack1/node7}
- * @param member its address, health, capacity and labels; with incarnation 0 the store chooses one
- *     that is greater than all that it chose before
- * @param ttl how long the registration lives without a renewal; 500 ms to 24 h, in whole
- *     milliseconds
- * @param endpoints where its services are reached, at most 64
+ * @param name without the kind, for example {@code rack1/node7}
+ * @param member its address, health, capacity and labels; with incarnation 0 the store chooses one that is greater than
+ *     all that it assigned before
+ * @param ttl how long the registration lives without a renewal; 500 ms to 24 h, in whole milliseconds
+ * @param endpoints the addresses of its services, at most 64
  */
 public record Registration(
     String name, Member member, Duration ttl, List<RegisteredEndpoint> endpoints) {
-  /** The TTL unless you set another one. */
+  /** The default TTL. */
   public static final Duration DEFAULT_TTL = Duration.ofSeconds(10);
 
   /**
@@ -42,22 +41,22 @@ public record Registration(
     return new Registration(name, Member.of(address, 0), DEFAULT_TTL, List.of());
   }
 
-  /** The same registration with these member data. */
+  /** Returns a copy with this member data. */
   public Registration withMember(Member other) {
     return new Registration(name, other, ttl, endpoints);
   }
 
-  /** The same registration with this TTL. */
+  /** Returns a copy with this TTL. */
   public Registration withTtl(Duration other) {
     return new Registration(name, member, other, endpoints);
   }
 
-  /** The same registration with one more endpoint, whose instance is named after the member. */
+  /** Returns a copy with an additional endpoint, whose instance is named after the member. */
   public Registration withEndpoint(Endpoint endpoint) {
     return withEndpoint("", endpoint);
   }
 
-  /** The same registration with one more endpoint under this instance name. */
+  /** Returns a copy with an additional endpoint under this instance name. */
   public Registration withEndpoint(String instance, Endpoint endpoint) {
     List<RegisteredEndpoint> more = new ArrayList<>(endpoints);
     more.add(new RegisteredEndpoint(instance, endpoint));

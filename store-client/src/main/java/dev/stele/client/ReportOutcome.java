@@ -8,18 +8,18 @@ public sealed interface ReportOutcome {
   /** The report was written, at {@code revision}. */
   record Written(long revision) implements ReportOutcome {}
 
-  /** The report differs too little from what is stored to be worth a write. */
+  /** The change is below the reporting threshold, so nothing was written. */
   record Unchanged() implements ReportOutcome {}
 
-  /** The write budget is used up and the report was dropped: report again after {@code after}. */
+  /** The report was rate limited and dropped: report again after {@code after}. */
   record Deferred(Duration after) implements ReportOutcome {}
 
-  /** The registration is over. */
+  /** The registration has ended. */
   record Lost(String message) implements ReportOutcome {}
 
-  /** The report may have been written or not: report again. */
+  /** The outcome is unknown: report again. */
   record Unknown(String message) implements ReportOutcome {}
 
-  /** The report was refused, and nothing was written. */
+  /** The report was rejected, and nothing was written. */
   record Refused(String message) implements ReportOutcome {}
 }

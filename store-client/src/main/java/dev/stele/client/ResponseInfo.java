@@ -4,21 +4,18 @@ package dev.stele.client;
 import java.time.Duration;
 
 /**
- * The node that answered, and the state that it answered from.
+ * The node that responded, and the state that it responded from.
  *
- * @param clusterId of the cluster that answered
- * @param epoch grows when the store is restored: revisions of different epochs are not comparable
- * @param member id of the node that answered
- * @param leader id of the leader as far as {@code member} knows; empty if it knows none
- * @param leaderEndpoint {@code host:port} where clients reach the leader; empty if {@code leader}
- *     is
- * @param term of that leader
- * @param revision that the answer was given at
- * @param storeTimeMillis store time at that revision, in milliseconds. Changes of a wall clock do
- *     not affect it
- * @param leaderContactAge how long ago {@code member} last heard from a leader and had everything
- *     that was committed: the greatest age of a local read. Zero at a leader that has a majority; a
- *     hundred years if nobody knows
+ * @param clusterId the cluster's id
+ * @param epoch the cluster epoch, incremented by a restore. Revisions of different epochs are not comparable
+ * @param member the id of the node that responded
+ * @param leader the leader's id, as far as {@code member} knows; empty if unknown
+ * @param leaderEndpoint the leader's API address, {@code host:port}; empty if {@code leader} is empty
+ * @param term the leader's term
+ * @param revision the revision of the response
+ * @param storeTimeMillis store time at that revision, in milliseconds. Independent of wall clocks
+ * @param leaderContactAge an upper bound on the staleness of a local read: the time since {@code member} last had
+ *     everything that its leader had committed. Zero on a leader with a quorum; a hundred years if unknown
  */
 public record ResponseInfo(
     String clusterId,

@@ -2,15 +2,15 @@
 package dev.stele.client;
 
 /**
- * Limits the retries that all requests of a client make together: a bucket of tokens, one for each
- * retry. When it is empty, a failed request is not tried again. The exception is a write that may
- * have taken effect: it waits for a token, within its timeout, to find out.
+ * A token bucket that limits the retries of all of a client's requests. Each retry takes one token. When the bucket is
+ * empty, a failed request is not retried, except for a write with an unknown outcome, which waits for a token within
+ * its timeout.
  *
- * @param burst tokens that the bucket holds, 0 to 1,000,000
- * @param perSecond tokens that are added each second, 0 to 1,000,000
+ * @param burst the bucket's capacity, 0 to 1,000,000
+ * @param perSecond the tokens added per second, 0 to 1,000,000
  */
 public record RetryBudget(int burst, int perSecond) {
-  /** The greatest value of both. */
+  /** The maximum for both values. */
   public static final int MAX = 1_000_000;
 
   private static final RetryBudget DEFAULT = new RetryBudget(1_024, 512);
@@ -21,7 +21,7 @@ public record RetryBudget(int burst, int perSecond) {
     check("perSecond", perSecond);
   }
 
-  /** 1,024 retries at once and 512 a second: enough for a thousand callers during an election. */
+  /** A burst of 1,024 retries and 512 per second: enough for a thousand callers during an election. */
   public static RetryBudget standard() {
     return DEFAULT;
   }
@@ -33,7 +33,7 @@ public record RetryBudget(int burst, int perSecond) {
 
   private static void check(String name, int value) {
     if (value < 0 || value > MAX) {
-      throw new IllegalArgumentException(name + " is " + value + ", 0 to " + MAX + " are allowed");
+      throw new IllegalArgumentException(name + " must be between 0 and " + MAX + ", but is " + value);
     }
   }
 }

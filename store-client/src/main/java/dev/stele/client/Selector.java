@@ -2,8 +2,8 @@
 package dev.stele.client;
 
 /**
- * Selects keys. Keys are ordered by their UTF-8 bytes. Text that is not well-formed Unicode is
- * refused with an IllegalArgumentException.
+ * Selects keys. Keys are ordered by their UTF-8 bytes. Text that is not well-formed Unicode is rejected with an
+ * IllegalArgumentException.
  */
 public sealed interface Selector {
   /** All facts. Not for deletes, which must stay within one kind. */
@@ -17,7 +17,7 @@ public sealed interface Selector {
     return new Range(key.text(), key.text() + '\0');
   }
 
-  /** All keys that begin with this text, for instance {@code desired/prod/}. */
+  /** All keys that begin with this text, for example {@code desired/prod/}. */
   static Selector prefix(String prefix) {
     return new Prefix(prefix);
   }

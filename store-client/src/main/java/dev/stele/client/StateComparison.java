@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /**
- * The states of all nodes at one Raft index. All replicas must have the same state.
+ * The states of all nodes at one Raft index, which must be equal.
  *
- * @param appliedIndex at which the states were compared
- * @param equal whether every node answered with the same hash
+ * @param appliedIndex the index at which the states were compared
+ * @param equal whether every node responded with the same hash
  * @param nodes one for each configured node
- * @param info the node that answered
+ * @param info the node that responded
  */
 public record StateComparison(
     long appliedIndex, boolean equal, List<NodeHash> nodes, ResponseInfo info) {
@@ -18,7 +18,7 @@ public record StateComparison(
     nodes = List.copyOf(nodes);
   }
 
-  /** Whether every node answered. */
+  /** Whether every node responded. */
   public boolean complete() {
     return nodes.stream().allMatch(node -> node.hash().isPresent());
   }
@@ -26,11 +26,11 @@ public record StateComparison(
   /**
    * The state of one node.
    *
-   * @param id of the node
-   * @param appliedIndex the index of the comparison; 0 if the node did not answer
-   * @param revision of its state
-   * @param hash of its whole replicated state; empty if it did not answer
-   * @param detail why it did not answer, for people
+   * @param id the node's id
+   * @param appliedIndex the index of the comparison; 0 if the node did not respond
+   * @param revision the revision of its state
+   * @param hash the hash of its replicated state; empty if it did not respond
+   * @param detail why it did not respond, human-readable
    */
   public record NodeHash(
       String id, long appliedIndex, long revision, OptionalLong hash, String detail) {}

@@ -13,9 +13,9 @@ import dev.stele.client.rollout.Rollouts;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A client of one Stele cluster. Make one, share it among threads, and keep it for the life of your
- * program: it holds a connection to each node that it uses, sends writes and linearizable reads to
- * the leader, and finds the next leader by itself.
+ * A client of one Stele cluster. Create one, share it among threads, and keep it for the life of your program. It holds
+ * a connection to each node that it uses, sends writes and linearizable reads to the leader, and follows leader changes
+ * automatically.
  *
  * <pre>{@code
  * try (StoreClient client = StoreClient.connect("10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400")) {
@@ -23,22 +23,21 @@ import java.util.concurrent.CompletableFuture;
  * }
  * }</pre>
  *
- * <p>The client remembers the cluster's id and epoch from the first answer and sends them with each
- * request. So it never mistakes an answer of another cluster, or of a time before a restore, for
- * one of this.
+ * <p>The client remembers the cluster id and epoch from the first response, and sends them with each request. It
+ * therefore detects when it reaches a different cluster, or when the cluster has been restored.
  */
 public interface StoreClient extends AutoCloseable {
   /**
-   * Makes a client with default settings. It connects at its first request.
+   * Creates a client with default settings. It connects on its first request.
    *
-   * @param endpoints {@code host:port} of the nodes, separated by commas
-   * @throws IllegalArgumentException if one of them is not an endpoint
+   * @param endpoints the nodes' addresses, {@code host:port}, separated by commas
+   * @throws IllegalArgumentException if an address is invalid
    */
   static StoreClient connect(String endpoints) {
     return builder().endpoints(endpoints).build();
   }
 
-  /** Makes a client with other settings. */
+  /** Returns a builder for a client with custom settings. */
   static StoreClientBuilder builder() {
     return new StoreClientBuilder();
   }
@@ -47,30 +46,30 @@ public interface StoreClient extends AutoCloseable {
   Facts facts();
 
   /**
-   * Prepares a watch, which tells a listener of each change, in order. All watches of a client
-   * share one connection, which no request uses.
+   * Prepares a watch, which delivers each change to a listener, in order. A client's watches share one connection,
+   * separate from that of its requests.
    */
   WatchBuilder watch(Selector selector);
 
   /**
-   * Prepares a replica: facts in the memory of this process, which can start from a file and stay
-   * readable while the store is away. Each replica has its own connection and recovers from a
-   * restore of the store by itself.
+   * Prepares a replica: an in-memory copy of facts that can start from a file and stays readable during an outage. Each
+   * replica has its own connection, and recovers automatically when the store is restored.
    */
   ReplicaBuilder replica(Selector selector);
 
   /**
-   * Facts in this process's memory that follow the store closely and tell what has changed. Each
-   * informer has a connection of its own.
+   * Prepares an informer: an in-memory cache of facts that follows the store and reports changes. Each informer has its
+   * own connection.
    */
   default InformerBuilder informer() {
     throw new UnsupportedOperationException("this client has no informers");
   }
 
   /**
-   * A document of the store as settings of this program, always the last version that it could use.
+   * Prepares a live configuration: a document that is parsed into this program's settings and kept at the last valid
+   * version.
    *
-   * @param parser makes the settings; what it throws at is refused
+   * @param parser parses the document; an exception refuses that version
    */
   default <T> LiveConfigBuilder<T> config(
       FactKey<ConfigDocument> key, LiveConfigBuilder.Parser<? extends T> parser) {
@@ -78,62 +77,61 @@ public interface StoreClient extends AutoCloseable {
   }
 
   /**
-   * Code of yours that is called for each key whose facts have changed, by one process at a time.
+   * Prepares a controller, which calls your reconciler for each key whose facts have changed, in one process at a time.
    *
-   * @param name the lease {@code controllers/NAME} says which process that is
+   * @param name the controller's name; its processes elect a leader with the lease {@code controllers/NAME}
    */
   default ControllerBuilder.Named controller(String name) {
     throw new UnsupportedOperationException("this client has no controllers");
   }
 
   /**
-   * Code of yours that one process at a time runs.
+   * Prepares a leader election, which runs your code in one process at a time.
    *
-   * @param lease says which one; its name without the kind, for instance {@code
-   *     controllers/billing}
+   * @param lease the name of the election's lease, without the kind, such as {@code controllers/billing}
    */
   default ElectorBuilder elector(String lease) {
     throw new UnsupportedOperationException("this client has no electors");
   }
 
   /**
-   * Works on the items of a pool of claims, beside any number of other processes.
+   * Prepares workers, which process the items of a pool together with any number of other processes.
    *
-   * @param pool its name, without the kind
+   * @param pool the pool's name, without the kind
    */
   default WorkersBuilder workers(String pool) {
     throw new UnsupportedOperationException("this client has no workers");
   }
 
   /**
-   * Writes that wait while the store is away. Each call makes an outbox of its own, which ends with
-   * this client.
+   * Creates an outbox, which queues writes while the store is unavailable. Each call creates a new outbox, which is
+   * closed with this client.
    */
   default Outbox outbox() {
     throw new UnsupportedOperationException("this client has no outbox");
   }
 
-  /** Deliveries of a new body to one ring of watchers after the other. */
+  /** Staged rollouts of a new body to rings of watchers. */
   default Rollouts rollouts() {
     throw new UnsupportedOperationException("this client has no rollouts");
   }
 
   /**
-   * Leases: rights that one process holds at a time. Renewals have their own connection and timer,
-   * so that other requests cannot delay them.
+   * Leases: named locks with a TTL and fencing tokens. Renewals have their own connection and timer, so other requests
+   * cannot delay them.
    */
   Leases leases();
 
   /** Members: registration, reports and queries. */
   Members members();
 
-  /** The endpoints of services. */
+  /** Service discovery. */
   Services services();
 
-  /** Claims: items of a pool that processes own one at a time. */
+  /** Claims: exclusive ownership of a pool's items. */
   Claims claims();
 
-  /** Requests of operators: status, nodes, compaction, upgrades. */
+  /** Cluster administration: status, membership, compaction and upgrades. */
   Cluster cluster();
 
   /**
@@ -144,24 +142,21 @@ public interface StoreClient extends AutoCloseable {
     throw new UnsupportedOperationException("this client has no connection status");
   }
 
-  /**
-   * The highest revision that any answer has shown; 0 before the first answer. It never goes back.
-   */
+  /** The highest revision seen in any response; 0 before the first response. It never decreases. */
   long lastRevision();
 
   /**
-   * Forgets cluster id, epoch and last revision, so that the next answer sets them anew. Call this
-   * after a {@link dev.stele.client.error.WrongEpochException}, when you have dropped everything
-   * that you built on earlier answers. Leases that this client still holds belong to the old epoch:
-   * they are lost as {@link LeaseLoss#FENCED}.
+   * Forgets cluster id, epoch and last revision, so that the next response sets them again. Call this after a {@link
+   * dev.stele.client.error.WrongEpochException}, once you have discarded all state derived from earlier responses.
+   * Leases that this client still holds belong to the old epoch: they are lost as {@link LeaseLoss#FENCED}.
    */
   void forgetEpoch();
 
   /**
-   * Closes the client: ends requests, watches and connections. The outcome of writes that were sent
-   * is unknown. Leases are lost here but not released: the store ends them after their TTL. Later
-   * requests fail with {@link dev.stele.client.error.UnavailableException}. This waits up to five
-   * seconds for the transport threads, and does not wait for callbacks.
+   * Closes the client: ends its requests, watches and connections. The outcome of writes in flight is unknown. Lease
+   * handles become LOST, but the leases are not released: they expire after their TTL. Later requests fail with {@link
+   * dev.stele.client.error.UnavailableException}. This waits up to five seconds for the transport threads, and does not
+   * wait for callbacks.
    */
   @Override
   void close();

@@ -20,12 +20,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
 
-/** The settings of a {@link StoreClient}. Not thread-safe. */
+/** Configures and creates a {@link StoreClient}. Not thread-safe. */
 public final class StoreClientBuilder {
-  /** The longest {@link #requestTimeout}. */
+  /** The maximum {@link #requestTimeout}. */
   public static final Duration MAX_REQUEST_TIMEOUT = Duration.ofSeconds(60);
 
-  /** The greatest number of {@link #endpoints}. */
+  /** The maximum number of {@link #endpoints}. */
   public static final int MAX_ENDPOINTS = 64;
 
   private List<String> endpoints = List.of();
@@ -45,10 +45,9 @@ public final class StoreClientBuilder {
   StoreClientBuilder() {}
 
   /**
-   * Sets the addresses of the cluster's nodes: {@code host:port}, separated by commas, at least one
-   * and at most 64.
+   * Sets the addresses of the cluster's nodes: {@code host:port}, separated by commas, at least one and at most 64.
    *
-   * @throws IllegalArgumentException if one of them is not an endpoint
+   * @throws IllegalArgumentException if an address is invalid
    */
   public StoreClientBuilder endpoints(String commaSeparated) {
     return endpoints(List.of(commaSeparated.split(",")));
@@ -57,7 +56,7 @@ public final class StoreClientBuilder {
   /**
    * Sets the addresses of the cluster's nodes: {@code host:port}, at least one and at most 64.
    *
-   * @throws IllegalArgumentException if one of them is not an endpoint
+   * @throws IllegalArgumentException if an address is invalid
    */
   public StoreClientBuilder endpoints(List<String> hostAndPort) {
     Set<String> checked = new LinkedHashSet<>();
@@ -69,23 +68,22 @@ public final class StoreClientBuilder {
     }
     if (checked.isEmpty() || checked.size() > MAX_ENDPOINTS) {
       throw new IllegalArgumentException(
-          checked.size() + " endpoints, 1 to " + MAX_ENDPOINTS + " are allowed");
+          "the number of endpoints must be between 1 and " + MAX_ENDPOINTS + ", but is " + checked.size());
     }
     endpoints = new ArrayList<>(checked);
     return this;
   }
 
   /**
-   * Sets how long a request may take, with all its retries: above zero, at most 60 s; 5 s by
-   * default. Make it longer than an election: until then the client finds out what became of a
-   * write whose answer was lost.
+   * Sets the timeout of a request, including its retries: above zero, at most 60 s; 5 s by default. Make it longer than
+   * an election, so that the client can resolve the outcome of a write whose response was lost.
    */
   public StoreClientBuilder requestTimeout(Duration timeout) {
     requestTimeout = checkTimeout("requestTimeout", timeout);
     return this;
   }
 
-  /** Sets how long it may take to connect to a node: above zero, at most 60 s; 1 s by default. */
+  /** Sets the timeout for connecting to a node: above zero, at most 60 s; 1 s by default. */
   public StoreClientBuilder connectTimeout(Duration timeout) {
     connectTimeout = checkTimeout("connectTimeout", timeout);
     return this;
@@ -94,33 +92,25 @@ public final class StoreClientBuilder {
   private static Duration checkTimeout(String name, Duration timeout) {
     if (timeout.isNegative() || timeout.isZero() || timeout.compareTo(MAX_REQUEST_TIMEOUT) > 0) {
       throw new IllegalArgumentException(
-          name
-              + " is "
-              + timeout
-              + ", above zero and up to "
-              + MAX_REQUEST_TIMEOUT
-              + " is allowed");
+          name + " must be positive and at most " + MAX_REQUEST_TIMEOUT + ", but is " + timeout);
     }
     return timeout;
   }
 
-  /**
-   * Limits the retries that all requests make together; {@link RetryBudget#standard} by default.
-   */
+  /** Limits the retries of all requests together; {@link RetryBudget#standard} by default. */
   public StoreClientBuilder retryBudget(RetryBudget budget) {
     retryBudget = Objects.requireNonNull(budget, "budget");
     return this;
   }
 
   /**
-   * Sets whether writes belong to a client session; true by default. A write under a session takes
-   * effect once, however often it is sent. So the client can send it again when the answer is lost,
-   * until {@link #requestTimeout} is over.
+   * Sets whether writes use a client session; true by default. A session makes writes idempotent, so the client can
+   * retry a write whose response was lost, until {@link #requestTimeout}.
    *
-   * <p>Without sessions the first write needs no request before it, and the store keeps no answers
-   * for this client. But a write whose answer is lost fails with {@link
-   * dev.stele.client.error.OutcomeUnknownException} at once and is never sent again, and a write to
-   * a silent node waits for that node until its time is over.
+   * <p>Without sessions, the first write needs no preceding request, and the store keeps no responses for this client.
+   * However, a write whose response is lost fails immediately with {@link
+   * dev.stele.client.error.OutcomeUnknownException} and is never retried, and a write to an unresponsive node waits
+   * until its timeout.
    */
   public StoreClientBuilder sessions(boolean on) {
     sessions = on;
@@ -128,11 +118,10 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Sets whether the client looks for the leader and for further nodes; true by default. Without
-   * it, the client uses only the {@link #endpoints}, one after the other, and a node that does not
-   * lead forwards what only the leader can answer, which costs one more hop. Turn it off if the
-   * client reaches the nodes only by these addresses (through a forwarded port or a proxy), or is
-   * to stay at one node.
+   * Sets whether the client discovers the leader and other nodes; true by default. Without discovery, the client uses
+   * only the {@link #endpoints}, in order, and a follower forwards requests to the leader, which costs an extra hop.
+   * Disable it if the nodes are reachable only at these addresses (through a forwarded port or a proxy), or to pin the
+   * client to one node.
    */
   public StoreClientBuilder discovery(boolean on) {
     discovery = on;
@@ -140,10 +129,9 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Sets whether this client is for a process that makes a few requests and ends; false by default.
-   * Then each request has a thread of its own and uses a blocking socket. That takes a fraction of
-   * the processor time until the first answer, and more for each further request, so only the first
-   * 64 are made in this way. Watches and leases are as ever.
+   * Optimizes the client for a process that makes a few requests and exits; false by default. Each request then uses
+   * its own thread and a blocking socket. That takes much less CPU time for the first request and more for each further
+   * one, so only the first 64 requests are made this way. Watches and leases are unaffected.
    */
   public StoreClientBuilder shortLived(boolean on) {
     shortLived = on;
@@ -151,12 +139,11 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Sets the executor that completes futures and runs the visitors of lists. By default the client
-   * uses its own threads, and starts more while callbacks block. The client does not shut down your
-   * executor.
+   * Sets the executor that completes futures and runs list visitors. By default the client uses its own threads, and
+   * starts more while callbacks block. The client does not shut down your executor.
    *
-   * <p>With {@code Runnable::run} callbacks run on the transport thread, which saves a hand-over.
-   * Then no callback may ever block: it would stop the whole client, timeouts included.
+   * <p>With {@code Runnable::run} callbacks run on the transport thread, which saves a thread switch. Callbacks must
+   * then never block, because that would stall the whole client, timeouts included.
    */
   public StoreClientBuilder callbackExecutor(Executor executor) {
     callbackExecutor = Optional.of(executor);
@@ -164,9 +151,8 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Sets the executor that runs the listeners of watches. By default the client uses its own
-   * threads: one for each processor, and more while listeners block. The client does not shut down
-   * your executor.
+   * Sets the executor that runs watch listeners. By default the client uses its own threads: one per CPU, and more
+   * while listeners block. The client does not shut down your executor.
    */
   public StoreClientBuilder watchExecutor(Executor executor) {
     watchExecutor = Optional.of(executor);
@@ -183,21 +169,21 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Encrypts all connections with TLS. The client believes nodes whose certificate is for the host
-   * of their endpoint. It reads the files again when they change.
+   * Encrypts all connections with TLS. A node's certificate must be valid for the host of its endpoint. The client
+   * reloads the files when they change.
    *
-   * @param authorities file with the certificates of the cluster's authorities (PEM)
-   * @throws IllegalArgumentException if the file can't be used; the message says why
+   * @param authorities a PEM file with the CA certificates to trust
+   * @throws IllegalArgumentException if the file is unreadable or invalid
    */
   public StoreClientBuilder tls(Path authorities) {
     return tls(new TlsFiles(authorities, Optional.empty(), Optional.empty(), Optional.empty()));
   }
 
   /**
-   * The same, and shows the nodes who this client is.
+   * Like {@link #tls(Path)}, and authenticates with a client certificate (mutual TLS).
    *
-   * @param certificate file with the client's certificate (PEM)
-   * @param key file with the certificate's private key (PEM)
+   * @param certificate a PEM file with the client's certificate
+   * @param key a PEM file with the certificate's private key
    */
   public StoreClientBuilder tls(Path authorities, Path certificate, Path key) {
     return tls(
@@ -214,10 +200,10 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Shows the nodes who this client is by a token or a JWT, in place of a certificate. It is sent
-   * only over TLS, and only to nodes whose certificate was checked.
+   * Authenticates with an access token or a JWT instead of a certificate. The token is sent only over TLS, and only to
+   * nodes whose certificate was verified.
    *
-   * @throws IllegalArgumentException if {@code text} can't be a token
+   * @throws IllegalArgumentException if {@code text} is not a well-formed token
    */
   public StoreClientBuilder token(String text) {
     token = Optional.of(TokenSource.of(text));
@@ -225,10 +211,11 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * The same with a token in a file, which may be replaced: the client reads it again every 10 s.
+   * Like {@link #token}, but reads the token from a file. The client reloads the file every 10 s, so the token can be
+   * rotated.
    *
-   * @param file with the token as its only line
-   * @throws IllegalArgumentException if there is no token in the file; the message says why
+   * @param file a file with the token as its only line
+   * @throws IllegalArgumentException if the file is unreadable or has no token
    */
   public StoreClientBuilder tokenFile(Path file) {
     token = Optional.of(TokenSource.in(file, System::nanoTime));
@@ -236,16 +223,16 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Makes the client. It connects at its first request.
+   * Creates the client. It connects on its first request.
    *
-   * @throws IllegalStateException if no endpoints were given, or a token without {@link #tls}
+   * @throws IllegalStateException if no endpoints are set, or a token is set without {@link #tls}
    */
   public StoreClient build() {
     if (endpoints.isEmpty()) {
-      throw new IllegalStateException("no endpoints");
+      throw new IllegalStateException("no endpoints are set: call endpoints(…)");
     }
     if (token.isPresent() && tls.isEmpty()) {
-      throw new IllegalStateException("a token is sent over TLS only: call tls(…) too");
+      throw new IllegalStateException("a token requires TLS: also call tls(…)");
     }
     ClientSettings settings =
         new ClientSettings(

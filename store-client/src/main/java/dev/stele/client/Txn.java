@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A transaction: if all conditions hold, one list of operations runs, otherwise another. All of it
- * takes effect at one revision, or not at all.
+ * A transaction: if all conditions hold, one list of operations runs, otherwise another. It is atomic: all changes take
+ * effect at one revision, or none does.
  *
  * <pre>{@code
  * TxnResult result = facts.txn()
@@ -19,7 +19,7 @@ import java.util.concurrent.CompletableFuture;
  * <p>At most 128 conditions, 128 operations in each list, and 512 KiB in total. Not thread-safe.
  */
 public interface Txn {
-  /** Adds conditions. {@link #then} runs if all of them hold, also if there are none. */
+  /** Adds conditions. {@link #then} runs if all of them hold, or if there are none. */
   Txn when(Compare... compares);
 
   /** Adds operations that run if all conditions hold. */
@@ -35,14 +35,11 @@ public interface Txn {
   Txn guardedBy(List<LeaseRef> guards);
 
   /**
-   * Adds a lease of this process that must be held. Once the handle is lost, the client refuses the
-   * transaction without sending it.
+   * Adds a lease of this process that must be held. Once the handle is lost, the client rejects the transaction without
+   * sending it.
    */
   Txn guardedBy(LeaseHandle lease);
 
-  /**
-   * Sends the transaction. Conditions that do not hold are no failure: {@link TxnResult#succeeded}
-   * tells.
-   */
+  /** Sends the transaction. A condition that does not hold is not an error: check {@link TxnResult#succeeded}. */
   CompletableFuture<TxnResult> commit();
 }

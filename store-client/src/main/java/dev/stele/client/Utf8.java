@@ -24,7 +24,7 @@ final class Utf8 {
     while (i < text.length()) {
       int codePoint = text.codePointAt(i);
       if (Character.MIN_SURROGATE <= codePoint && codePoint <= Character.MAX_SURROGATE) {
-        throw new IllegalArgumentException(what + " is no well-formed Unicode: " + text);
+        throw new IllegalArgumentException(what + " is not well-formed Unicode: " + text);
       }
       i += Character.charCount(codePoint);
     }

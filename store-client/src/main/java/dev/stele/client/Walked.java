@@ -2,9 +2,9 @@
 package dev.stele.client;
 
 /**
- * The result of a walk over all pages of a list.
+ * The result of iterating over all pages of a list.
  *
- * @param revision of all facts
- * @param count how many facts were visited
+ * @param revision the revision of all facts
+ * @param count the number of facts visited
  */
 public record Walked(long revision, long count) {}

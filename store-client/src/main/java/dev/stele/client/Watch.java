@@ -4,15 +4,11 @@ package dev.stele.client;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A running watch. When it loses its node it continues at another one, again and again, until you
- * close it, it fails, or the changes that it needs next are compacted. Thread-safe; no method
- * blocks.
+ * A running watch. When it loses its node, it resumes at another one. It ends only when you close it, when it fails, or
+ * when the changes that it needs next are compacted. Thread-safe; no method blocks.
  */
 public interface Watch extends AutoCloseable {
-  /**
-   * The current status. The listener is told of the same changes of status, in order with the
-   * events.
-   */
+  /** The current status. The listener receives the same status changes, in order with the events. */
   WatchStatus status();
 
   /** The state of {@link #status}. */
@@ -21,40 +17,37 @@ public interface Watch extends AutoCloseable {
   }
 
   /**
-   * The listener has been given, and has returned from, every selected change up to this revision;
-   * 0 before the first is known. It never goes back. Start a later watch at the next revision to
-   * continue here.
+   * The revision through which the listener has processed every selected change; 0 until one is known. It never
+   * decreases. To resume from here, start a watch at the next revision.
    */
   long position();
 
   /**
-   * Reports to the store that this watcher has applied every change up to {@code revision}. The
-   * client repeats the report on each new connection. A report below an earlier one changes
-   * nothing.
+   * Reports to the store that this watcher has applied every change up to {@code revision}. The client repeats the
+   * report on each new connection. A report below an earlier one changes nothing.
    *
-   * @param revision at least 1. Inside a method of the listener, up to the revision that it is
-   *     being given; elsewhere up to {@link #position}
+   * @param revision at least 1. Inside a listener method, at most the revision being delivered; elsewhere, at most
+   *     {@link #position}
    * @throws IllegalArgumentException if the revision is out of that range
    * @throws IllegalStateException if the watch has no name
    */
   void applied(long revision);
 
   /**
-   * Reports to the store that this watcher could not apply {@code revision}, and why. Earlier
-   * reports stay valid. A later call of {@link #applied} for this revision or a higher one
-   * withdraws the refusal.
+   * Reports to the store that this watcher could not apply {@code revision}, and why. Earlier reports stay valid. A
+   * later call of {@link #applied} for this revision or a higher one withdraws the refusal.
    *
    * @param revision as for {@link #applied}
-   * @param reason for people, 1 to 1,024 characters
-   * @throws IllegalArgumentException if one of the two is out of range
+   * @param reason human-readable, 1 to 1,024 characters
+   * @throws IllegalArgumentException if an argument is out of range
    * @throws IllegalStateException if the watch has no name
    */
   void refused(long revision, String reason);
 
   /**
-   * Asks the node for a mark now: {@link WatchListener#onProgress} tells how far it is, also where
-   * nothing that is selected has changed. A node may be behind the leader, so ask again if the mark
-   * is older than what you wait for. While no node is connected, nothing comes of it.
+   * Requests a progress notification now. {@link WatchListener#onProgress} receives the node's revision, even if no
+   * selected fact has changed. A node can lag behind the leader, so request again if the revision is lower than you
+   * need. Has no effect while the watch is disconnected.
    */
   default void requestProgress() {}
 
@@ -65,10 +58,7 @@ public interface Watch extends AutoCloseable {
    */
   CompletableFuture<Void> closed();
 
-  /**
-   * Ends the watch. Events that the listener was not given yet are dropped. The listener may still
-   * be busy with one.
-   */
+  /** Ends the watch. Undelivered events are dropped. A listener call may still be running. */
   @Override
   void close();
 }

@@ -6,8 +6,7 @@ import java.time.Duration;
 import java.util.function.Consumer;
 
 /**
- * Prepares a watch. Unless you say otherwise it begins now, at any node, and sees puts and deletes.
- * Not thread-safe.
+ * Prepares a watch. By default it starts now, at any node, and delivers puts and deletes. Not thread-safe.
  *
  * <pre>{@code
  * Watch watch = client.watch(Selector.prefix("desired/"))
@@ -16,10 +15,10 @@ import java.util.function.Consumer;
  * }</pre>
  */
 public interface WatchBuilder {
-  /** The shortest {@link #progressEvery}. */
+  /** The minimum {@link #progressEvery}. */
   Duration MIN_PROGRESS = Duration.ofMillis(100);
 
-  /** The longest {@link #progressEvery}. */
+  /** The maximum {@link #progressEvery}. */
   Duration MAX_PROGRESS = Duration.ofHours(1);
 
   /**
@@ -30,25 +29,22 @@ public interface WatchBuilder {
    */
   WatchBuilder from(long revision);
 
-  /** Begins after every write that was acknowledged before the first node is asked. The default. */
+  /** Starts after every write that was acknowledged before the watch first connects. The default. */
   WatchBuilder fromNow();
 
-  /**
-   * Begins with all selected facts as they are at one revision, followed by each change after it.
-   */
+  /** Starts with all selected facts at one revision, followed by every later change. */
   WatchBuilder fromInitialState();
 
   /**
-   * If the changes that the watch needs next are compacted, it begins again with all selected facts
-   * instead of ending as COMPACTED. Facts that were deleted meanwhile are simply missing then:
-   * there is no event for them.
+   * If the changes that the watch needs next are compacted, restarts from the initial state instead of ending as
+   * COMPACTED. Facts that were deleted meanwhile are absent from that state, and get no delete event.
    */
   WatchBuilder restartWhenCompacted();
 
   /** Only facts of these kinds, at most 32. */
   WatchBuilder kinds(String... kinds);
 
-  /** Adds the fact as it was before the change to each event. */
+  /** Includes the previous fact in each event. */
   WatchBuilder withPrevious();
 
   /**
@@ -65,48 +61,42 @@ public interface WatchBuilder {
    */
   WatchBuilder deletesOnly();
 
-  /** While the watch is behind, skips changes that a later change of the same key has replaced. */
+  /** While the watch lags, skips changes that are superseded by a later change of the same key. */
   WatchBuilder latestOnly();
 
   /**
-   * How often the node reports progress if there are no events: 100 ms to 1 h; 10 s by default. If
-   * nothing arrives for three times as long, the client gives up the connection, so a short
-   * interval finds a dead node sooner.
+   * Sets the interval of progress notifications while there are no events: 100 ms to 1 h; 10 s by default. If nothing
+   * arrives for three times as long, the client reconnects, so a short interval detects a dead node sooner.
    *
    * @throws IllegalArgumentException if it is out of that range
    */
   WatchBuilder progressEvery(Duration interval);
 
-  /**
-   * Stays at a node that has lost contact to the leader, and takes what it has, instead of asking
-   * another node.
-   */
+  /** Stays connected to a node that has lost contact with the leader, instead of moving to another node. */
   WatchBuilder stayWithoutLeader();
 
   /**
-   * Gives the watcher a name, under which the cluster keeps what it reports by {@link
-   * Watch#applied}. Only one process at a time has a name: a newer one ends the older one's watch
-   * with {@link dev.stele.client.error.FencedException}. The newer one is the one whose client was
-   * made later, by the wall clocks of the machines.
+   * Makes this a named watcher, whose {@link Watch#applied} reports the cluster tracks. Only one process at a time can
+   * use a name: a newer one ends the older one's watch with {@link dev.stele.client.error.FencedException}. The newer
+   * one is the one whose client was created later, by the machines' wall clocks.
    *
    * @param name 1 to 120 letters, digits, {@code -}, {@code _}, {@code .} and {@code /}
-   * @throws IllegalArgumentException if the name is not allowed
+   * @throws IllegalArgumentException if the name is invalid
    */
   WatchBuilder named(String name);
 
   /**
-   * Asks only this node, even while it is away.
+   * Pins the watch to this node, even while the node is unavailable.
    *
    * @param endpoint {@code host:port}
-   * @throws IllegalArgumentException if it is not an endpoint, or if the client uses too many
-   *     beyond its own already
+   * @throws IllegalArgumentException if the address is invalid, or the client already uses too many endpoints beyond
+   *     its configured ones
    */
   WatchBuilder at(String endpoint);
 
   /**
-   * Starts the watch. The listener is told everything, also that the watch is refused. A client can
-   * have 10,000 watches; a further one becomes FAILED with {@link
-   * dev.stele.client.error.LimitExceededException}.
+   * Starts the watch. The listener receives all events and status changes, including a rejection. A client can have
+   * 10,000 watches; a further one becomes FAILED with {@link dev.stele.client.error.LimitExceededException}.
    */
   Watch start(WatchListener listener);
 

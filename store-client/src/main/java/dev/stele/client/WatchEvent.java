@@ -8,13 +8,12 @@ import java.util.Optional;
  * A change of one key.
  *
  * @param type put or deleted
- * @param key of the fact
- * @param revision of the change
- * @param fact after the change; empty after a delete
- * @param previous the fact before the change; empty if there was none, or if the watch does not ask
- *     for it by {@link WatchBuilder#withPrevious}
- * @param by the name of who made the change; {@code store} if it follows from the end of a lease or
- *     a drain; empty if it is not known
+ * @param key the fact's key
+ * @param revision the revision of the change
+ * @param fact the fact after the change; empty after a delete
+ * @param previous the fact before the change; empty if there was none, or if the watch was not started with {@link
+ *     WatchBuilder#withPrevious}
+ * @param by the author of the change; {@code store} if it results from the end of a lease or a drain; empty if unknown
  */
 public record WatchEvent(
     Type type,
@@ -23,7 +22,7 @@ public record WatchEvent(
     Optional<Fact<byte[]>> fact,
     Optional<Fact<byte[]>> previous,
     String by) {
-  /** A change by whoever put {@code fact}. */
+  /** A change whose author is that of {@code fact}. */
   public WatchEvent(
       Type type,
       FactKey<byte[]> key,
@@ -33,7 +32,7 @@ public record WatchEvent(
     this(type, key, revision, fact, previous, fact.map(Fact::by).orElse(""));
   }
 
-  /** The kinds of changes. */
+  /** The type of a change. */
   public enum Type {
     PUT,
     DELETE

@@ -3,27 +3,21 @@ package dev.stele.client;
 
 /** The state of a watch. */
 public enum WatchState {
-  /** The client waits for the answer of the first node. */
+  /** The client is waiting for the first response. */
   CONNECTING,
-  /** A node sends changes that the watch has missed. */
+  /** The node is sending changes that the watch has missed. */
   CATCHING_UP,
-  /**
-   * The watch has everything that the node had when it was asked; new changes follow as they
-   * happen.
-   */
+  /** The watch has caught up with the node, and receives new changes as they happen. */
   LIVE,
-  /** The node was lost, or has lost its leader. The client asks other nodes until one answers. */
+  /** The node is unreachable or has lost its leader. The client tries other nodes until one responds. */
   RECONNECTING,
   /**
-   * The changes that the watch needs next are compacted. This is the end, unless {@link
-   * WatchBuilder#restartWhenCompacted} was set: then the watch begins again with all facts.
+   * The changes that the watch needs next are compacted. The watch ends, unless {@link
+   * WatchBuilder#restartWhenCompacted} is set: then it restarts from the initial state.
    */
   COMPACTED,
   /** You closed the watch. */
   CLOSED,
-  /**
-   * The store refused the watch, a node broke a promise of the protocol, or the listener threw an
-   * exception.
-   */
+  /** The store rejected the watch, a node violated the protocol, or the listener threw an exception. */
   FAILED
 }

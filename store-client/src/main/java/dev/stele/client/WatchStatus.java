@@ -4,12 +4,11 @@ package dev.stele.client;
 import java.util.Optional;
 
 /**
- * The state of a watch, and why it is so.
+ * The state of a watch and its cause.
  *
- * @param state of the watch
- * @param endpoint {@code host:port} of the node that is asked, or was last; empty before the first
- * @param cause of RECONNECTING, COMPACTED and FAILED: a {@link
- *     dev.stele.client.error.SteleException} (for COMPACTED one with the oldest revision that can
- *     be read), or what the listener threw
+ * @param state the watch's state
+ * @param endpoint the address of the current or last node, {@code host:port}; empty before the first
+ * @param cause for RECONNECTING, COMPACTED and FAILED: a {@link dev.stele.client.error.SteleException} (for COMPACTED,
+ *     with the compaction revision), or the listener's exception
  */
 public record WatchStatus(WatchState state, String endpoint, Optional<Throwable> cause) {}

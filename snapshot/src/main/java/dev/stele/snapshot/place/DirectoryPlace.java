@@ -20,8 +20,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * A folder, which several machines can share. The pointer is the file {@code latest}, which holds
- * the name of a snapshot. Other files in the folder are ignored.
+ * A directory, which several machines can share. The pointer is the file {@code latest}, which holds the name of a
+ * snapshot. Other files in the directory are ignored.
  */
 public final class DirectoryPlace implements SnapshotPlace {
   private static final Pattern PART = Pattern.compile("\\.stele-[0-9a-f-]{36}\\.part");
@@ -29,7 +29,7 @@ public final class DirectoryPlace implements SnapshotPlace {
   private final Path folder;
   private final FileOperations disk;
 
-  /** Uses a folder. If it does not exist, the first snapshot creates it, but not its parent. */
+  /** Uses a directory. If it does not exist, the first snapshot creates it, but not its parent. */
   public DirectoryPlace(Path folder) {
     this(folder, FileOperations.REAL);
   }

@@ -9,8 +9,8 @@ import java.nio.file.Path;
  * A snapshot that was copied from a place.
  *
  * @param snapshot its name in the place
- * @param header cluster, epoch, revision and time
- * @param summary number of facts and bytes; all of them were checked
+ * @param header its cluster, epoch, revision and time
+ * @param summary its number of facts and its size, all verified
  * @param file the copy
  */
 public record Fetched(

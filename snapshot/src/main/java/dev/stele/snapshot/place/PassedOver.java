@@ -4,24 +4,24 @@ package dev.stele.snapshot.place;
 import java.util.Optional;
 
 /**
- * Why a snapshot was not used although it was the next one to try.
+ * Why a candidate snapshot was skipped.
  *
- * @param snapshot empty if the pointer or the list of the place is the problem
- * @param why the kind of problem
- * @param message for people
+ * @param snapshot empty if the problem is with the place's pointer or listing
+ * @param why the type of problem
+ * @param message human-readable
  */
 public record PassedOver(Optional<PublishedSnapshot> snapshot, Why why, String message) {
-  /** The kinds of problems. */
+  /** The type of problem. */
   public enum Why {
-    /** The pointer or the list names the snapshot, but it does not exist. */
+    /** The pointer or the listing names the snapshot, but it does not exist. */
     MISSING,
     /** The file is empty, incomplete, damaged, or not a snapshot. */
     DAMAGED,
     /** A newer release wrote it. */
     NEWER_FORMAT,
-    /** The file is a good snapshot, but not the one that its name says. */
+    /** The file is a valid snapshot, but does not match its name. */
     MISTAKEN,
-    /** The caller does not want this snapshot. */
+    /** The caller's filter rejected it. */
     UNWANTED,
     /** The place failed. */
     UNREADABLE,
@@ -29,7 +29,7 @@ public record PassedOver(Optional<PublishedSnapshot> snapshot, Why why, String m
     SLOW
   }
 
-  /** One line for people. */
+  /** A one-line, human-readable description. */
   @Override
   public String toString() {
     return snapshot.map(one -> one.name() + ": ").orElse("") + why + ": " + message;

@@ -33,6 +33,6 @@ public final class Pointer {
                 new IOException(
                     name.isEmpty()
                         ? "the pointer '" + NAME + "' is empty"
-                        : "the pointer '" + NAME + "' names no snapshot"));
+                        : "the pointer '" + NAME + "' does not contain a snapshot name"));
   }
 }

@@ -10,12 +10,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A snapshot in a {@link SnapshotPlace}. Its name has all of this, so that nobody has to open files
- * to list them. Names are sorted by age.
+ * A snapshot in a {@link SnapshotPlace}. Its file name encodes these fields, so listing needs no file to be opened, and
+ * names sort by age.
  *
- * @param epoch of the cluster
- * @param revision of the facts, in that epoch
- * @param takenAt when it was taken, in milliseconds
+ * @param epoch the cluster epoch
+ * @param revision the revision of the facts, in that epoch
+ * @param takenAt when it was taken, with millisecond precision
  */
 public record PublishedSnapshot(long epoch, long revision, Instant takenAt) {
   /** Orders snapshots by epoch and revision, the newest first. */
@@ -25,7 +25,7 @@ public record PublishedSnapshot(long epoch, long revision, Instant takenAt) {
           .thenComparing(PublishedSnapshot::takenAt)
           .reversed();
 
-  /** The beginning of all names. */
+  /** The prefix of all snapshot names. */
   public static final String NAME_START = "stele-";
 
   private static final Pattern NAME =
@@ -36,7 +36,7 @@ public record PublishedSnapshot(long epoch, long revision, Instant takenAt) {
     return new PublishedSnapshot(header.epoch(), header.revision(), header.takenAt());
   }
 
-  /** Reads the name of a file; empty if it is not that of a snapshot. */
+  /** Parses a file name; empty if it is not a snapshot's name. */
   public static Optional<PublishedSnapshot> parse(String name) {
     Matcher parts = NAME.matcher(name);
     if (!parts.matches()) {

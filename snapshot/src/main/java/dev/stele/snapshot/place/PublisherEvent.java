@@ -5,7 +5,7 @@ import dev.stele.snapshot.SnapshotSummary;
 import java.time.Duration;
 import java.util.List;
 
-/** What happens in a publisher. */
+/** An event in a publisher. */
 public sealed interface PublisherEvent {
   /** Another publisher has the lock; this one waits. */
   record StandingBy() implements PublisherEvent {}
@@ -20,11 +20,11 @@ public sealed interface PublisherEvent {
   record Pruned(List<PublishedSnapshot> snapshots) implements PublisherEvent {}
 
   /**
-   * Something failed. Published snapshots are unchanged.
+   * A step failed. Published snapshots are unchanged.
    *
-   * @param what failed, for people
-   * @param cause of the failure
-   * @param again the time until the next attempt
+   * @param what the step, human-readable
+   * @param cause the failure
+   * @param again the delay until the next attempt
    */
   record Failed(String what, Exception cause, Duration again) implements PublisherEvent {}
 }

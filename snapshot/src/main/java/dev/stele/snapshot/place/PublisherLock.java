@@ -4,7 +4,7 @@ package dev.stele.snapshot.place;
 import java.io.IOException;
 import java.time.Duration;
 
-/** Makes sure that only one publisher works at a time. */
+/** Ensures that only one publisher is active at a time. */
 public interface PublisherLock {
   /**
    * Takes the lock.

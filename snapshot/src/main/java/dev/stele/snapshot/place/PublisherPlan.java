@@ -11,10 +11,10 @@ import java.time.Duration;
  * @param retention which snapshots are kept
  */
 public record PublisherPlan(Duration every, long afterRevisions, Retention retention) {
-  /** The shortest interval. A shorter one would cost the store more than it is worth. */
+  /** The minimum interval, which limits the load on the store. */
   public static final Duration MIN_EVERY = Duration.ofSeconds(1);
 
-  /** The longest interval. For rarer snapshots schedule {@code stele snapshot save}. */
+  /** The maximum interval. For less frequent snapshots, schedule {@code stele snapshot save}. */
   public static final Duration MAX_EVERY = Duration.ofDays(31);
 
   /**
@@ -24,10 +24,10 @@ public record PublisherPlan(Duration every, long afterRevisions, Retention reten
    */
   public PublisherPlan {
     if (every.compareTo(MIN_EVERY) < 0 || every.compareTo(MAX_EVERY) > 0) {
-      throw new IllegalArgumentException("1 second to 31 days between snapshots, not " + every);
+      throw new IllegalArgumentException("the interval between snapshots must be between 1 second and 31 days, but is " + every);
     }
     if (afterRevisions < 0) {
-      throw new IllegalArgumentException("a number of revisions is not negative");
+      throw new IllegalArgumentException("the number of revisions must not be negative");
     }
   }
 }

@@ -17,10 +17,10 @@ import java.util.Optional;
  * @param age keeps those that are younger, up to {@link #MAX_AGE}; zero: only {@code count} decides
  */
 public record Retention(int count, Duration age) {
-  /** The greatest {@link #count}. */
+  /** The maximum {@link #count}. */
   public static final int MAX_COUNT = 10_000;
 
-  /** The greatest {@link #age}. */
+  /** The maximum {@link #age}. */
   public static final Duration MAX_AGE = Duration.ofDays(3_660);
 
   private static final Comparator<PublishedSnapshot> LATEST_STATE_FIRST =
@@ -37,11 +37,11 @@ public record Retention(int count, Duration age) {
   public Retention {
     if (count < 1 || count > MAX_COUNT) {
       throw new IllegalArgumentException(
-          "1 to " + MAX_COUNT + " snapshots can be kept, not " + count);
+          "the number of snapshots to keep must be between 1 and " + MAX_COUNT + ", but is " + count);
     }
     if (age.isNegative() || age.compareTo(MAX_AGE) > 0) {
       throw new IllegalArgumentException(
-          "snapshots can be kept for up to " + MAX_AGE.toDays() + " days, not for " + age);
+          "the retention period must be between 0 and " + MAX_AGE.toDays() + " days, but is " + age);
     }
   }
 

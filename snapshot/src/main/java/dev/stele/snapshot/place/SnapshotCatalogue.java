@@ -26,9 +26,7 @@ import java.util.function.Predicate;
  * callers copy to the same file.
  */
 public final class SnapshotCatalogue {
-  /**
-   * How many snapshots are tried. If all of these are unusable, something is wrong with the place.
-   */
+  /** The maximum number of snapshots that are tried. */
   public static final int MAX_TRIES = 16;
 
   private final SnapshotPlace place;
@@ -38,8 +36,8 @@ public final class SnapshotCatalogue {
   /**
    * Searches in {@code place}, which the caller closes.
    *
-   * @param passedOver told of each unusable snapshot, and of an unreadable pointer or list, on the
-   *     thread that searches
+   * @param passedOver notified of each unusable snapshot, and of an unreadable pointer or listing, on the calling
+   *     thread
    */
   public SnapshotCatalogue(SnapshotPlace place, Consumer<PassedOver> passedOver) {
     this(place, passedOver, System::nanoTime);
@@ -52,12 +50,11 @@ public final class SnapshotCatalogue {
   }
 
   /**
-   * Copies the newest usable snapshot to {@code into}. The file appears when every byte was checked
-   * and is durable; until then an existing file stays. Blocks. A place that fails, returns wrong
-   * data or is slow takes a limited time.
+   * Copies the newest usable snapshot to {@code into}. The file is replaced only when the copy is verified and durable.
+   * Blocks, for a bounded time even if the place fails, returns bad data or is slow.
    *
-   * @param wanted is asked with the header of each snapshot, before the rest is read
-   * @return empty if no snapshot is usable; {@code passedOver} was told why
+   * @param wanted filters snapshots by their header, before the rest is read
+   * @return empty if no snapshot is usable; {@code passedOver} has received the causes
    * @throws IOException if {@code into} cannot be written
    */
   public Optional<Fetched> fetchNewest(Path into, Predicate<SnapshotHeader> wanted)
@@ -79,7 +76,7 @@ public final class SnapshotCatalogue {
   @FunctionalInterface
   public interface Reading<T> {
     /**
-     * Reads all facts. The result is only used if every byte of the file turns out to be right.
+     * Reads all facts. The result is used only if the whole file passes verification.
      *
      * @throws IOException if the snapshot is unusable; then the next one is tried
      */
@@ -89,8 +86,8 @@ public final class SnapshotCatalogue {
   /**
    * Reads the newest usable snapshot without keeping a copy. Blocks like {@link #fetchNewest}.
    *
-   * @param wanted is asked with the header of each snapshot, before the rest is read
-   * @return empty if no snapshot is usable; {@code passedOver} was told why
+   * @param wanted filters snapshots by their header, before the rest is read
+   * @return empty if no snapshot is usable; {@code passedOver} has received the causes
    */
   public <T> Optional<T> readNewest(Predicate<SnapshotHeader> wanted, Reading<T> reading) {
     try {
@@ -147,7 +144,7 @@ public final class SnapshotCatalogue {
     try {
       return place.latest();
     } catch (IOException e) {
-      pass(Optional.empty(), Why.UNREADABLE, "the pointer can't be read: " + FileFailure.text(e));
+      pass(Optional.empty(), Why.UNREADABLE, "cannot read the pointer: " + FileFailure.text(e));
       return Optional.empty();
     }
   }
@@ -156,7 +153,7 @@ public final class SnapshotCatalogue {
     try {
       return place.list();
     } catch (IOException e) {
-      pass(Optional.empty(), Why.UNREADABLE, "the list can't be read: " + FileFailure.text(e));
+      pass(Optional.empty(), Why.UNREADABLE, "cannot list the snapshots: " + FileFailure.text(e));
       return List.of();
     }
   }

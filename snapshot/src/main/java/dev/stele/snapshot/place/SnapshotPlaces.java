@@ -16,20 +16,20 @@ public final class SnapshotPlaces {
   private SnapshotPlaces() {}
 
   /**
-   * Opens a folder ({@code /backups/stele}, {@code file:/backups/stele}) or a bucket ({@code
+   * Opens a directory ({@code /backups/stele}, {@code file:/backups/stele}) or a bucket ({@code
    * s3://bucket/prefix?endpoint=https://…&region=…}). Sends no request yet.
    *
-   * @throws IllegalArgumentException if {@code location} is wrong; the message says what
+   * @throws IllegalArgumentException if {@code location} is invalid
    * @throws IllegalStateException if it is a bucket and the AWS SDK is not on the class path
    */
   public static SnapshotPlace open(String location) {
     return open(location, Path.of(""));
   }
 
-  /** Opens a place; relative folders start in {@code directory}. */
+  /** Opens a place, resolving relative paths against {@code directory}. */
   public static SnapshotPlace open(String location, Path directory) {
     if (location.isBlank()) {
-      throw new IllegalArgumentException("the place is empty");
+      throw new IllegalArgumentException("the place must not be empty");
     }
     var scheme = SCHEME.matcher(location);
     if (!scheme.matches()) {
@@ -40,9 +40,7 @@ public final class SnapshotPlaces {
       case "s3" -> objectStore(S3Location.parse(location));
       default ->
           throw new IllegalArgumentException(
-              "'"
-                  + scheme.group(1)
-                  + ":' is no place for snapshots: write a folder, file:/… or s3://bucket/prefix");
+              "unsupported scheme '" + scheme.group(1) + ":' for a snapshot place: use a directory, file:/… or s3://bucket/prefix");
     };
   }
 
@@ -50,7 +48,7 @@ public final class SnapshotPlaces {
     try {
       return new DirectoryPlace(directory.resolve(location).normalize());
     } catch (InvalidPathException e) {
-      throw new IllegalArgumentException("'" + location + "' is no path: " + e.getReason(), e);
+      throw new IllegalArgumentException("'" + location + "' is not a valid path: " + e.getReason(), e);
     }
   }
 
@@ -68,7 +66,7 @@ public final class SnapshotPlaces {
       return new DirectoryPlace(Path.of(URI.create(location)));
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(
-          "'" + location + "' is no file: write file:/folder with an absolute path", e);
+          "'" + location + "' is not a valid file URI: use file:/directory with an absolute path", e);
     }
   }
 }

@@ -26,9 +26,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes snapshots to a place, after an interval or a number of revisions, whatever comes first,
- * and deletes old ones. It works only while it has the lock. It has no thread of its own: call
- * {@link #work} again and again. Not thread-safe.
+ * Publishes snapshots to a place, after an interval or a number of revisions, whichever comes first, and deletes old
+ * ones. It is active only while it holds the lock. It has no thread of its own: call {@link #work} in a loop. Not
+ * thread-safe.
  */
 public final class SnapshotPublisher {
   /** How often the store is asked for its revision, if revisions count. */
@@ -39,7 +39,7 @@ public final class SnapshotPublisher {
 
   private static final Duration FIRST_BACKOFF = Duration.ofSeconds(1);
 
-  /** The longest time between two attempts. */
+  /** The maximum backoff between two attempts. */
   static final Duration MAX_BACKOFF = Duration.ofMinutes(1);
 
   private final SnapshotSource source;
@@ -65,7 +65,7 @@ public final class SnapshotPublisher {
    * A publisher of {@code source} to {@code place}; the caller closes both.
    *
    * @param file holds a snapshot until it is published. No other publisher may use it
-   * @param events told of everything that happens, on the thread that calls {@link #work}
+   * @param events receives every event, on the thread that calls {@link #work}
    */
   public SnapshotPublisher(
       SnapshotSource source,
@@ -298,9 +298,7 @@ public final class SnapshotPublisher {
 
       Stranded(IOException useless, IOException notDeleted) {
         super(
-            FileFailure.text(useless)
-                + "; it can't be deleted either: "
-                + FileFailure.text(notDeleted),
+            FileFailure.text(useless) + "; deleting it also failed: " + FileFailure.text(notDeleted),
             useless);
       }
     }
@@ -331,11 +329,7 @@ public final class SnapshotPublisher {
         place.point(snapshot);
       } catch (IOException e) {
         throw new IOException(
-            snapshot.name()
-                + " is there, but '"
-                + Pointer.NAME
-                + "' can't be made to name it: "
-                + FileFailure.text(e),
+            snapshot.name() + " was uploaded, but the pointer '" + Pointer.NAME + "' cannot be updated: " + FileFailure.text(e),
             e);
       }
     }
@@ -372,21 +366,18 @@ public final class SnapshotPublisher {
             VerifyingStream.copy(
                 place, snapshot, OutputStream.nullOutputStream(), header -> true, nanoTime);
         if (!there.equals(taken)) {
-          throw new IOException("it is another one than was sent");
+          throw new IOException("it differs from the uploaded snapshot");
         }
       } catch (IOException e) {
         throw new IOException(
-            "what was published can't be read back: "
-                + snapshot.name()
-                + ": "
-                + FileFailure.text(e),
+            "cannot read back the published snapshot " + snapshot.name() + ": " + FileFailure.text(e),
             e);
       }
     }
 
     private void checkLock() throws IOException {
       if (!lock.isHeld()) {
-        throw new IOException("another publisher may have taken over: nothing more was changed");
+        throw new IOException("the lock was lost, and another publisher may have taken over; no further changes" + " were made");
       }
     }
   }

@@ -38,7 +38,7 @@ final class VerifyingStream extends FilterInputStream {
     private static final long serialVersionUID = 1;
 
     NotWritten(IOException cause) {
-      super("the copy can't be written: " + cause.getMessage(), cause);
+      super("cannot write the copy: " + cause.getMessage(), cause);
     }
   }
 
@@ -72,10 +72,10 @@ final class VerifyingStream extends FilterInputStream {
         new SnapshotReader(new VerifyingStream(place.read(snapshot), copy, nanoTime))) {
       PublishedSnapshot inside = PublishedSnapshot.of(reader.header());
       if (!inside.equals(snapshot)) {
-        throw new UnusableSnapshot(Why.MISTAKEN, "it holds " + inside.name());
+        throw new UnusableSnapshot(Why.MISTAKEN, "it contains " + inside.name());
       }
       if (!wanted.test(reader.header())) {
-        throw new UnusableSnapshot(Why.UNWANTED, "the caller does not want it");
+        throw new UnusableSnapshot(Why.UNWANTED, "it does not match the caller's filter");
       }
       return reading.read(reader);
     } catch (NotWritten e) {

@@ -40,7 +40,7 @@ final class SnapshotPlacesTest {
         "ftp://host/x                           | 'ftp:'",
         "file:relative                          | absolute",
         "s3:bucket                              | s3://bucket/prefix",
-        "s3://                                  | name of a bucket",
+        "s3://                                  | valid bucket name",
         "s3://a                                 | 'a'",
         "s3://bad bucket/x                      | 'bad bucket'",
         "s3://key:secret@bucket/x               | credentials",
@@ -49,7 +49,7 @@ final class SnapshotPlacesTest {
         "s3://bucket?endpoint=http://a b        | 'http://a b'",
         "s3://bucket?region=EU west             | 'EU west'",
         "s3://bucket?regoin=eu                  | 'regoin'",
-        "s3://bucket?region=a&region=b          | region is there twice",
+        "s3://bucket?region=a&region=b          | region is given twice",
         "s3://bucket?path-style=yes             | 'yes'",
         "s3://bucket?checksum=crc32             | 'crc32'"
       })

@@ -221,7 +221,7 @@ final class SnapshotPublisherTest {
         };
     assertThatThrownBy(() -> publisher(lying, 0).publishOnce())
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("can't be read back");
+        .hasMessageContaining("cannot read back");
     assertThat(place.latest()).map(PublishedSnapshot::revision).contains(100L);
     assertThat(place.list()).hasSize(1);
   }

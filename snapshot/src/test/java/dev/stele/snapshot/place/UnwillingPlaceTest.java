@@ -124,7 +124,7 @@ final class UnwillingPlaceTest {
     for (int i = 0; i < 2 * KEPT; i++) {
       passed = passed.plus(EVERY);
       assertThatThrownBy(() -> publisher(place).publishOnce())
-          .hasMessageContaining("is there, but");
+          .hasMessageContaining("was uploaded, but");
     }
     assertThat(place.list()).hasSize(KEPT);
   }

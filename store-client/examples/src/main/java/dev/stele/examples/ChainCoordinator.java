@@ -29,25 +29,23 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Coordinates chains of replicas: a write enters at the head and is acknowledged by the tail, so
- * all nodes of a chain must go by the same order. The coordinator checks who does, and leaves out
- * who does not.
+ * Coordinates chain replication: a write enters at the head and is acknowledged by the tail, so all nodes of a chain
+ * must agree on their order. The coordinator checks which nodes have applied the order, and removes the others.
  *
  * <ul>
- *   <li><b>A chain</b> is the document {@code config/chains/c1}: its epoch and its nodes from head
- *       to tail, {@code 7 a b c}. A node takes part by {@link Node}, which follows the document and
- *       reports each version that it has applied or refused.
- *   <li><b>Who is gone</b> leaves the chain: its member is lost or not healthy.
- *   <li><b>Who has not applied it</b> within a few seconds leaves too. No answer of the store is
- *       neither yes nor no: then everything stays.
- *   <li><b>Who is new</b>, or back, joins at the tail once it has applied the chain as it stands
- *       and everybody else has too. So one node at a time changes its place.
- *   <li><b>Epochs</b> end what is left of old chains: a node sends its epoch with each write, and
- *       refuses those of an older one.
+ *   <li><b>A chain</b> is the document {@code config/chains/c1}: its epoch and its nodes from head to tail, {@code 7 a
+ *       b c}. Each node runs a {@link Node}, which follows the document and reports each version that it applies or
+ *       refuses.
+ *   <li><b>A failed node</b>, whose member is lost or unhealthy, is removed from the chain.
+ *   <li><b>A lagging node</b>, which has not applied the order within a few seconds, is removed too. If the store
+ *       cannot report on the nodes, nothing changes.
+ *   <li><b>A new or recovered node</b> joins at the tail once it and all the others have applied the current order.
+ *       Only one node at a time changes its position.
+ *   <li><b>Epochs</b> fence old chains: a node sends its epoch with each write, and rejects writes with an older one.
  * </ul>
  *
- * <p>Start it in several processes. If the acting one is paused, another takes over, and what the
- * first one decides when it wakes up is refused.
+ * <p>Start it in several processes. If the leader is paused, another takes over, and the store rejects the old leader's
+ * writes when it resumes.
  */
 public final class ChainCoordinator implements AutoCloseable {
   private static final String CHAINS = "chains/";
@@ -57,7 +55,7 @@ public final class ChainCoordinator implements AutoCloseable {
   private final Controller controller;
 
   /**
-   * Begins to coordinate all chains.
+   * Starts coordinating all chains.
    *
    * @param patience how long a node may take to apply a new order
    */
@@ -76,7 +74,7 @@ public final class ChainCoordinator implements AutoCloseable {
     return node.substring(0, node.lastIndexOf('/'));
   }
 
-  /** Makes a chain of one node, which has all data. Others join by themselves. */
+  /** Creates a chain of one node, which has all the data. Other nodes join automatically. */
   public static void create(StoreClient store, String name, String node)
       throws InterruptedException {
     Calls.await(
@@ -101,7 +99,7 @@ public final class ChainCoordinator implements AutoCloseable {
             .toList();
     List<String> left = chain.nodes().stream().filter(well::contains).toList();
     if (left.isEmpty()) {
-      return Next.stuck("no node of the chain is well, and the others don't have its data");
+      return Next.stuck("no node of the chain is healthy, and no other node has its data");
     }
     if (left.size() < chain.nodes().size()) {
       return order(pass, chain, left);
@@ -131,7 +129,7 @@ public final class ChainCoordinator implements AutoCloseable {
       longer.add(newcomer.get());
       return order(pass, chain, longer);
     }
-    // Who is well and not ready may become so without a word of the store.
+    // A healthy node can become ready without any fact changing.
     return ready.size() < well.size() ? Next.in(patience) : Next.done();
   }
 
@@ -144,7 +142,7 @@ public final class ChainCoordinator implements AutoCloseable {
             .filter(node -> node.state() != State.REFUSED)
             .map(Watcher::name)
             .toList();
-    // One refusal ends the wait at once, before the others have had their time.
+    // A refusal ends the wait early, before the other nodes' timeout.
     boolean endedEarly = report.outcome() == AppliedReport.Outcome.REFUSED && !willing.isEmpty();
     return endedEarly ? ask(revision, willing) : report;
   }
@@ -164,7 +162,7 @@ public final class ChainCoordinator implements AutoCloseable {
   /**
    * An order of nodes.
    *
-   * @param epoch grows with each order
+   * @param epoch incremented for each new order
    * @param nodes from head to tail
    */
   public record Chain(long epoch, List<String> nodes) {
@@ -177,7 +175,7 @@ public final class ChainCoordinator implements AutoCloseable {
       return ConfigDocument.text("text/plain", epoch + " " + String.join(" ", nodes));
     }
 
-    /** Whom {@code node} sends writes on to; nobody if it is the tail, or not in the chain. */
+    /** The successor of {@code node}; empty if it is the tail, or not in the chain. */
     public Optional<String> after(String node) {
       int place = nodes.indexOf(node);
       return place < 0 || place == nodes.size() - 1
@@ -194,7 +192,7 @@ public final class ChainCoordinator implements AutoCloseable {
     /**
      * Registers a node.
      *
-     * @param join connects the node to its neighbours; throws where it can't
+     * @param join connects the node to its neighbors, and throws if it cannot
      */
     public Node(StoreClient store, String chainName, String name, Change<Chain> join)
         throws InterruptedException {
@@ -203,7 +201,7 @@ public final class ChainCoordinator implements AutoCloseable {
       chain = store.config(key(chainName), Chain::parse).named(node).onChange(join).start();
     }
 
-    /** The order that this node goes by. */
+    /** The order that this node has applied. */
     public Chain chain() {
       return chain.get();
     }

@@ -27,22 +27,20 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * Deploys an application to several clusters, and sends its users to one that is well. Start it in
- * several places: one of them acts, by a lease.
+ * Deploys an application to several clusters, and routes its users to a healthy one. Start it in several processes;
+ * they elect a leader.
  *
  * <ul>
- *   <li><b>Clusters</b> are members: {@code member/clusters/eu}. An {@link Agent} in each keeps the
- *       lease alive and reports its health. When the cluster is lost, or cut off, the store says so
- *       after the lease's TTL.
- *   <li><b>A version</b> goes to one cluster after the other: {@code config/deploy/web/eu} is what
- *       runs in eu. The next one gets it when the agent has applied it and the cluster has been
- *       well for a while. If it refuses the version, or is not well with it, all go back: {@link
- *       #deploy}.
- *   <li><b>Users</b> are sent to one cluster, {@code config/traffic/web}. If that is not well any
- *       more, the deployer sends them to the next one that is. Load balancers read the fact by a
- *       {@link LiveConfig}, and keep the last one while the store is away.
- *   <li><b>A deployer that was paused</b> can't send users back to a cluster that is gone: its
- *       write is refused, since another one has the lease.
+ *   <li><b>Clusters</b> are members: {@code member/clusters/eu}. An {@link Agent} in each renews the lease and reports
+ *       the cluster's health. If a cluster fails or is partitioned, the store marks it lost after the lease's TTL.
+ *   <li><b>A version</b> is rolled out to one cluster at a time: {@code config/deploy/web/eu} is what runs in eu. The
+ *       next cluster gets it once the agent has applied it and the cluster has stayed healthy for a while. If a cluster
+ *       refuses the version or becomes unhealthy, all are rolled back: see {@link #deploy}.
+ *   <li><b>Users</b> are routed to one cluster, {@code config/traffic/web}. If it becomes unhealthy, the deployer fails
+ *       over to the next healthy one. Load balancers read the fact with a {@link LiveConfig}, and keep the last value
+ *       during an outage of the store.
+ *   <li><b>A paused deployer</b> cannot route users back to a failed cluster: its write is fenced, because another
+ *       deployer holds the lease.
  * </ul>
  */
 public final class Deployer implements AutoCloseable {
@@ -53,7 +51,7 @@ public final class Deployer implements AutoCloseable {
   private final Controller rollouts;
   private final Controller traffic;
 
-  /** Begins to look after an application. */
+  /** Starts managing an application. */
   public Deployer(StoreClient store, String application) {
     this.store = store;
     this.application = application;
@@ -66,21 +64,21 @@ public final class Deployer implements AutoCloseable {
             .start(this::sendUsers);
   }
 
-  /** Says which cluster users are sent to. */
+  /** The key that names the cluster that users are routed to. */
   public static FactKey<ConfigDocument> trafficKey(String application) {
     return Keys.config("traffic/" + application);
   }
 
-  /** Says which version a cluster runs. */
+  /** The key that names the version that a cluster runs. */
   public static FactKey<ConfigDocument> versionKey(String application, String cluster) {
     return Keys.config("deploy/" + application + "/" + cluster);
   }
 
   /**
-   * Delivers a version to these clusters, one after the other.
+   * Rolls out a version to these clusters, one at a time.
    *
-   * @param watch how long each has to be well with it before the next one gets it
-   * @return tells where it stands, under its key
+   * @param watch how long each must stay healthy before the next one gets the version
+   * @return the rollout's fact, which shows its progress
    */
   public Fact<Rollout> deploy(String version, List<String> clusters, Duration watch)
       throws InterruptedException {
@@ -106,7 +104,7 @@ public final class Deployer implements AutoCloseable {
     Health health = member.map(fact -> fact.body().health()).orElse(Health.LOST);
     return health == Health.HEALTHY
         ? Verdict.accept()
-        : Verdict.refuse(cluster + " is " + health + " with it");
+        : Verdict.refuse(cluster + " is " + health + " with the new version");
   }
 
   private Next sendUsers(Pass<ConfigDocument> pass) throws InterruptedException {
@@ -120,10 +118,10 @@ public final class Deployer implements AutoCloseable {
             .toList();
     String now = pass.fact().map(fact -> fact.body().text()).orElse("");
     if (well.contains(now)) {
-      return Next.done(); // also where a better one is back: moving users costs something
+      return Next.done(); // no failback, because moving users has a cost
     }
     if (well.isEmpty()) {
-      return Next.stuck("no cluster is well");
+      return Next.stuck("no cluster is healthy");
     }
     pass.put(pass.key(), ConfigDocument.text("text/plain", well.get(0)));
     return Next.done();
@@ -135,7 +133,7 @@ public final class Deployer implements AutoCloseable {
     rollouts.close();
   }
 
-  /** What runs in each cluster: it installs versions there, and says how the cluster is. */
+  /** Runs in each cluster: installs versions and reports the cluster's health. */
   public static final class Agent implements AutoCloseable {
     private final MemberHandle self;
     private final LiveConfig<String> version;
@@ -143,8 +141,8 @@ public final class Deployer implements AutoCloseable {
     /**
      * Registers a cluster.
      *
-     * @param install makes the cluster run a version, and says how it is then; throws where it
-     *     can't, and is called with the version before
+     * @param install installs a version and returns the resulting health. If it throws, it is called again with the
+     *     previous version
      */
     public Agent(
         StoreClient store, String cluster, String application, Function<String, Health> install)
@@ -159,7 +157,7 @@ public final class Deployer implements AutoCloseable {
               .start();
     }
 
-    /** Says how the cluster is. */
+    /** Reports the cluster's health. */
     public void report(Health health) throws InterruptedException {
       Calls.await(self.report(health));
     }

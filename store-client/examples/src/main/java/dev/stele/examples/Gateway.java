@@ -37,10 +37,10 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * An API gateway. Its routes and the endpoints behind them are facts; requests never wait for the
- * store, and go on while it is away.
+ * An API gateway. Its routes and their endpoints are facts. Requests never wait for the store, and are still served
+ * during an outage.
  *
- * <p><b>Routes</b> are one document, {@code config/gateway/routes}, with a line for each:
+ * <p><b>Routes</b> are one document, {@code config/gateway/routes}, with one route per line:
  *
  * <pre>
  * /cart    cart
@@ -48,17 +48,16 @@ import java.util.concurrent.atomic.AtomicInteger;
  * </pre>
  *
  * <ul>
- *   <li>A {@link LiveConfig} parses and checks it. What it refuses never routes a request: the
- *       routes before stay, and {@code stele applied} says which gateway refused what, and why.
- *   <li>All routes change at once: a request sees the old ones or the new ones.
- *   <li>{@link #rollBack} brings back the version before. The store has kept it.
- *   <li>Where new routes are to reach some gateways first, give each ring a document and use {@link
- *       StoreClient#rollouts}.
+ *   <li>A {@link LiveConfig} parses and validates it. An invalid version is never used: the previous routes stay in
+ *       effect, and {@code stele applied} shows which gateway refused which version, and why.
+ *   <li>Routes change atomically: a request sees either the old ones or the new ones.
+ *   <li>{@link #rollBack} restores the previous version from the store's history.
+ *   <li>To try new routes on some gateways first, give each ring a document and use {@link StoreClient#rollouts}.
  * </ul>
  *
- * <p><b>Endpoints</b> are what members register. A {@link Replica} keeps them here.
+ * <p><b>Endpoints</b> are registered by members, and cached here in a {@link Replica}.
  *
- * <p>Both have a copy on the disk, so a gateway also starts while the store is away.
+ * <p>Both are also cached on disk, so a gateway can start during an outage.
  */
 public final class Gateway implements AutoCloseable {
   /** The routes of all gateways. */
@@ -78,10 +77,10 @@ public final class Gateway implements AutoCloseable {
   private volatile Set<String> services = Set.of();
 
   /**
-   * Begins to follow the store.
+   * Starts following the store.
    *
-   * @param name of this gateway, by which it reports what it has applied
-   * @param cache where it keeps copies for its next start
+   * @param name the watcher name under which this gateway reports what it has applied
+   * @param cache the directory for the disk copies
    */
   public Gateway(StoreClient store, String name, Path cache) {
     endpoints = store.replica(Selector.prefix("endpoint/")).cache(cache).start();
@@ -94,7 +93,7 @@ public final class Gateway implements AutoCloseable {
             .start();
   }
 
-  /** Waits until there is something to route by. */
+  /** Waits until routes and endpoints are loaded. */
   public void awaitReady(Duration atMost) {
     endpoints.awaitReady(atMost);
     routes.awaitReady(atMost);
@@ -108,7 +107,7 @@ public final class Gateway implements AutoCloseable {
     endpoints.awaitReady(UPSTREAM_TIMEOUT);
     for (String service : next.byPrefix().values()) {
       if (!services.isEmpty() && !services.contains(service) && of(service).isEmpty()) {
-        throw new IllegalArgumentException("nobody serves " + service);
+        throw new IllegalArgumentException("no endpoint for " + service);
       }
     }
     services = Set.copyOf(next.byPrefix().values());
@@ -118,7 +117,7 @@ public final class Gateway implements AutoCloseable {
     return endpoints.view().list(Kinds.ENDPOINT, service + "/");
   }
 
-  /** Where a request for {@code path} goes: the service's endpoints in turn. */
+  /** Selects an endpoint for a request to {@code path}, round robin. */
   public Optional<String> route(String path) {
     List<Fact<Endpoint>> able = routes.get().service(path).map(this::of).orElse(List.of());
     if (able.isEmpty()) {
@@ -128,7 +127,7 @@ public final class Gateway implements AutoCloseable {
     return Optional.of(able.get(next).body().address());
   }
 
-  /** How long ago the routes were known to be the newest. Grows while the store is away. */
+  /** The time since the routes were last known to be current. It increases during an outage. */
   public Duration age() {
     return routes.age();
   }
@@ -139,9 +138,9 @@ public final class Gateway implements AutoCloseable {
   }
 
   /**
-   * Brings back the routes before the last change, for all gateways.
+   * Restores the previous routes, for all gateways.
    *
-   * @throws dev.stele.client.error.CompareFailedException when somebody changes them meanwhile
+   * @throws dev.stele.client.error.CompareFailedException if the routes are changed concurrently
    */
   public static void rollBack(StoreClient store) throws InterruptedException {
     List<FactChange<ConfigDocument>> last =
@@ -151,14 +150,14 @@ public final class Gateway implements AutoCloseable {
             .skip(1)
             .findFirst()
             .flatMap(FactChange::fact)
-            .orElseThrow(() -> new IllegalStateException("there are no routes before these"));
+            .orElseThrow(() -> new IllegalStateException("there is no previous version of the routes"));
     Calls.await(store.facts().put(ROUTES, before.body(), Expect.revision(last.get(0).revision())));
   }
 
   /**
-   * Serves on the loopback.
+   * Serves on the loopback interface.
    *
-   * @param port 0 for any
+   * @param port 0: any free port
    */
   public HttpServer serve(int port) throws IOException {
     HttpClient upstream = HttpClient.newHttpClient();
@@ -208,25 +207,25 @@ public final class Gateway implements AutoCloseable {
    * @param byPrefix services by the beginning of a path
    */
   private record Routes(NavigableMap<String, String> byPrefix) {
-    /** What it throws refuses the document. */
+    /** Parses the routes. An exception refuses the document. */
     static Routes parse(ConfigDocument document) {
       NavigableMap<String, String> byPrefix = new TreeMap<>();
       for (String line : document.text().lines().filter(line -> !line.isBlank()).toList()) {
         String[] words = line.strip().split("\\s+", -1);
         if (words.length != 2 || !words[0].startsWith("/")) {
-          throw new IllegalArgumentException("'" + line + "' is no route: write /PREFIX SERVICE");
+          throw new IllegalArgumentException("invalid route '" + line + "': expected /PREFIX SERVICE");
         }
         if (byPrefix.put(words[0], words[1]) != null) {
-          throw new IllegalArgumentException(words[0] + " is there twice");
+          throw new IllegalArgumentException(words[0] + " is given twice");
         }
       }
       if (byPrefix.isEmpty()) {
-        throw new IllegalArgumentException("there is no route at all");
+        throw new IllegalArgumentException("the document has no routes");
       }
       return new Routes(byPrefix);
     }
 
-    /** Of the longest prefix. */
+    /** The service with the longest matching prefix. */
     Optional<String> service(String path) {
       return byPrefix.headMap(path, true).descendingMap().entrySet().stream()
           .filter(route -> path.startsWith(route.getKey()))

@@ -38,25 +38,24 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * The scheduler of a region: it gives each machine to one worker, which looks after it. Start it in
- * as many processes as you like; one decides, the others answer questions and wait.
+ * A region's scheduler, which assigns each machine to one worker. Start it in any number of processes: the leader
+ * schedules, and the others serve reads and stand by.
  *
  * <ul>
- *   <li><b>Workers</b> are members: {@code member/eu/w1}. They say how many machines they can take,
- *       as the capacity {@code slots}, and that they are to be drained, as their health.
- *   <li><b>Machines</b> are the items of a pool: {@code claim/eu/m1} says who has one, and since
- *       which epoch. The scheduler claims it <em>for</em> a worker, under the worker's lease. So
- *       when that worker is killed, the store itself sets its machines free, and the next pass
- *       gives them to others.
- *   <li><b>One pass plans the whole region</b>, since one machine's place depends on all others.
- *       What it sees is of one revision. Somebody may change it meanwhile: the store compares epoch
- *       and lease with each claim, so a late decision comes to nothing.
- *   <li><b>No memory of its own.</b> All that the scheduler knows is a replica of the facts, with a
- *       copy on the disk. A restarted one has it back before the store answers: {@link #ownerOf}.
+ *   <li><b>Workers</b> are members: {@code member/eu/w1}. They report how many machines they can take as the capacity
+ *       {@code slots}, and request a drain through their health.
+ *   <li><b>Machines</b> are the items of a pool: {@code claim/eu/m1} records a machine's owner and claim epoch. The
+ *       scheduler claims it <em>on behalf of</em> a worker, under the worker's lease. If that worker dies, the store
+ *       frees its machines, and the next reconciliation reassigns them.
+ *   <li><b>One reconciliation plans the whole region</b>, because each placement depends on the others. It reads at one
+ *       revision. The store checks the epoch and the lease of each claim, so a decision based on stale state is
+ *       rejected.
+ *   <li><b>The scheduler is stateless.</b> It keeps only a replica of the facts, with a disk copy, so after a restart
+ *       it can answer {@link #ownerOf} before it reaches the store.
  * </ul>
  */
 public final class RegionScheduler implements AutoCloseable {
-  /** The capacity by which a worker says how many machines it can take. */
+  /** The capacity in which a worker reports how many machines it can take. */
   public static final String SLOTS = "slots";
 
   /** So long a worker may take to hand a machine over. */
@@ -71,10 +70,10 @@ public final class RegionScheduler implements AutoCloseable {
   private final Controller controller;
 
   /**
-   * Begins to schedule.
+   * Starts scheduling.
    *
-   * @param region the name of its pool of machines, and what its workers' names begin with
-   * @param cache keeps a copy of what this scheduler knows
+   * @param region the name of its pool of machines, and the prefix of its workers' names
+   * @param cache the directory for the disk copy
    */
   public RegionScheduler(StoreClient store, String region, Path cache) {
     this.store = store;
@@ -90,14 +89,14 @@ public final class RegionScheduler implements AutoCloseable {
             .start(this::plan);
   }
 
-  /** Adds machines. Those that are known stay as they are. */
+  /** Adds machines. Existing ones are unchanged. */
   public static void addMachines(StoreClient store, String region, Collection<String> names)
       throws InterruptedException {
     Calls.await(store.claims().define(region, Pool.listed()));
     Calls.await(store.claims().add(region, names));
   }
 
-  /** Who looks after a machine, as far as this process knows; answers while the store is away. */
+  /** The last known owner of a machine. Works during an outage of the store. */
   public Optional<String> ownerOf(String machine) throws InterruptedException {
     return Calls.await(replica.atLeast(0))
         .get(Keys.claim(region + "/" + machine))
@@ -135,7 +134,7 @@ public final class RegionScheduler implements AutoCloseable {
         }
       }
     }
-    return homeless ? Next.stuck("no worker has room") : Next.done();
+    return homeless ? Next.stuck("no worker has free capacity") : Next.done();
   }
 
   /** Of the workers that are well: what they offer, less what they have. */
@@ -168,7 +167,7 @@ public final class RegionScheduler implements AutoCloseable {
     try {
       Calls.await(decision);
     } catch (CompareFailedException | FencedException | LeaseHeldException overtaken) {
-      // Nothing has happened.
+      // Nothing changed.
     } catch (LimitExceededException limit) {
       if (limit.reason() != Reason.LIMIT_REACHED) {
         throw limit;
@@ -176,14 +175,14 @@ public final class RegionScheduler implements AutoCloseable {
     }
   }
 
-  /** Gives the lead up, if it has it. Machines stay where they are. */
+  /** Steps down if this process leads. Machines keep their owners. */
   @Override
   public void close() {
     controller.close();
     replica.close();
   }
 
-  /** A process that looks after machines. When it is killed, they go to others. */
+  /** A process that manages machines. If it dies, they are reassigned. */
   public static final class Worker implements AutoCloseable {
     private final StoreClient store;
     private final MemberHandle self;
@@ -193,10 +192,10 @@ public final class RegionScheduler implements AutoCloseable {
     /**
      * Registers a worker.
      *
-     * @param name within the region
+     * @param name unique within the region
      * @param slots how many machines it can take
-     * @param work is told which machines it has, whenever that changes; it returns when it has let
-     *     go of all others
+     * @param work receives the worker's machines whenever they change, and must return only after it has stopped
+     *     managing all others
      */
     public Worker(
         StoreClient store, String region, String name, long slots, Consumer<Set<String>> work)
@@ -234,12 +233,12 @@ public final class RegionScheduler implements AutoCloseable {
       }
     }
 
-    /** Asks the scheduler to take all machines away, for instance before an upgrade. */
+    /** Asks the scheduler to move all machines away, for example before an upgrade. */
     public void drain() throws InterruptedException {
       Calls.await(self.report(Member.Health.DRAINING));
     }
 
-    /** Leaves. Machines that it still has are free at once. */
+    /** Deregisters the worker, which immediately frees its machines. */
     @Override
     public void close() {
       machines.close();

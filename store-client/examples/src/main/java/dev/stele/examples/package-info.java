@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Programs that use Stele, to copy from. Each is one file, whose header says what it shows. */
+/** Example programs. Each is one file, and its class comment explains the design. */
 @NullMarked
 package dev.stele.examples;
 

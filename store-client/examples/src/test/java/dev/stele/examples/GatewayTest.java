@@ -49,7 +49,7 @@ final class GatewayTest {
         publish(store, "/ shop\n/cart cart");
         await().until(() -> gateway.route("/cart/7").equals(Optional.of("cart:80")));
         publish(store, "/ shop\n/cart kart");
-        await().until(() -> gateway.refusal().orElse("").contains("nobody serves kart"));
+        await().until(() -> gateway.refusal().orElse("").contains("no endpoint for kart"));
         assertThat(gateway.route("/cart/7")).contains("cart:80");
         Gateway.rollBack(store);
         await().until(() -> gateway.refusal().isEmpty());

@@ -9,9 +9,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Calls a {@link Reconciler} for each key that has changed, in one process at a time. Start the
- * same one in as many processes as you like: one leads, the others follow the facts and take over
- * at once when it stops.
+ * Calls a {@link Reconciler} for each key that has changed, in one process at a time. Start the same controller in any
+ * number of processes: one leads, and the others keep their caches warm and take over immediately when it stops.
  *
  * <pre>{@code
  * Controller web = store.controller("web")
@@ -31,62 +30,59 @@ import java.util.Optional;
  * <p>Thread-safe.
  */
 public interface Controller extends AutoCloseable {
-  /** Where it stands, and which keys give it trouble. */
+  /** The controller's status, including failing and stuck keys. */
   ControllerStatus status();
 
   /**
-   * Waits until the controller is {@linkplain ControllerStatus#ready ready}: its cache is loaded
-   * and up to date, and it leads or can take over at once. It does not wait for reconciliations.
+   * Waits until the controller is {@linkplain ControllerStatus#ready ready}: its cache is loaded and up to date, and it
+   * leads or can take over immediately. It does not wait for reconciliations.
    *
-   * @throws UnavailableException if it is not ready within {@code atMost}, is closed, or the thread
-   *     is interrupted, which stays set; the message says why it is not ready
+   * @throws UnavailableException if it is not ready within {@code atMost}, is closed, or the thread is interrupted (its
+   *     interrupt status stays set); the message says why it is not ready
    */
   default void awaitReady(Duration atMost) {
     Readiness.await(this, atMost);
   }
 
   /**
-   * Wakes a key from outside, for instance when another system has called.
+   * Queues a key for reconciliation, for example after a callback from another system.
    *
    * @param name without the kind
-   * @param atLeast the pass sees a state of this revision or a later one; 0 when it does not matter
+   * @param atLeast the minimum revision that the reconciliation sees; 0: any
    */
   void wake(String name, long atLeast);
 
   /**
-   * Tells what became of an effect of which nobody knew, so that its key goes on. Any process may,
-   * also one that does not lead.
+   * Records the outcome of an effect whose outcome was unknown, so that its key is reconciled again. Any process can
+   * call this, not only the leader.
    *
-   * @param name of the key, without the kind
-   * @param action of {@link Pass#once}
-   * @return false when no such effect is open
-   * @throws IllegalArgumentException when {@code seen} is UNKNOWN
-   * @throws IllegalStateException without {@link ControllerBuilder#effects}
+   * @param name the key's name, without the kind
+   * @param action the action passed to {@link Pass#once}
+   * @return false if no such effect is unresolved
+   * @throws IllegalArgumentException if {@code seen} is UNKNOWN
+   * @throws IllegalStateException if {@link ControllerBuilder#effects} is not enabled
    */
   boolean settle(String name, String action, Effect.Seen seen) throws InterruptedException;
 
   /**
-   * Begins no more passes and waits up to 30 s for those that run, then interrupts them. The lease
-   * is released once all have returned; if one does not, the lease is no longer renewed and
-   * expires.
+   * Stops starting reconciliations, waits up to 30 s for the running ones, then interrupts them. The lease is released
+   * once all have returned; if one does not, the lease is no longer renewed and expires.
    */
   @Override
   void close();
 
   /**
-   * How a controller stands.
+   * The status of a controller.
    *
-   * @param election whether it leads; LEADING for one that runs everywhere
-   * @param cacheAge how old is what passes see; empty before there is anything
-   * @param changes keys that wait because something has changed
-   * @param bulk keys that wait for another reason, see {@link WorkQueue.Lane#BULK}
-   * @param running passes that run now
-   * @param failing keys that have failed {@link #FAILING} times in a row or more, at most {@link
-   *     #MAX_LISTED}
-   * @param stuck keys that wait for a change because a pass said so, or because their fact can't be
-   *     read; at most {@link #MAX_LISTED}
-   * @param ready whether the cache is loaded and up to date, and the controller leads or can take
-   *     over at once
+   * @param election its leader election status; LEADING for a controller that runs everywhere
+   * @param cacheAge the staleness of the cache; empty until it is loaded
+   * @param changes the number of keys queued because of a change
+   * @param bulk the number of keys queued for other reasons; see {@link WorkQueue.Lane#BULK}
+   * @param running the number of running reconciliations
+   * @param failing keys with at least {@link #FAILING} consecutive failures; at most {@link #MAX_LISTED}
+   * @param stuck keys that wait for a change, because the reconciler returned stuck or their fact cannot be decoded; at
+   *     most {@link #MAX_LISTED}
+   * @param ready whether the cache is loaded and up to date, and the controller leads or can take over immediately
    * @param problems background steps that are failing now, and application code that hangs
    */
   record ControllerStatus(
@@ -99,10 +95,10 @@ public interface Controller extends AutoCloseable {
       List<Trouble> stuck,
       boolean ready,
       List<Problem> problems) {
-    /** Failures in a row that make a key one that is failing. */
+    /** The number of consecutive failures after which a key is listed as failing. */
     public static final int FAILING = 10;
 
-    /** Keys in each list. */
+    /** The maximum number of keys in each list. */
     public static final int MAX_LISTED = 100;
 
     public ControllerStatus {
@@ -134,11 +130,11 @@ public interface Controller extends AutoCloseable {
   }
 
   /**
-   * What is wrong with a key.
+   * A failing or stuck key.
    *
-   * @param name of the key
-   * @param failures in a row
-   * @param reason for people
+   * @param name the key's name
+   * @param failures the number of consecutive failures
+   * @param reason the cause, human-readable
    */
   record Trouble(String name, int failures, String reason) {}
 }

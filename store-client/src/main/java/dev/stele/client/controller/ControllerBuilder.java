@@ -10,100 +10,100 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * A controller to be. Not thread-safe.
+ * Configures and starts a {@link Controller}. Not thread-safe.
  *
  * @param <T> the type of the bodies of the controller's kind
  */
 public interface ControllerBuilder<T> {
-  /** {@link #workers} where nothing else is said. */
+  /** The default number of {@link #workers}. */
   int DEFAULT_WORKERS = 8;
 
-  /** The most {@link #workers}. */
+  /** The maximum number of {@link #workers}. */
   int MAX_WORKERS = 1_000;
 
-  /** A controller that has a name and no kind yet. */
+  /** The first step of the builder, which selects the controller's kind. */
   interface Named {
     /**
-     * Reconciles the facts of {@code kind} whose names begin with {@code namePrefix}; with the
-     * empty text all of them.
+     * Reconciles the facts of {@code kind} whose names begin with {@code namePrefix}. An empty prefix selects all of
+     * them.
      */
     <T> ControllerBuilder<T> of(FactKind<T> kind, String namePrefix);
   }
 
   /**
-   * Facts that the reconciler writes: a change of one wakes the key of the same name, also when
-   * that is gone. So what is left of a deleted key is found and removed, after a restart too.
+   * Selects facts that the reconciler writes. A change to one queues the key with the same name, even if that key has
+   * been deleted. The reconciler can therefore clean up after a deleted key, even after a restart.
    */
   ControllerBuilder<T> owns(FactKind<?> kind, String namePrefix);
 
   /**
-   * Facts that others write and this controller reads. A change wakes the keys that {@code names}
-   * finds for the fact as it was and as it is.
+   * Selects facts that this controller reads but does not write. A change queues the keys that {@code names} returns
+   * for the old and the new fact.
    *
-   * @param names the names of keys, without their kind; null counts as none. It should be fast. If
-   *     it throws or blocks, the status lists a problem and only this fact's keys are not woken
+   * @param names maps a fact to key names, without their kind; null counts as none. It should be fast. If it throws or
+   *     blocks, the status lists a problem, and only this fact's keys are not queued
    */
   <S> ControllerBuilder<T> wakes(
       FactKind<S> kind, String namePrefix, Function<? super Fact<S>, Set<String>> names);
 
   /**
-   * Wakes what exists outside the store, now and then, so that what has no fact any more is found.
+   * Periodically queues the keys of resources outside the store, so that orphans whose fact is gone are found.
    *
    * @param every at least a second
-   * @param names the names of keys. It may block. If it throws, the status lists a problem and it
-   *     is retried with backoff
+   * @param names lists the key names. It may block. If it throws, the status lists a problem and it is retried with
+   *     backoff
    */
   ControllerBuilder<T> sweep(Duration every, Supplier<Set<String>> names);
 
   /**
-   * Lets passes do things outside the store {@link Pass#once}. They are recorded as facts of the
-   * kind {@code control}, which is made if it is missing.
+   * Enables external effects with {@link Pass#once}. They are recorded as facts of the kind {@code control}, which is
+   * created if it is missing.
    */
   ControllerBuilder<T> effects();
 
   /**
-   * Reports as this watcher which changes of the controller's own kind are reconciled: {@code stele
-   * applied} and {@link dev.stele.client.Cluster#awaitApplied} tell. It has applied all that came
-   * before the first change of a key that is not done, and refuses one that is stuck. One process
-   * at a time has a name, so give each its own, and where one of them leads, ask for one.
+   * Reports reconciled changes of the controller's own kind under this watcher name, for {@code stele applied} and
+   * {@link dev.stele.client.Cluster#awaitApplied}. A revision counts as applied when it and all earlier changes are
+   * reconciled, and as refused when its key is stuck. Only one process at a time can use a name, so give each process
+   * its own. With leader election, wait for one watcher only.
    *
    * @param watcher 1 to 120 letters, digits, {@code -}, {@code _}, {@code .} and {@code /}
-   * @throws IllegalArgumentException when it is none
+   * @throws IllegalArgumentException if the name is invalid
    */
   ControllerBuilder<T> named(String watcher);
 
   /**
-   * How many keys are reconciled at a time: 1 to {@link #MAX_WORKERS}; 8 by default.
+   * Sets the number of concurrent reconciliations: 1 to {@link #MAX_WORKERS}; 8 by default.
    *
-   * @throws IllegalArgumentException when it is out of that range
+   * @throws IllegalArgumentException if it is out of range
    */
   ControllerBuilder<T> workers(int atOnce);
 
-  /** The least time between two passes of one key; none by default. */
+  /** Sets the minimum time between two reconciliations of one key; none by default. */
   ControllerBuilder<T> pause(Duration least);
 
   /**
-   * How long the leader's lease lives without a renewal: see {@link ElectorBuilder#ttl}.
+   * Sets the TTL of the leader's lease: see {@link ElectorBuilder#ttl}.
    *
-   * @throws IllegalArgumentException when it is out of range
+   * @throws IllegalArgumentException if it is out of range
    */
   ControllerBuilder<T> ttl(Duration ttl);
 
   /**
-   * Runs in each process, without a lease: for what each process does for itself. It goes on while
-   * the store is away, until what it sees is older than {@code maxAge}.
+   * Runs in every process, without leader election, for process-local work. It continues while the store is
+   * unavailable, until its cache is older than {@code maxAge}.
    */
   ControllerBuilder<T> everywhere(Duration maxAge);
 
   /**
-   * Where passes run, one thread for each. By default on virtual threads where the JVM has them,
-   * and on daemons otherwise. The executor stays yours; it is not shut down.
+   * Sets the executor for reconciliations, each of which occupies one thread. The default is virtual threads if the JVM
+   * has them, and daemon threads otherwise. The controller does not shut down your executor.
    */
   ControllerBuilder<T> executor(Executor executor);
 
   /**
-   * Starts it. Returns at once. Unless it runs {@link #everywhere}, it takes part in the election
-   * for the lease {@code controllers/NAME}, and reconciles while it has it.
+   * Starts the controller and returns immediately. Unless it runs {@link #everywhere}, it campaigns for the lease
+   * {@code controllers/NAME}, and reconciles while it holds the lease.
    */
   Controller start(Reconciler<T> reconciler);
 }

@@ -15,15 +15,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.ToDoubleFunction;
 
 /**
- * The {@link Controller#status} of a controller as gauges of Micrometer, whose {@code
- * micrometer-core} you bring along. None of them has a key in its tags.
+ * The {@link Controller#status} as Micrometer gauges. Needs {@code micrometer-core}. No gauge is tagged with a key.
  *
  * <pre>{@code
  * new ControllerMeters("web", controller).bindTo(registry);
  * }</pre>
  *
  * @param name the tag {@code controller} of each gauge
- * @param controller must not be garbage before the registry is
+ * @param controller the registry references it weakly, so keep a reference
  */
 public record ControllerMeters(String name, Controller controller) implements MeterBinder {
   public ControllerMeters {
@@ -40,7 +39,7 @@ public record ControllerMeters(String name, Controller controller) implements Me
               of(status -> lane == Lane.CHANGE ? status.changes() : status.bulk()))
           .tag("controller", name)
           .tag("lane", lane.name().toLowerCase(Locale.ROOT))
-          .description("Keys that could be reconciled now")
+          .description("Keys that are queued for reconciliation")
           .register(registry);
     }
     TimeGauge.builder(
@@ -49,11 +48,11 @@ public record ControllerMeters(String name, Controller controller) implements Me
             TimeUnit.MILLISECONDS,
             of(status -> status.cacheAge().map(Duration::toMillis).orElse(0L)))
         .tag("controller", name)
-        .description("How old is what passes see")
+        .description("Age of the controller's cache")
         .register(registry);
     Gauge.builder("stele.controller.failing", controller, of(status -> status.failing().size()))
         .tag("controller", name)
-        .description("Keys that fail again and again, up to " + ControllerStatus.MAX_LISTED)
+        .description("Keys that fail repeatedly, up to " + ControllerStatus.MAX_LISTED)
         .register(registry);
     Gauge.builder("stele.controller.stuck", controller, of(status -> status.stuck().size()))
         .tag("controller", name)

@@ -2,29 +2,28 @@
 package dev.stele.client.controller;
 
 /**
- * Something that a controller does outside the store and that must not happen twice, for instance
- * to rent a machine. {@link Pass#once} records it before it is begun, so that the next pass, in
- * whichever process, knows of it.
+ * An action outside the store that must not happen twice, such as provisioning a machine. {@link Pass#once} records it
+ * before it starts, so that the next reconciliation, in any process, knows about it.
  */
 @FunctionalInterface
 public interface Effect {
   /**
-   * Does it.
+   * Performs the action.
    *
-   * @param id the same at each try: pass it on to a system that can refuse to do the same again, or
-   *     as a name to find by {@link #look}
+   * @param id the same for every attempt. Pass it to the other system as an idempotency key, or as a name that {@link
+   *     #look} can search for
    */
   void run(String id) throws Exception;
 
   /**
-   * Finds out what became of a try that did not end well: the process was killed, or {@link #run}
-   * threw. Where nothing is known, the key waits for {@link Controller#settle}.
+   * Determines the outcome of an attempt that did not complete, because the process was killed or {@link #run} threw.
+   * If the outcome is unknown, the key waits for {@link Controller#settle}.
    */
   default Seen look(String id) throws Exception {
     return Seen.UNKNOWN;
   }
 
-  /** An effect that may be tried again as it is, since the other system knows its id. */
+  /** An idempotent effect, which can be retried because the other system deduplicates by its id. */
   static Effect repeatable(Effect effect) {
     return new Effect() {
       @Override
@@ -39,13 +38,13 @@ public interface Effect {
     };
   }
 
-  /** What is known of a try. */
+  /** The known outcome of an attempt. */
   enum Seen {
     /** It has happened. */
     DONE,
-    /** It has not happened, or may happen again without harm. */
+    /** It has not happened, or is safe to repeat. */
     NOT_DONE,
-    /** Nobody knows. */
+    /** The outcome is unknown. */
     UNKNOWN
   }
 }

@@ -5,13 +5,12 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * Takes part in the election of one leader, for ever: when its term ends, for whatever reason, it
- * campaigns again.
+ * A participant in a leader election. When its term ends, for any reason, it campaigns again, until it is closed.
  *
  * <pre>{@code
  * Elector elector = store.elector("controllers/billing").start(term -> {
  *   while (!Thread.currentThread().isInterrupted()) {
- *     Calls.await(term.facts().put(key, nextBill())); // refused once another process leads
+ *     Calls.await(term.facts().put(key, nextBill())); // rejected once another process leads
  *     Thread.sleep(1_000);
  *   }
  * });
@@ -20,42 +19,40 @@ import java.util.OptionalLong;
  * <p>Thread-safe.
  */
 public interface Elector extends AutoCloseable {
-  /** Where it stands. */
+  /** The elector's current status. */
   ElectorStatus status();
 
   /**
-   * Ends the term, if there is one, by an interrupt, and takes part no more. It waits about 30 s
-   * for the leader to return and then releases the lease. If the leader does not return, the lease
-   * is no longer renewed and expires.
+   * Interrupts the current term, if any, and leaves the election. It waits about 30 s for the leader to return and then
+   * releases the lease. If the leader does not return, the lease is no longer renewed and expires.
    */
   @Override
   void close();
 
-  /** How an elector stands. */
+  /** The state of an elector. */
   enum ElectorState {
-    /** Waits for the lease. */
+    /** Waiting for the lease. */
     CAMPAIGNING,
-    /** Has the lease. */
+    /** Holding the lease. */
     LEADING,
     /**
-     * The lease is lost or to be given up, and work of the term has not returned yet: this process
-     * does not campaign before.
+     * The lease is lost or being released, and the term's work has not returned yet. This process does not campaign
+     * until it has.
      */
     ENDING,
     /**
      * Does not campaign, because it backs off or cannot work: see {@link ElectorStatus#trouble}.
      */
     PAUSING,
-    /** Takes part no more. */
+    /** No longer in the election. */
     CLOSED
   }
 
   /**
-   * How an elector stands, and why.
+   * The state of an elector and its cause.
    *
-   * @param token of the term; empty unless it leads or is ending
-   * @param trouble what went wrong last, for people; empty when nothing did since the last term
-   *     began
+   * @param token the term's fencing token; empty unless it is leading or ending
+   * @param trouble the last failure, human-readable; empty if there was none since the last term began
    */
   record ElectorStatus(ElectorState state, OptionalLong token, Optional<String> trouble) {}
 }

@@ -3,19 +3,18 @@ package dev.stele.client.controller;
 
 import java.time.Duration;
 
-/** An elector to be. Not thread-safe. */
+/** Configures and starts an {@link Elector}. Not thread-safe. */
 public interface ElectorBuilder {
-  /** {@link #ttl} where nothing else is said. */
+  /** The default {@link #ttl}. */
   Duration DEFAULT_TTL = Duration.ofSeconds(10);
 
   /**
-   * How long the lease lives without a renewal, 500 ms to 24 h; 10 s by default. After a crash the
-   * next leader begins so much later.
+   * Sets the lease's TTL: 500 ms to 24 h; 10 s by default. After a crash, failover takes this long.
    *
-   * @throws IllegalArgumentException when it is out of that range
+   * @throws IllegalArgumentException if it is out of range
    */
   ElectorBuilder ttl(Duration ttl);
 
-  /** Begins to campaign. Returns at once. */
+  /** Starts campaigning and returns immediately. */
   Elector start(Leader leader);
 }

@@ -4,23 +4,23 @@ package dev.stele.client.controller;
 import dev.stele.client.Compare;
 import dev.stele.client.Facts;
 
-/** One item of a pool, while this process works on it. Nobody else has it meanwhile. */
+/** One item of a pool, which this process owns exclusively while it works on it. */
 public interface Job {
-  /** What to work on: the claim's last part. */
+  /** The item to work on: the last segment of the claim's key. */
   String item();
 
   /**
-   * Grows with each owner of the item. Give it to other systems that can refuse what an earlier
-   * owner still sends.
+   * The claim epoch, which increases with each owner. Pass it to other systems, so that they can reject requests from
+   * an earlier owner.
    */
   long epoch();
 
-  /** 1, and one more for each try of this process before. */
+  /** The number of this attempt in this process, from 1. */
   int attempt();
 
-  /** Writes made here are refused once this process has lost its claims. */
+  /** Fenced access to facts: writes are rejected once this process has lost its claims. */
   Facts facts();
 
-  /** For a transaction that takes effect only while the item is this process's. */
+  /** A transaction condition that holds only while this process owns the item. */
   Compare stillOwned();
 }

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.controller;
 
-/** What one process at a time does. */
+/** The work of an elected leader, which runs in one process at a time. */
 @FunctionalInterface
 public interface Leader {
   /**
-   * Leads. It is called on a thread of its own, which is interrupted when the lease is lost or the
-   * elector is closed: return then. The next term of this process does not begin before, and what
-   * it would do with the lease lost is refused by the store.
+   * Runs for one term, on a dedicated thread. The thread is interrupted when the lease is lost or the elector is
+   * closed, and must then return. This process does not start another term until it has, and the store rejects its
+   * guarded writes once the lease is lost.
    *
-   * <p>Returning gives the lease up. The elector campaigns again after a second, and after what is
-   * thrown after a pause that doubles up to a minute.
+   * <p>Returning releases the lease. The elector campaigns again after a second, or, after an exception, with
+   * exponential backoff of up to a minute.
    */
   void lead(Term term) throws Exception;
 }

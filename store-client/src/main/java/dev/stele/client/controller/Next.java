@@ -6,12 +6,10 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * What a pass says of its key's next one. A change always brings it, whatever was said.
+ * When to reconcile a key again. A change always triggers a reconciliation, whatever this says.
  *
- * @param in look again after this long, up to a fifth earlier by lot, so that not all keys come at
- *     once; empty: only when something changes
- * @param stuck why nothing can be done before something changes, for people; the controller's
- *     status lists the key with it
+ * @param in requeue after this delay, less random jitter of up to 20%; empty: only after a change
+ * @param stuck why no progress is possible until something changes, human-readable; shown in the controller's status
  */
 public record Next(Optional<Duration> in, Optional<String> stuck) {
   private static final Next DONE = new Next(Optional.empty(), Optional.empty());
@@ -20,21 +18,21 @@ public record Next(Optional<Duration> in, Optional<String> stuck) {
     Objects.requireNonNull(in, "in");
     Objects.requireNonNull(stuck, "stuck");
     if (in.isPresent() && in.get().isNegative()) {
-      throw new IllegalArgumentException("in is " + in.get() + ", zero is the least");
+      throw new IllegalArgumentException("the delay must not be negative, but is " + in.get());
     }
   }
 
-  /** All is as it should be. */
+  /** The key is reconciled. */
   public static Next done() {
     return DONE;
   }
 
-  /** Look again, for what the store does not tell of. */
+  /** Requeues the key after a delay, for example to poll state outside the store. */
   public static Next in(Duration delay) {
     return new Next(Optional.of(delay), Optional.empty());
   }
 
-  /** Nothing can be done until something changes. */
+  /** No progress is possible until something changes. */
   public static Next stuck(String why) {
     return new Next(Optional.empty(), Optional.of(why));
   }

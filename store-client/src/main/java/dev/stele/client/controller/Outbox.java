@@ -8,43 +8,43 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Writes that wait while the store is away, for processes that go on without it. It sends them in
- * their order, one after the other, as soon as the store answers.
+ * Queues writes while the store is unavailable, for processes that keep working during an outage. It sends them in
+ * order, one at a time, as soon as the store responds.
  *
  * <pre>{@code
  * Outbox outbox = store.outbox();
  * outbox.put(key, body, Expect.unchanged(seen)).whenComplete((fact, failure) -> …);
  * }</pre>
  *
- * <p>What waits is in memory only, and ends with the process. Guarded writes are not for it: their
- * lease would be over. Thread-safe; nothing blocks.
+ * <p>The queue is in memory only, and is lost when the process exits. It does not take guarded writes, because their
+ * lease would have expired. Thread-safe; no method blocks.
  */
 public interface Outbox extends AutoCloseable {
-  /** The most writes that wait. */
+  /** The maximum number of queued writes. */
   int MAX_WRITES = 1_000;
 
-  /** The most bytes of bodies that wait. */
+  /** The maximum total size of queued bodies, in bytes. */
   int MAX_BYTES = 4 << 20;
 
-  /** A write that has waited longer is not sent any more. */
+  /** A write that has been queued for longer is dropped. */
   Duration MAX_AGE = Duration.ofMinutes(10);
 
   /**
-   * Writes a fact once the store answers. A later write of the same key takes the place of one that
-   * waits, whose future then ends as cancelled.
+   * Writes a fact once the store responds. A later write of the same key replaces a queued one, whose future is then
+   * cancelled.
    *
-   * <p>The future ends with the fact as it stands then, or fails with a {@link
-   * dev.stele.client.error.SteleException}, whose {@code mayHaveHappened} says whether the write
-   * may have taken effect: at once with {@link dev.stele.client.error.LimitExceededException} when
-   * too much waits, with {@link dev.stele.client.error.UnavailableException} after {@link
-   * #MAX_AGE}, and otherwise as {@link dev.stele.client.Facts#put} does.
+   * <p>The future completes with the written fact, or fails with a {@link dev.stele.client.error.SteleException}, whose
+   * {@code mayHaveHappened} shows whether the write may have taken effect. It fails immediately with {@link
+   * dev.stele.client.error.LimitExceededException} if the queue is full, with {@link
+   * dev.stele.client.error.UnavailableException} after {@link #MAX_AGE}, and otherwise like {@link
+   * dev.stele.client.Facts#put}.
    *
-   * @param expect what the write was decided on. Say it wherever you can: much may have changed
-   *     until the write is sent
+   * @param expect the state that the write is based on. Set it whenever you can, because the fact may change before the
+   *     write is sent
    */
   <T> CompletableFuture<Fact<T>> put(FactKey<T> key, T body, Expect expect);
 
-  /** Sends nothing more. What waits fails as unavailable. */
+  /** Stops sending. Queued writes fail as unavailable. */
   @Override
   void close();
 }

@@ -5,12 +5,11 @@ import dev.stele.client.Facts;
 import dev.stele.client.LeaseHandle;
 
 /**
- * One time of leading.
+ * One period of leadership.
  *
- * @param lease that makes this process the leader. Its {@link LeaseHandle#token token} is the
- *     revision of the acquisition: whoever reads a state at that revision or later sees all that
- *     earlier leaders wrote under guard. Give the token to other systems that can refuse an older
- *     one
- * @param facts guarded by the lease: once another process leads, no write made here takes effect
+ * @param lease the lease that makes this process the leader. Its {@link LeaseHandle#token token} is the revision of the
+ *     acquisition, so a read at that revision or later sees all guarded writes of earlier leaders. Pass the token to
+ *     other systems, so that they can reject older ones
+ * @param facts guarded by the lease: once another process leads, writes are rejected
  */
 public record Term(LeaseHandle lease, Facts facts) {}

@@ -5,81 +5,81 @@ import dev.stele.client.internal.controller.BlockingWorkQueue;
 import java.time.Duration;
 
 /**
- * Keys that want work. It holds a key once, however often it is added, and gives it to one thread
- * at a time: what is added while a thread works on it comes again afterwards.
+ * A deduplicating queue of keys. It holds each key once, however often it is added, and gives it to one thread at a
+ * time. A key that is added while it is being processed is queued again afterwards.
  *
  * <pre>{@code
  * try (WorkQueue<String> queue = WorkQueue.create()) {
  *   queue.add("web", WorkQueue.Lane.CHANGE, Duration.ZERO);
  *   try (WorkQueue.Work<String> work = queue.take()) {
  *     if (!reconcile(work.key())) {
- *       work.retry(); // again after a pause that doubles with each failure in a row
+ *       work.retry(); // requeue with exponential backoff
  *     }
  *   }
  * }
  * }</pre>
  *
- * <p>Thread-safe. A {@link Controller} has one of its own.
+ * <p>Thread-safe. A {@link Controller} has its own queue.
  *
- * @param <K> the keys, which need {@code equals} and {@code hashCode}
+ * @param <K> the type of the keys, which must implement {@code equals} and {@code hashCode}
  */
 public interface WorkQueue<K> extends AutoCloseable {
-  /** The most keys at a time. */
+  /** The maximum number of keys in the queue. */
   int MAX_KEYS = 1_000_000;
 
-  /** An empty queue. */
+  /** Creates an empty queue. */
   static <K> WorkQueue<K> create() {
     return BlockingWorkQueue.create();
   }
 
   /**
-   * Adds a key. If it waits already, it keeps the earlier time and the better lane.
+   * Adds a key. If it is already queued, it keeps the earlier time and the higher-priority lane.
    *
-   * @param in not before so long; zero or less: at once
-   * @throws dev.stele.client.error.LimitExceededException when {@link #MAX_KEYS} others are here
-   * @throws IllegalStateException when the queue is closed
+   * @param in the delay before the key is due; zero or less: immediately
+   * @throws dev.stele.client.error.LimitExceededException if the queue already has {@link #MAX_KEYS} other keys
+   * @throws IllegalStateException if the queue is closed
    */
   void add(K key, Lane lane, Duration in);
 
   /**
-   * Waits for a key, and keeps it from all other threads until the work is closed.
+   * Waits for a key, and reserves it until the work is closed.
    *
-   * @throws InterruptedException when this thread is interrupted
-   * @throws IllegalStateException when the queue is closed, also while it waits
+   * @throws InterruptedException if this thread is interrupted
+   * @throws IllegalStateException if the queue is closed, before or during the wait
    */
   Work<K> take() throws InterruptedException;
 
-  /** Ends all waits. What was not taken is dropped. */
+  /** Wakes all waiting threads, and drops the queued keys. */
   @Override
   void close();
 
-  /** Which keys go first. */
+  /** The priority of a key. */
   enum Lane {
-    /** What has changed. */
+    /** High priority, for keys that have changed. */
     CHANGE,
     /**
-     * What may be a little later: everything after a start, looks without a reason, failures. Every
-     * eighth key that is taken is one of these, so that changes can't hold them up for ever.
+     * Low priority, for the initial sync, periodic requeues and retries. Every eighth key is taken from this lane, so
+     * that changes cannot starve it.
      */
     BULK
   }
 
   /**
-   * A key while somebody works on it.
+   * A key that is being processed.
    *
-   * @param <K> the keys
+   * @param <K> the type of the keys
    */
   interface Work<K> extends AutoCloseable {
-    /** What to work on. */
+    /** The key to process. */
     K key();
 
     /**
-     * It has failed: once this is closed, the key comes again after 50 ms, doubled with each
-     * failure in a row up to 5 min, less up to a fifth by lot.
+     * Marks the work as failed. Once it is closed, the key is requeued with exponential backoff from 50 ms to 5 min,
+     * less random jitter of up to 20%.
      */
     void retry();
 
-    /** Frees the key, whatever has happened. Without {@link #retry} its failures are forgotten. */
+    /** Releases the key. Unless {@link #retry} was called, this resets its backoff. */
     @Override
     void close();
   }

@@ -6,9 +6,8 @@ import dev.stele.client.controller.Elector.ElectorStatus;
 import java.util.List;
 
 /**
- * Takes the items of a pool one after the other and works on them, beside any number of other
- * processes that do the same. An item that is done is retired; one whose process dies goes to
- * another.
+ * Takes and processes the items of a pool, together with any number of other processes. A finished item is retired. If
+ * a process dies, its items go to another.
  *
  * <pre>{@code
  * store.claims().define("thumbnails", Pool.listed()).join();
@@ -20,7 +19,7 @@ import java.util.List;
  * <p>Thread-safe.
  */
 public interface Workers extends AutoCloseable {
-  /** Items that this process has now. */
+  /** The number of items that this process owns now. */
   int running();
 
   /** Whether the workers can take items, and what is failing. */
@@ -29,9 +28,8 @@ public interface Workers extends AutoCloseable {
   }
 
   /**
-   * Takes no more items, waits up to 30 s for those that are worked on, then interrupts them and
-   * gives them back. If a job ignores its interrupt, the lease is no longer renewed, and the item
-   * goes to another process when the lease expires.
+   * Stops taking items, waits up to 30 s for the running jobs, then interrupts them and releases their items. If a job
+   * ignores its interrupt, the lease is no longer renewed, and the item goes to another process when the lease expires.
    */
   @Override
   void close();
@@ -41,7 +39,7 @@ public interface Workers extends AutoCloseable {
    *
    * @param lease LEADING while this process has the lease under which it takes items
    * @param running items that this process owns, including finished ones that are not retired yet
-   * @param givenUp items that this process has given up since it started
+   * @param givenUp items that this process has abandoned since it started
    * @param problems background steps that are failing now
    */
   record WorkersStatus(ElectorStatus lease, int running, long givenUp, List<Problem> problems) {

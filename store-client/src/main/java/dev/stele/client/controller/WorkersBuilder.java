@@ -4,44 +4,42 @@ package dev.stele.client.controller;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 
-/** Workers to be. Not thread-safe. */
+/** Configures and starts {@link Workers}. Not thread-safe. */
 public interface WorkersBuilder {
-  /** {@link #attempts} where nothing else is said. */
+  /** The default number of {@link #attempts}. */
   int DEFAULT_ATTEMPTS = 3;
 
-  /**
-   * An item that has had so many owners, and is not done, is given up: it may be what kills them.
-   */
+  /** An unfinished item that has had this many owners is abandoned, because it may be crashing them. */
   int MAX_OWNERS = 10;
 
-  /** The most {@link #concurrency}. */
+  /** The maximum {@link #concurrency}. */
   int MAX_CONCURRENCY = 1_000;
 
   /**
-   * How many items this process works on at a time: 1 to {@link #MAX_CONCURRENCY}; 1 by default.
+   * Sets how many items this process works on concurrently: 1 to {@link #MAX_CONCURRENCY}; 1 by default.
    *
-   * @throws IllegalArgumentException when it is out of that range
+   * @throws IllegalArgumentException if it is out of range
    */
   WorkersBuilder concurrency(int atOnce);
 
   /**
-   * After how many tries of one process an item is given up, 3 by default: it is retired, and a
-   * fact {@code control/failed/POOL/ITEM} says why.
+   * Sets the number of attempts in one process after which an item is abandoned; 3 by default. The item is retired, and
+   * the fact {@code control/failed/POOL/ITEM} records the cause.
    *
-   * @throws IllegalArgumentException when it is less than 1
+   * @throws IllegalArgumentException if it is less than 1
    */
   WorkersBuilder attempts(int most);
 
   /**
-   * How long items stay with a process that was killed: see {@link ElectorBuilder#ttl}.
+   * Sets how long a killed process keeps its items: see {@link ElectorBuilder#ttl}.
    *
-   * @throws IllegalArgumentException when it is out of range
+   * @throws IllegalArgumentException if it is out of range
    */
   WorkersBuilder ttl(Duration ttl);
 
-  /** Where items are worked on: see {@link ControllerBuilder#executor}. */
+  /** Sets the executor for jobs: see {@link ControllerBuilder#executor}. */
   WorkersBuilder executor(Executor executor);
 
-  /** Starts them. Returns at once. */
+  /** Starts the workers and returns immediately. */
   Workers start(Worker worker);
 }

@@ -31,7 +31,7 @@ public record WorkersMeters(String pool, Workers workers) implements MeterBinder
         .register(registry);
     FunctionCounter.builder("stele.workers.given.up", workers, now -> now.status().givenUp())
         .tag("pool", pool)
-        .description("Items that this process has given up")
+        .description("Items that this process has abandoned")
         .register(registry);
   }
 }

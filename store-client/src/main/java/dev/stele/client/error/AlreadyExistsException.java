@@ -3,7 +3,7 @@ package dev.stele.client.error;
 
 import org.jspecify.annotations.Nullable;
 
-/** The fact exists already. Read it and decide again. */
+/** The fact already exists. Read it before retrying. */
 public final class AlreadyExistsException extends RefusedException {
   private static final long serialVersionUID = 1;
 
@@ -14,7 +14,7 @@ public final class AlreadyExistsException extends RefusedException {
     this.revision = revision;
   }
 
-  /** The mod revision of the existing fact; 0 if the server did not say. */
+  /** The mod revision of the existing fact; 0 if unknown. */
   public long revision() {
     return revision;
   }

@@ -3,7 +3,7 @@ package dev.stele.client.error;
 
 import org.jspecify.annotations.Nullable;
 
-/** The history that was asked for is compacted. Start again from the current facts. */
+/** The requested history is compacted. Restart from the current state. */
 public final class CompactedException extends RefusedException {
   private static final long serialVersionUID = 1;
 
@@ -14,7 +14,7 @@ public final class CompactedException extends RefusedException {
     this.floor = floor;
   }
 
-  /** The oldest revision that can still be read; 0 if the server did not say. */
+  /** The compaction revision: the oldest revision that can still be read; 0 if unknown. */
   public long floor() {
     return floor;
   }

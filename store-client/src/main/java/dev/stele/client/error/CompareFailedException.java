@@ -4,10 +4,10 @@ package dev.stele.client.error;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The fact does not stand where the write expected it. {@link dev.stele.client.Facts#update} reads
- * it again and decides again. A transaction can read it in the same step, in its {@code else}.
+ * A precondition failed, such as the fact's expected revision. {@link dev.stele.client.Facts#update} rereads the fact
+ * and retries. A transaction can read it atomically in its {@code else} branch.
  *
- * <p>The fact itself is not here: a caller that may write a key need not be allowed to read it.
+ * <p>The exception does not include the fact, because a caller that can write a key may not be allowed to read it.
  */
 public final class CompareFailedException extends RefusedException {
   private static final long serialVersionUID = 1;
@@ -19,10 +19,7 @@ public final class CompareFailedException extends RefusedException {
     this.revision = revision;
   }
 
-  /**
-   * The mod revision that the fact stands at; 0 when there is no such fact, or the server did not
-   * say.
-   */
+  /** The fact's mod revision; 0 if the fact does not exist, or if unknown. */
   public long revision() {
     return revision;
   }

@@ -4,7 +4,7 @@ package dev.stele.client.error;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A node or an answer contradicts what the store promises. Investigate before you trust that node
+ * A node's state is corrupt, or a response violates the store's guarantees. Investigate before you trust that node
  * again.
  */
 public final class CorruptException extends SteleException {

@@ -3,7 +3,7 @@ package dev.stele.client.error;
 
 import org.jspecify.annotations.Nullable;
 
-/** The caller is unknown or is not allowed to do this. Correct its credentials or its role. */
+/** The caller is not authenticated, or lacks permission. Fix its credentials or its roles. */
 public final class ForbiddenException extends RefusedException {
   private static final long serialVersionUID = 1;
 

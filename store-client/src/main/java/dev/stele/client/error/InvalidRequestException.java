@@ -3,7 +3,7 @@ package dev.stele.client.error;
 
 import org.jspecify.annotations.Nullable;
 
-/** The request is wrong. Correct the field that {@link #field} names. */
+/** The request is invalid. Fix the field that {@link #field} names. */
 public final class InvalidRequestException extends RefusedException {
   private static final long serialVersionUID = 1;
 

@@ -3,7 +3,7 @@ package dev.stele.client.error;
 
 import org.jspecify.annotations.Nullable;
 
-/** Somebody else holds the lease. Wait, or look who it is. */
+/** Another holder has the lease. Wait, or check {@link #holder}. */
 public final class LeaseHeldException extends RefusedException {
   private static final long serialVersionUID = 1;
 
@@ -16,12 +16,12 @@ public final class LeaseHeldException extends RefusedException {
     this.token = token;
   }
 
-  /** The name of the holder; empty if the server did not say. */
+  /** The holder's name; empty if unknown. */
   public String holder() {
     return holder;
   }
 
-  /** The holder's token; 0 if the server did not say. */
+  /** The holder's fencing token; 0 if unknown. */
   public long token() {
     return token;
   }

@@ -6,8 +6,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A limit is reached. Make room or wait. With {@link Reason#WINDOW_FULL} the client itself has too
- * many writes in progress, and did not send this one.
+ * A limit or quota was reached. Free capacity or back off. With {@link Reason#WINDOW_FULL}, the client itself has too
+ * many writes in flight, and did not send this one.
  */
 public final class LimitExceededException extends RefusedException {
   private static final long serialVersionUID = 1;
@@ -20,7 +20,7 @@ public final class LimitExceededException extends RefusedException {
     this.retryAfter = retryAfter;
   }
 
-  /** How long to wait before the next attempt, if waiting helps and the server said so. */
+  /** The delay before the next attempt, if the server suggested one. */
   public Optional<Duration> retryAfter() {
     return Optional.ofNullable(retryAfter);
   }

@@ -3,7 +3,7 @@ package dev.stele.client.error;
 
 import org.jspecify.annotations.Nullable;
 
-/** What the request needs does not exist. Read again and decide again. */
+/** Something that the request needs does not exist. */
 public final class NotFoundException extends RefusedException {
   private static final long serialVersionUID = 1;
 

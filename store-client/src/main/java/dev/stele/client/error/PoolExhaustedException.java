@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** No claim of the pool is idle, and its range has no items left. Nothing happened. */
+/** The pool has no idle claim, and no free item in its range. Nothing changed. */
 public final class PoolExhaustedException extends RefusedException {
   private static final long serialVersionUID = 1;
 
@@ -17,7 +17,7 @@ public final class PoolExhaustedException extends RefusedException {
     this.retryAfter = retryAfter;
   }
 
-  /** How long to wait before the next attempt, if the server said so. */
+  /** The delay before the next attempt, if the server suggested one. */
   public Optional<Duration> retryAfter() {
     return Optional.ofNullable(retryAfter);
   }

@@ -3,7 +3,7 @@ package dev.stele.client.error;
 
 import java.time.Duration;
 
-/** The facts of a replica are older than you allow. The replica keeps trying to get newer ones. */
+/** A replica's state is older than the allowed staleness. The replica keeps trying to catch up. */
 public final class StaleException extends UnavailableException {
   private static final long serialVersionUID = 1;
 
@@ -11,11 +11,11 @@ public final class StaleException extends UnavailableException {
 
   public StaleException(Duration age, Duration atMost) {
     super(
-        Reason.NO_QUORUM, "the replica is " + age + " old, " + atMost + " is allowed", null, null);
+        Reason.NO_QUORUM, "the replica's state is " + age + " old, but at most " + atMost + " is allowed", null, null);
     this.age = age;
   }
 
-  /** How old the facts are. */
+  /** The age of the state. */
   public Duration age() {
     return age;
   }

@@ -6,12 +6,11 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A request failed. The type of the exception says what to do next, and {@link #mayHaveHappened}
- * whether a write may have taken effect all the same.
+ * A request failed. The exception's type shows what to do next, and {@link #mayHaveHappened} whether a write may still
+ * have taken effect.
  *
- * <p>Futures fail with this exception; {@code join()} wraps it in a {@code CompletionException}. It
- * has no stack trace of its own, because it is made on a transport thread. The {@code
- * CompletionException} has the line of your program.
+ * <p>Futures fail with this exception, and {@code join()} wraps it in a {@code CompletionException}. It has no stack
+ * trace, because it is created on a transport thread. The {@code CompletionException} has the caller's stack trace.
  */
 public abstract sealed class SteleException extends RuntimeException
     permits RefusedException,
@@ -35,7 +34,7 @@ public abstract sealed class SteleException extends RuntimeException
     return reason;
   }
 
-  /** The field of the request that is wrong, as the protocol names it; empty if there is none. */
+  /** The invalid field of the request, as the protocol names it; empty if there is none. */
   public final Optional<String> field() {
     return Optional.ofNullable(field);
   }
@@ -43,7 +42,7 @@ public abstract sealed class SteleException extends RuntimeException
   /** Whether a write may have taken effect. Has no meaning for reads. */
   public abstract boolean mayHaveHappened();
 
-  /** The explanation of the server or the client, for people. */
+  /** The human-readable message from the server or the client. */
   @Override
   public final String getMessage() {
     return String.valueOf(super.getMessage());

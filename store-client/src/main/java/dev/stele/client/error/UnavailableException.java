@@ -3,7 +3,7 @@ package dev.stele.client.error;
 
 import org.jspecify.annotations.Nullable;
 
-/** No node could serve the request in time. Nothing happened: try again later. */
+/** No node could serve the request in time. Nothing changed, so it is safe to retry later. */
 public sealed class UnavailableException extends SteleException
     permits StaleException, TlsException {
   private static final long serialVersionUID = 1;

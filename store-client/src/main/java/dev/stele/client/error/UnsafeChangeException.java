@@ -3,9 +3,7 @@ package dev.stele.client.error;
 
 import org.jspecify.annotations.Nullable;
 
-/**
- * The change would leave the cluster without a majority of voters that answer. Nothing happened.
- */
+/** The change would leave the cluster without a reachable quorum. Nothing changed. */
 public final class UnsafeChangeException extends RefusedException {
   private static final long serialVersionUID = 1;
 

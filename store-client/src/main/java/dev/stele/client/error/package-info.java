@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Exceptions: one sealed family. The type says what the caller can do next. */
+/** The client's exceptions, a sealed hierarchy. The type shows what the caller can do next. */
 @NullMarked
 package dev.stele.client.error;
 

@@ -7,19 +7,18 @@ import dev.stele.client.kind.FactKind;
 import java.util.Optional;
 
 /**
- * The difference that one key makes between two states of an {@link Informer}. What happened in
- * between is not told: a fact that was deleted and made anew has another {@link
- * Fact#createRevision}.
+ * The difference in one key between two states of an {@link Informer}. Intermediate changes are not reported; a fact
+ * that was deleted and recreated has a different {@link Fact#createRevision}.
  *
- * @param key of the fact
- * @param before as it stood in the earlier state; empty when there was none
- * @param after as it stands in the later one; empty when it is gone
+ * @param key the fact's key
+ * @param before the fact in the earlier state; empty if it did not exist
+ * @param after the fact in the later state; empty if it was deleted
  */
 public record Change(FactKey<?> key, Optional<Fact<byte[]>> before, Optional<Fact<byte[]>> after) {
   /**
    * {@link #before} with its body decoded.
    *
-   * @throws IllegalArgumentException when the key is of another kind or the body can't be read
+   * @throws IllegalArgumentException if the key is of another kind or the body cannot be decoded
    */
   public <T> Optional<Fact<T>> before(FactKind<T> kind) {
     return before.map(raw -> Fact.decode(raw, kind));
@@ -28,7 +27,7 @@ public record Change(FactKey<?> key, Optional<Fact<byte[]>> before, Optional<Fac
   /**
    * {@link #after} with its body decoded.
    *
-   * @throws IllegalArgumentException when the key is of another kind or the body can't be read
+   * @throws IllegalArgumentException if the key is of another kind or the body cannot be decoded
    */
   public <T> Optional<Fact<T>> after(FactKind<T> kind) {
     return after.map(raw -> Fact.decode(raw, kind));

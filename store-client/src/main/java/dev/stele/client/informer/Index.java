@@ -8,8 +8,8 @@ import java.util.Objects;
 import java.util.function.Function;
 
 /**
- * Finds facts by something else than their names, for instance all claims of one owner. Give it to
- * {@link InformerBuilder#index}, keep it, and ask {@link InformerView#by} with it:
+ * A secondary index, for example of claims by owner. Register it with {@link InformerBuilder#index}, and pass the same
+ * object to {@link InformerView#by}:
  *
  * <pre>{@code
  * Index<Claim> byOwner = Index.of(Kinds.CLAIM, claim -> List.of(claim.body().owner()));
@@ -27,23 +27,22 @@ public final class Index<T> {
   }
 
   /**
-   * An index of one kind.
+   * Creates an index over one kind.
    *
-   * @param values what a fact is found by: none, one or several texts. It is called once for each
-   *     change of a fact, must answer the same for the same fact, and must not block. A fact that
-   *     it throws at is listed by {@link InformerView#unreadable}
+   * @param values returns zero or more index values for a fact. It is called once per change, must be deterministic,
+   *     and must not block. If it throws, the fact is listed by {@link InformerView#unreadable}
    */
   public static <T> Index<T> of(
       FactKind<T> kind, Function<? super Fact<T>, ? extends Collection<String>> values) {
     return new Index<>(kind, values);
   }
 
-  /** The kind that it is of. */
+  /** The indexed kind. */
   public FactKind<T> kind() {
     return kind;
   }
 
-  /** What {@code fact} is found by. */
+  /** The index values of {@code fact}. */
   public Collection<String> valuesOf(Fact<T> fact) {
     return values.apply(fact);
   }

@@ -7,75 +7,70 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * Facts of one or more kinds in this process's memory, always at one revision, which follow the
- * store as closely as a watch does. Use it where a program reads much, and reacts to what changes:
+ * An in-memory cache of facts of one or more kinds. It is always at one revision, and a watch keeps it up to date. Use
+ * it in a program that reads often and reacts to changes:
  *
  * <pre>{@code
  * try (Informer informer = store.informer().select(Kinds.DESIRED, "prod/").start()) {
  *   long written = Calls.await(store.facts().put(web, DesiredState.replicas(3))).modRevision();
- *   InformerView view = Calls.await(informer.atLeast(written)); // sees the own write
+ *   InformerView view = Calls.await(informer.atLeast(written)); // read your own write
  *   view.get(web);
  * }
  * }</pre>
  *
- * <p>It gets over disconnects, compaction and restores of the store by itself, and answers with
- * what it has meanwhile. {@link InformerView#age} tells how old that is. Where a process must also
- * start without the store, or a thousand processes read the same, use {@link
- * dev.stele.client.StoreClient#replica}.
+ * <p>It recovers automatically from disconnects, compaction and restores, and serves its last state meanwhile; {@link
+ * InformerView#age} shows the staleness. If a process must also start during an outage, or a thousand processes read
+ * the same facts, use {@link dev.stele.client.StoreClient#replica}.
  *
- * <p>Thread-safe. Reads take no lock and ask nobody.
+ * <p>Thread-safe. Reads take no lock and send no request.
  */
 public interface Informer extends AutoCloseable {
-  /** Futures of {@link #atLeast} that may wait at a time. */
+  /** The maximum number of pending {@link #atLeast} futures. */
   int MAX_WAITING = 100_000;
 
   /**
-   * The newest state. Costs nothing to take.
+   * Returns the newest state, without copying.
    *
-   * @throws dev.stele.client.error.UnavailableException before there is any: {@code atLeast(0)}
-   *     waits for the first
+   * @throws dev.stele.client.error.UnavailableException if the cache is not loaded yet; {@code atLeast(0)} waits for
+   *     that
    */
   InformerView view();
 
   /**
-   * The first state that is at {@code revision} or later: with the revision of a write, one that
-   * has the write. It waits as long as it takes, so give it a limit by {@code orTimeout} if you
-   * need one.
+   * Completes with the first state at {@code revision} or later. Pass a write's revision to read your own write. There
+   * is no timeout; add one with {@code orTimeout} if you need it.
    *
-   * <p>It fails with {@link dev.stele.client.error.WrongEpochException} when the store was restored
-   * meanwhile, with {@link dev.stele.client.error.UnavailableException} when the informer or its
-   * client is closed, and with {@link dev.stele.client.error.LimitExceededException} when {@link
-   * #MAX_WAITING} others wait.
+   * <p>Fails with {@link dev.stele.client.error.WrongEpochException} if the store is restored meanwhile, with {@link
+   * dev.stele.client.error.UnavailableException} if the informer or its client is closed, and with {@link
+   * dev.stele.client.error.LimitExceededException} if {@link #MAX_WAITING} futures are already pending.
    *
-   * @param revision that an answer to this client has told; 0 for any state at all
+   * @param revision a revision from a response to this client; 0: any state
    */
   CompletableFuture<InformerView> atLeast(long revision);
 
   /**
-   * Adds a listener. Its first call gets all facts there are, which may be none, each as a change
-   * without a {@code before}; every later one what is otherwise since the call before. So it learns
-   * of each delete, also of those that happened while this process was disconnected. While it is
-   * busy, changes gather: a slow one gets fewer, larger differences, and of a fact that changed
-   * twice the last state.
+   * Adds a listener. Its first call receives all existing facts, possibly none, each as a change without a {@code
+   * before}. Each later call receives the differences since the previous call, including deletes that happened while
+   * this process was disconnected. Changes are coalesced while the listener is busy: a slow listener gets fewer, larger
+   * batches, with only the latest state of each fact.
    *
-   * <p>Calls come one at a time, on a thread of the client, and may block. What it throws is
-   * logged, and it is told the same again, with what has changed since, after a pause of 1 s that
-   * doubles up to 1 min.
+   * <p>Calls are made one at a time, on one of the client's threads, and may block. An exception is logged, and the
+   * same changes are redelivered together with newer ones, with exponential backoff from 1 s to 1 min.
    *
-   * @return ends the calls when it is closed; one that is under way is not waited for
+   * @return a subscription that removes the listener when closed, without waiting for a running call
    */
   Subscription listen(Consumer<? super List<Change>> listener);
 
-  /** Where it stands, and why nothing new comes if that is so. */
+  /** The informer's status, including the cause if it is not updating. */
   ReplicaStatus status();
 
-  /** Stops following. What was read stays readable. */
+  /** Stops updating. Existing views stay readable. */
   @Override
   void close();
 
-  /** What a listener was added with. */
+  /** The registration of a listener. */
   interface Subscription extends AutoCloseable {
-    /** Ends the calls of the listener. */
+    /** Removes the listener. */
     @Override
     void close();
   }

@@ -4,19 +4,18 @@ package dev.stele.client.informer;
 import dev.stele.client.kind.FactKind;
 import java.nio.file.Path;
 
-/** An informer to be. Select something, then start it. Not thread-safe. */
+/** Configures and starts an {@link Informer}. At least one selection is required. Not thread-safe. */
 public interface InformerBuilder {
-  /** The most selections. */
+  /** The maximum number of selections. */
   int MAX_SELECTIONS = 32;
 
   /**
-   * Adds the facts of {@code kind} whose names begin with {@code namePrefix}; with the empty text
-   * all of them. May be called several times: one state has them all.
+   * Adds the facts of {@code kind} whose names begin with {@code namePrefix}. An empty prefix selects all of them. With
+   * several calls, each state covers all selections.
    *
-   * <p>The store sends whole kinds where more than one selection is made, and the informer drops
-   * what was not selected.
+   * <p>With more than one selection, the store may send whole kinds, and the informer drops what was not selected.
    *
-   * @throws IllegalStateException when there are {@link #MAX_SELECTIONS} already
+   * @throws IllegalStateException if there are {@link #MAX_SELECTIONS} already
    */
   InformerBuilder select(FactKind<?> kind, String namePrefix);
 
@@ -24,25 +23,22 @@ public interface InformerBuilder {
   InformerBuilder index(Index<?> index);
 
   /**
-   * Keeps a copy in this directory, which is made if it is missing, so that the next process begins
-   * with it and asks the store only for what has changed since. Informers of different selections
-   * may share one, two of the same may not.
+   * Keeps a copy in this directory, which is created if it is missing, so that the next process starts from it and
+   * fetches only newer changes. Informers can share a directory only if their selections differ.
    */
   InformerBuilder cache(Path directory);
 
   /**
-   * The most that the facts may take in memory, see {@link
-   * dev.stele.client.replica.ReplicaBuilder#maxBytes}.
+   * Sets the memory limit for the facts: see {@link dev.stele.client.replica.ReplicaBuilder#maxBytes}.
    *
-   * @throws IllegalArgumentException when it is less than {@link
-   *     dev.stele.client.replica.ReplicaBuilder#MIN_BYTES}
+   * @throws IllegalArgumentException if it is less than {@link dev.stele.client.replica.ReplicaBuilder#MIN_BYTES}
    */
   InformerBuilder maxBytes(long bytes);
 
   /**
-   * Starts it. Returns at once; the store is asked in the background.
+   * Starts the informer and returns immediately. The cache is loaded in the background.
    *
-   * @throws IllegalStateException when nothing is selected
+   * @throws IllegalStateException if nothing is selected
    */
   Informer start();
 }

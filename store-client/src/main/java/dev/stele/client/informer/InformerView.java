@@ -9,36 +9,36 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * All facts of an {@link Informer} at one revision. It never changes, so what you read of it goes
- * together, however long you take. Thread-safe, without locks.
+ * All facts of an {@link Informer} at one revision. It is immutable, so all reads from it are consistent. Thread-safe,
+ * without locks.
  */
 public interface InformerView extends ReplicaView {
   /**
    * {@inheritDoc}
    *
-   * @throws IllegalArgumentException when the informer does not select such keys, or the body can't
-   *     be read: then {@link #unreadable} has it
+   * @throws IllegalArgumentException if the informer does not select the key, or the body cannot be decoded; see {@link
+   *     #unreadable}
    */
   @Override
   <T> Optional<Fact<T>> get(FactKey<T> key);
 
   /**
-   * The facts of a kind whose names begin so, in key order. Those that can't be read are left out:
-   * {@link #unreadable} has them.
+   * Returns the facts of a kind with this name prefix, in key order. Undecodable facts are omitted; see {@link
+   * #unreadable}.
    */
   @Override
   <T> List<Fact<T>> list(FactKind<T> kind, String namePrefix);
 
   /**
-   * The facts that an index finds by {@code value}, in key order.
+   * Returns the facts with this index value, in key order.
    *
-   * @throws IllegalArgumentException when the informer was not given this index
+   * @throws IllegalArgumentException if the index is not registered with the informer
    */
   <T> List<Fact<T>> by(Index<T> index, String value);
 
   /**
-   * Facts that can't be read as the kind that was selected, or that an index throws at, in key
-   * order. They are there: treat them neither as absent nor as deleted.
+   * Facts that cannot be decoded as the selected kind, or for which an index function threw, in key order. They exist,
+   * so do not treat them as absent or deleted.
    */
   List<Unreadable> unreadable();
 }

@@ -334,7 +334,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   @Override
   public CompletableFuture<Long> compact(long revision) {
     if (revision < 1) {
-      throw new IllegalArgumentException("revision: " + revision + ", at least 1 is needed");
+      throw new IllegalArgumentException("revision must be at least 1, but is " + revision);
     }
     return rpcClient.call(
         new RpcCall<>(
@@ -348,7 +348,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   @Override
   public CompletableFuture<Integer> raiseFeatureLevel(int to) {
     if (to < 1) {
-      throw new IllegalArgumentException("to: " + to + ", at least 1 is needed");
+      throw new IllegalArgumentException("the feature level must be at least 1, but is " + to);
     }
     return rpcClient.call(
         new RpcCall<>(

@@ -6,11 +6,10 @@ import java.util.Objects;
 /**
  * One item of a pool and its owner.
  *
- * @param owner empty if nobody owns it
- * @param epoch grows by one with each owner; unsigned 64 bits
- * @param state of the claim
- * @param drainMillis how long the drain may take, counted by the leader from its beginning; 0
- *     unless the claim is draining
+ * @param owner empty if it has no owner
+ * @param epoch the claim epoch, incremented for each new owner; unsigned 64 bits
+ * @param state the claim's state
+ * @param drainMillis how long the drain may take, as timed by the leader from its start; 0 unless the claim is draining
  */
 public record Claim(String owner, long epoch, State state, long drainMillis) {
   public Claim {
@@ -18,12 +17,12 @@ public record Claim(String owner, long epoch, State state, long drainMillis) {
     Objects.requireNonNull(state, "state");
   }
 
-  /** Makes a claim that is not draining. */
+  /** Creates a claim that is not draining. */
   public Claim(String owner, long epoch, State state) {
     this(owner, epoch, state, 0);
   }
 
-  /** An idle claim that nobody has ever owned. */
+  /** An idle claim that has never been owned. */
   public static Claim idle() {
     return new Claim("", 0, State.IDLE);
   }

@@ -22,18 +22,18 @@ public final class ConfigDocument {
     this.sha256 = sha256.clone();
   }
 
-  /** Makes a document and computes its checksum. */
+  /** Creates a document and computes its checksum. */
   public static ConfigDocument of(String contentType, byte[] document) {
     return new ConfigDocument(contentType, document, digest(document));
   }
 
-  /** Makes a document from a text, encoded as UTF-8, and computes its checksum. */
+  /** Creates a document from a text, encoded as UTF-8, and computes its checksum. */
   public static ConfigDocument text(String contentType, String document) {
     return of(contentType, document.getBytes(StandardCharsets.UTF_8));
   }
 
   /**
-   * Makes a document with a checksum that you got with it.
+   * Creates a document with a checksum that you got with it.
    *
    * @param sha256 32 bytes; empty: the document is not checked
    */
@@ -41,7 +41,7 @@ public final class ConfigDocument {
     return new ConfigDocument(contentType, document, sha256);
   }
 
-  /** The type of the content, for instance {@code application/json}. */
+  /** The media type, such as {@code application/json}. */
   public String contentType() {
     return contentType;
   }
@@ -61,7 +61,7 @@ public final class ConfigDocument {
     return sha256.clone();
   }
 
-  /** Whether the checksum is that of the document; false if there is none. */
+  /** Whether the checksum matches the document; false if there is none. */
   public boolean checksumMatches() {
     return MessageDigest.isEqual(sha256, digest(document));
   }

@@ -4,13 +4,13 @@ package dev.stele.client.kind;
 import java.util.Objects;
 
 /**
- * What should run. The specification itself is stored elsewhere; the fact holds its digest and its
- * location, so that both always fit together.
+ * What should run. The specification itself is stored elsewhere; the fact holds its digest and its location, so that
+ * the two change atomically.
  *
  * @param replicas 0 to 2^32 - 1
  * @param paused whether controllers must not act on it
- * @param specDigest for instance {@code sha256:9f86d0…}; may be empty
- * @param specLocation where the specification is stored, for instance a URL; may be empty
+ * @param specDigest for example {@code sha256:9f86d0…}; may be empty
+ * @param specLocation where the specification is stored, for example a URL; may be empty
  */
 public record DesiredState(long replicas, boolean paused, String specDigest, String specLocation) {
   public DesiredState {
@@ -24,17 +24,17 @@ public record DesiredState(long replicas, boolean paused, String specDigest, Str
     return new DesiredState(replicas, false, "", "");
   }
 
-  /** The same state with this number of replicas. */
+  /** Returns a copy with this number of replicas. */
   public DesiredState withReplicas(long count) {
     return new DesiredState(count, paused, specDigest, specLocation);
   }
 
-  /** The same state, paused or not. */
+  /** Returns a copy that is paused or not. */
   public DesiredState withPaused(boolean pause) {
     return new DesiredState(replicas, pause, specDigest, specLocation);
   }
 
-  /** The same state with this specification. */
+  /** Returns a copy with this specification. */
   public DesiredState withSpec(String digest, String location) {
     return new DesiredState(replicas, paused, digest, location);
   }

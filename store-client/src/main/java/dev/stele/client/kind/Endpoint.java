@@ -20,7 +20,7 @@ public record Endpoint(String service, String address, long weight, Map<String, 
     labels = Map.copyOf(labels);
   }
 
-  /** Makes an endpoint of weight 1 without labels. */
+  /** Creates an endpoint of weight 1 without labels. */
   public static Endpoint of(String service, String address) {
     return new Endpoint(service, address, 1, Map.of());
   }

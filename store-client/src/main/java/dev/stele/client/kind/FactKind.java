@@ -7,7 +7,7 @@ import java.util.Objects;
  * A kind of facts and the codec of their bodies.
  *
  * @param name the first part of the keys: {@code [a-z][a-z0-9-]{0,31}}, checked by the server
- * @param codec of the bodies
+ * @param codec the codec of the bodies
  * @param <T> the type of the bodies
  */
 public record FactKind<T>(String name, BodyCodec<T> codec) {

@@ -4,17 +4,17 @@ package dev.stele.client.kind;
 import java.util.Objects;
 
 /**
- * The decision of a controller that one member takes over a claim from another.
+ * A controller's decision that one member takes over a claim from another.
  *
- * @param claim key of the claim
- * @param from the owner that is replaced
- * @param to the next owner
- * @param epoch of the claim when the decision was made
- * @param reason for people
+ * @param claim the claim's key
+ * @param from the old owner
+ * @param to the new owner
+ * @param epoch the claim epoch at the time of the decision
+ * @param reason human-readable
  * @param decidedBy the controller
- * @param token of the lease that the controller held
- * @param evidenceRevision of the change that the decision is based on
- * @param state how far it was carried out
+ * @param token the controller's fencing token
+ * @param evidenceRevision the revision that the decision is based on
+ * @param state the progress of the takeover
  */
 public record Failover(
     String claim,
@@ -35,12 +35,12 @@ public record Failover(
     Objects.requireNonNull(state, "state");
   }
 
-  /** The same decision in this state, with this reason. */
+  /** Returns a copy with this state and reason. */
   public Failover withState(State other, String why) {
     return new Failover(claim, from, to, epoch, why, decidedBy, token, evidenceRevision, other);
   }
 
-  /** How far a decision was carried out. */
+  /** The progress of a takeover. */
   public enum State {
     DECIDED,
     DONE,

@@ -5,18 +5,17 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The rules of a kind: the body of the fact {@code kind/<name>}. Write such a fact to create a kind
- * of your own. A built-in kind has {@link #builtIn()} until you write one. The server refuses a
- * policy that contradicts itself, or that existing facts of the kind break.
+ * A kind's policy: the body of the fact {@code kind/<name>}. Write such a fact to create a kind of your own. A built-in
+ * kind has {@link #builtIn()} until you write one. The server rejects a policy that contradicts itself, or that
+ * existing facts of the kind violate.
  *
- * @param bodyType what the bodies are; cannot change while the kind has facts
- * @param maxBodyBytes the largest body, 0 to 262,144 bytes
- * @param maxFacts how many facts there may be, at least 1
- * @param budget how often the kind may be written; empty: no limit
- * @param jsonSchema a schema that bodies must satisfy when they are written; only for {@link
- *     BodyType#JSON}; empty: none
- * @param onLeaseLoss what happens to a fact when the lease that it is bound to ends; empty: {@link
- *     LeaseLoss#standard}
+ * @param bodyType the type of the bodies; cannot change while the kind has facts
+ * @param maxBodyBytes the maximum body size, 0 to 262,144 bytes
+ * @param maxFacts the maximum number of facts, at least 1
+ * @param budget the rate limit for writes; empty: no limit
+ * @param jsonSchema a schema that bodies must satisfy when they are written; only for {@link BodyType#JSON}; empty:
+ *     none
+ * @param onLeaseLoss what happens to a fact when the lease that it is bound to ends; empty: {@link LeaseLoss#standard}
  */
 public record KindPolicy(
     BodyType bodyType,
@@ -48,7 +47,7 @@ public record KindPolicy(
     return standard(BodyType.BYTES);
   }
 
-  /** The policy of a built-in kind that has no fact of its own. */
+  /** The default policy of a built-in kind. */
   public static KindPolicy builtIn() {
     return standard(BodyType.BUILT_IN);
   }
@@ -58,39 +57,39 @@ public record KindPolicy(
         type, DEFAULT_MAX_BODY_BYTES, DEFAULT_MAX_FACTS, Optional.empty(), "", Optional.empty());
   }
 
-  /** The same policy with this type of bodies. */
+  /** Returns a copy with this body type. */
   public KindPolicy withBodyType(BodyType type) {
     return new KindPolicy(type, maxBodyBytes, maxFacts, budget, jsonSchema, onLeaseLoss);
   }
 
-  /** The same policy with this largest size of a body. */
+  /** Returns a copy with this maximum body size. */
   public KindPolicy withMaxBodyBytes(int bytes) {
     return new KindPolicy(bodyType, bytes, maxFacts, budget, jsonSchema, onLeaseLoss);
   }
 
-  /** The same policy with this greatest number of facts. */
+  /** Returns a copy with this maximum number of facts. */
   public KindPolicy withMaxFacts(long facts) {
     return new KindPolicy(bodyType, maxBodyBytes, facts, budget, jsonSchema, onLeaseLoss);
   }
 
-  /** The same policy with a write budget. */
+  /** Returns a copy with this write rate limit. */
   public KindPolicy withBudget(WriteBudget writes) {
     return new KindPolicy(
         bodyType, maxBodyBytes, maxFacts, Optional.of(writes), jsonSchema, onLeaseLoss);
   }
 
-  /** The same policy without a write budget. */
+  /** Returns a copy without a write rate limit. */
   public KindPolicy withoutBudget() {
     return new KindPolicy(
         bodyType, maxBodyBytes, maxFacts, Optional.empty(), jsonSchema, onLeaseLoss);
   }
 
-  /** The same policy with this schema; empty for none. */
+  /** Returns a copy with this JSON Schema; empty for none. */
   public KindPolicy withJsonSchema(String schema) {
     return new KindPolicy(bodyType, maxBodyBytes, maxFacts, budget, schema, onLeaseLoss);
   }
 
-  /** The same policy with this treatment of facts whose lease ends. */
+  /** Returns a copy with this action for facts whose lease ends. */
   public KindPolicy withOnLeaseLoss(LeaseLoss loss) {
     return new KindPolicy(bodyType, maxBodyBytes, maxFacts, budget, jsonSchema, Optional.of(loss));
   }
@@ -114,19 +113,16 @@ public record KindPolicy(
   public enum LeaseLoss {
     /** The fact is deleted. */
     DELETE,
-    /** The health of a {@link Member} becomes LOST, and it is not bound to a lease any more. */
+    /** The health of a {@link Member} becomes LOST, and it is unbound from the lease. */
     MARK_LOST,
-    /**
-     * A {@link Claim} becomes RETIRED and is not bound to a lease any more. It keeps the name of
-     * its owner, for people to read.
-     */
+    /** A {@link Claim} becomes RETIRED and is unbound from the lease. It keeps its last owner's name, for reference. */
     RETIRE,
-    /** A {@link Claim} becomes IDLE, without an owner, and is not bound to a lease any more. */
+    /** A {@link Claim} becomes IDLE, without an owner, and is unbound from the lease. */
     IDLE,
     /** A value that only a newer release knows. It cannot be written. */
     UNRECOGNIZED;
 
-    /** The treatment in the kind {@code kind} if its policy says nothing. */
+    /** The default action for {@code kind}. */
     public static LeaseLoss standard(String kind) {
       return switch (kind) {
         case "member" -> MARK_LOST;
@@ -137,14 +133,14 @@ public record KindPolicy(
   }
 
   /**
-   * How often a kind may be written. The leader enforces it: a write beyond the budget fails with
-   * {@link dev.stele.client.error.Reason#OVER_BUDGET}, and nothing happened.
+   * A kind's rate limit for writes. The leader enforces it: a write over the limit fails with {@link
+   * dev.stele.client.error.Reason#OVER_BUDGET}, and changes nothing.
    *
-   * @param perSecond writes a second on average, 1 to 1,000,000
-   * @param burst writes at once, 1 to 1,000,000
+   * @param perSecond the sustained writes per second, 1 to 1,000,000
+   * @param burst the burst size, 1 to 1,000,000
    */
   public record WriteBudget(int perSecond, int burst) {
-    /** A budget whose burst is as large as the average of a second. */
+    /** A rate limit whose burst size is one second's writes. */
     public static WriteBudget perSecond(int perSecond) {
       return new WriteBudget(perSecond, perSecond);
     }

@@ -5,14 +5,13 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * A process or machine that a control plane looks after.
+ * A process or machine that a control plane manages.
  *
  * @param address {@code host:port}
- * @param incarnation grows each time the member registers again; unsigned 64 bits
- * @param capacity for instance {@code cpuMillis}, {@code memoryBytes}, {@code slots}; unsigned 64
- *     bits each
- * @param health as the member, or whoever watches it, reports
- * @param labels for selection by people and controllers
+ * @param incarnation increases each time the member registers again; unsigned 64 bits
+ * @param capacity for example {@code cpuMillis}, {@code memoryBytes}, {@code slots}; unsigned 64 bits each
+ * @param health as reported by the member or by a monitor
+ * @param labels for selection by operators and controllers
  */
 public record Member(
     String address,
@@ -27,12 +26,12 @@ public record Member(
     labels = Map.copyOf(labels);
   }
 
-  /** Makes a healthy member without capacity or labels. */
+  /** Creates a healthy member without capacity or labels. */
   public static Member of(String address, long incarnation) {
     return new Member(address, incarnation, Map.of(), Health.HEALTHY, Map.of());
   }
 
-  /** The health of a member. UNKNOWN means that nobody has reported yet. */
+  /** The health of a member. UNKNOWN means that it has not been reported yet. */
   public enum Health {
     UNKNOWN,
     HEALTHY,

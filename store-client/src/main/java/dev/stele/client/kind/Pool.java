@@ -18,7 +18,7 @@ public record Pool(Loss onLoss, long maxOwned, long maxOwnedPerOwner, Range rang
   }
 
   /**
-   * Makes a pool whose items are listed one by one, without limits. A claim becomes idle when its
+   * Creates a pool whose items are listed one by one, without limits. A claim becomes idle when its
    * owner is lost.
    */
   public static Pool listed() {
@@ -29,13 +29,13 @@ public record Pool(Loss onLoss, long maxOwned, long maxOwnedPerOwner, Range rang
   public enum Loss {
     /** Others can take the claim. */
     IDLE,
-    /** Nobody can take the claim again. */
+    /** The claim can never be taken again. */
     RETIRE,
     /** A value that only a newer release knows. It cannot be written. */
     UNRECOGNIZED
   }
 
-  /** Where the items of a pool come from. */
+  /** The source of a pool's items. */
   public sealed interface Range {}
 
   /** Only items that were added one by one. */
@@ -48,7 +48,7 @@ public record Pool(Loss onLoss, long maxOwned, long maxOwnedPerOwner, Range rang
   public record Addresses(String first, String last) implements Range {}
 
   /**
-   * All IPv4 networks of this {@code prefixLength} within {@code network}, for instance
+   * All IPv4 networks of this {@code prefixLength} within {@code network}, for example
    * 10.0.0.0/16.
    */
   public record Subnets(String network, int prefixLength) implements Range {}

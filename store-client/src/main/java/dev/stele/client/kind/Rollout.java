@@ -6,12 +6,12 @@ import java.util.Objects;
 /**
  * The progress of a rollout.
  *
- * @param target key of the fact that is rolled out, for instance {@code desired/prod/web}
+ * @param target key of the fact that is rolled out, for example {@code desired/prod/web}
  * @param fromRevision the revision that is replaced; unsigned 64 bits
  * @param toRevision the revision that replaces it; unsigned 64 bits
- * @param phase of the rollout
+ * @param phase the rollout's phase
  * @param percent 0 to 100
- * @param reason for the phase, for people; may be empty
+ * @param reason why it is in this phase, human-readable; may be empty
  */
 public record Rollout(
     String target, long fromRevision, long toRevision, Phase phase, long percent, String reason) {

@@ -10,7 +10,7 @@ final class Unsigned {
   static void check32(String name, long value) {
     if (value < 0 || value > MAX_32) {
       throw new IllegalArgumentException(
-          name + " is " + value + ", 0 to " + MAX_32 + " are allowed");
+          name + " must be between 0 and " + MAX_32 + ", but is " + value);
     }
   }
 }

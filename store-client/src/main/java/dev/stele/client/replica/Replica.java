@@ -7,9 +7,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * A copy of facts in the memory of this process. It can start from a file, follows the store's
- * changes, and stays readable for as long as the store is away. Thread-safe; reads take no lock and
- * send no request.
+ * An in-memory copy of facts. It can start from a file, follows the store's changes, and stays readable during an
+ * outage of any length. Thread-safe; reads take no lock and send no request.
  *
  * <pre>{@code
  * Replica replica = client.replica(Selector.prefix("desired/")).cache(Path.of("/var/lib/agent")).start();
@@ -19,11 +18,10 @@ import java.util.Optional;
  */
 public interface Replica extends AutoCloseable {
   /**
-   * Waits until there is something to read.
+   * Waits until a state is loaded.
    *
-   * @throws dev.stele.client.error.UnavailableException if there is nothing within {@code atMost},
-   *     or if the thread is interrupted (its interrupt status stays set); the message says what was
-   *     tried
+   * @throws dev.stele.client.error.UnavailableException if none is loaded within {@code atMost}, or if the thread is
+   *     interrupted (its interrupt status stays set); the message says what was tried
    */
   void awaitReady(Duration atMost);
 
@@ -36,8 +34,7 @@ public interface Replica extends AutoCloseable {
   Optional<ReplicaView> awaitChange(ReplicaView known, Duration atMost);
 
   /**
-   * Returns the newest state. It is of one revision and never changes, for as long as you keep it.
-   * This call costs nothing.
+   * Returns the newest state. It is at one revision, immutable, and not copied.
    *
    * @throws dev.stele.client.error.UnavailableException if there is no state yet
    */
@@ -67,12 +64,12 @@ public interface Replica extends AutoCloseable {
     return staleness.check(view()).get(key);
   }
 
-  /** The status: what can be read, what was refused, and what is wrong. */
+  /** The status: the current state, any refused state, and any problem. */
   ReplicaStatus status();
 
   /**
-   * Stops following the store and writes the last state to the disk copy, if there is one. States
-   * that you have taken stay readable.
+   * Stops following the store and writes the last state to the disk copy, if there is one. Existing views stay
+   * readable.
    */
   @Override
   void close();

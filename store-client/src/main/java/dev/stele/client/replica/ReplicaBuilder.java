@@ -8,16 +8,16 @@ import java.util.function.Function;
 
 /** Prepares a replica. Not thread-safe. */
 public interface ReplicaBuilder {
-  /** The least {@link #maxBytes}. */
+  /** The minimum {@link #maxBytes}. */
   long MIN_BYTES = 1 << 20;
 
-  /** The greatest number of {@link #place}s. */
+  /** The maximum number of {@link #place}s. */
   int MAX_PLACES = 8;
 
   /**
-   * Starts from a published snapshot of this place if there is no recent disk copy. The replica
-   * looks there again if the store cannot tell what has changed since. You can name several places;
-   * the first one with a usable snapshot is used. The replica does not close the place.
+   * Starts from a published snapshot from this place if there is no recent disk copy. The replica also falls back to it
+   * if the changes that it needs are compacted. You can name several places; the first one with a usable snapshot is
+   * used. The replica does not close the place.
    *
    * @throws IllegalStateException if there are {@link #MAX_PLACES} already
    */
@@ -31,9 +31,8 @@ public interface ReplicaBuilder {
   ReplicaBuilder cache(Path directory);
 
   /**
-   * Asks your program before the replica switches to a new state. While it decides, newer states
-   * replace each other, and only the newest is kept. An exception counts as a refusal. The function
-   * runs on one of the client's threads and may block.
+   * Validates each new state before the replica switches to it. While the validator runs, only the newest pending state
+   * is kept. An exception counts as a refusal. The function runs on one of the client's threads and may block.
    */
   ReplicaBuilder validator(Function<? super ReplicaView, Verdict> validator);
 
@@ -47,26 +46,23 @@ public interface ReplicaBuilder {
   ReplicaBuilder name(String name);
 
   /**
-   * How often the store confirms the state if nothing changes: 100 ms to 1 h; 10 s by default.
-   * Between two confirmations the state looks older than it is. So choose a shorter interval than
-   * the {@link Staleness} that you allow.
+   * Sets the interval of progress notifications while nothing changes: 100 ms to 1 h; 10 s by default. Between two
+   * notifications the state's age increases, so choose a shorter interval than the {@link Staleness} that you allow.
    *
    * @throws IllegalArgumentException if it is out of that range
    */
   ReplicaBuilder progressEvery(Duration interval);
 
   /**
-   * How much memory the facts may take, in bytes; by default a quarter of the heap. Each fact takes
-   * about 200 bytes, its body, and its key twice. While a new state is built, both the old and the
-   * new one are in memory, and the limit applies to each. A state that is too large is refused: the
-   * replica keeps the one that it has, and its status says so.
+   * Sets the memory limit for the facts, in bytes; by default a quarter of the heap. Each fact takes about 200 bytes,
+   * its body, and its key twice. While a new state is built, both the old and the new one are in memory, and the limit
+   * applies to each. A state that is too large is rejected: the replica keeps its current state, and its status shows
+   * the problem.
    *
    * @throws IllegalArgumentException if it is less than {@link #MIN_BYTES}
    */
   ReplicaBuilder maxBytes(long bytes);
 
-  /**
-   * Starts the replica and returns at once. It reads files and asks the store in the background.
-   */
+  /** Starts the replica and returns immediately. It loads its state in the background. */
   Replica start();
 }

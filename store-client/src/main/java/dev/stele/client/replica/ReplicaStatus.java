@@ -8,18 +8,18 @@ import java.util.Optional;
 /**
  * The status of a replica.
  *
- * @param state that can be read now; empty before there is one
- * @param refused the newest state, if your program refused it
- * @param trouble why nothing new arrives, for people; empty while the replica follows the store
- * @param passedOver files that could not be used when the replica last needed one, each with the
- *     reason; the last {@link #MAX_PASSED_OVER}
+ * @param state the current state; empty until one is loaded
+ * @param refused the newest state, if the validator refused it
+ * @param trouble why the replica is not updating, human-readable; empty while it follows the store
+ * @param passedOver the files that were skipped as unusable when the replica last needed one, each with the cause; the
+ *     last {@link #MAX_PASSED_OVER}
  */
 public record ReplicaStatus(
     Optional<State> state,
     Optional<Refused> refused,
     Optional<String> trouble,
     List<String> passedOver) {
-  /** How many unusable files are listed. */
+  /** The maximum number of skipped files that are listed. */
   public static final int MAX_PASSED_OVER = 32;
 
   public ReplicaStatus {
@@ -27,23 +27,23 @@ public record ReplicaStatus(
   }
 
   /**
-   * The state that can be read.
+   * The current state.
    *
    * @param clusterId the cluster that the facts are from
-   * @param epoch of that cluster
-   * @param revision of all facts
-   * @param facts how many there are
+   * @param epoch the cluster epoch
+   * @param revision the revision of all facts
+   * @param facts the number of facts
    * @param age see {@link ReplicaView#age}
-   * @param source where the newest part came from
+   * @param source the source of the latest update
    */
   public record State(
       String clusterId, long epoch, long revision, int facts, Duration age, ReplicaSource source) {}
 
   /**
-   * A state that your program refused.
+   * A state that the validator refused.
    *
-   * @param revision of the state
-   * @param reason that your program gave
+   * @param revision the state's revision
+   * @param reason the validator's reason
    */
   public record Refused(long revision, String reason) {}
 }

@@ -17,10 +17,7 @@ public interface ReplicaView extends Iterable<Fact<byte[]>> {
   /** The cluster that the facts are from. */
   String clusterId();
 
-  /**
-   * The epoch of that cluster. It grows when the store is restored: revisions of different epochs
-   * are not comparable.
-   */
+  /** The cluster epoch, incremented by a restore. Revisions of different epochs are not comparable. */
   long epoch();
 
   /** The revision of all facts. */
@@ -29,13 +26,13 @@ public interface ReplicaView extends Iterable<Fact<byte[]>> {
   /** The number of facts. */
   int size();
 
-  /** The source of the newest part. */
+  /** The source of the latest update. */
   ReplicaSource source();
 
   /**
-   * How long ago the store is known to have been in this state; never negative. It grows with time
-   * and drops when the store confirms that nothing has changed. The age of a file is computed from
-   * the wall clocks of its writer and this machine.
+   * The staleness: the time since this state was last known to be current; never negative. It increases with time and
+   * resets when the store confirms that nothing has changed. The age of a file is computed from the wall clocks of its
+   * writer and this machine.
    */
   Duration age();
 

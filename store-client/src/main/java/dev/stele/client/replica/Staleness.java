@@ -5,14 +5,14 @@ import dev.stele.client.error.StaleException;
 import java.time.Duration;
 
 /**
- * The greatest age of a state that you accept.
+ * The maximum age of a state that a read accepts.
  *
  * @param atMost not negative
  */
 public record Staleness(Duration atMost) {
   public Staleness {
     if (atMost.isNegative()) {
-      throw new IllegalArgumentException("atMost is " + atMost + ", zero is the least");
+      throw new IllegalArgumentException("atMost must not be negative, but is " + atMost);
     }
   }
 

@@ -4,12 +4,12 @@ package dev.stele.client.replica;
 import java.util.Optional;
 
 /**
- * The decision of your program about a new state of a replica.
+ * A validator's decision about a new state.
  *
- * @param refusal why it refuses the state; empty if it accepts it
+ * @param refusal why the state is refused; empty if it is accepted
  */
 public record Verdict(Optional<String> refusal) {
-  /** How many characters of a reason are kept. */
+  /** The maximum length of a reason; longer ones are truncated. */
   public static final int MAX_REASON = 1_024;
 
   private static final Verdict ACCEPTED = new Verdict(Optional.empty());
@@ -29,9 +29,9 @@ public record Verdict(Optional<String> refusal) {
   }
 
   /**
-   * Refuses the state: the replica keeps the one that it has.
+   * Refuses the state: the replica keeps its current one.
    *
-   * @param reason for people; reported to the store, up to {@link #MAX_REASON} characters
+   * @param reason human-readable; reported to the store, up to {@link #MAX_REASON} characters
    */
   public static Verdict refuse(String reason) {
     return new Verdict(Optional.of(reason));

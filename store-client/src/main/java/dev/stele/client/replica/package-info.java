@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Replicas: copies of facts in the memory of this process, readable while the store is away. {@link
- * dev.stele.client.StoreClient#replica} makes one.
+ * Replicas: in-memory copies of facts that stay readable during an outage. Create one with {@link
+ * dev.stele.client.StoreClient#replica}.
  */
 @NullMarked
 package dev.stele.client.replica;

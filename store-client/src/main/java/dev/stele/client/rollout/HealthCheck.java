@@ -4,26 +4,24 @@ package dev.stele.client.rollout;
 import dev.stele.client.FactKey;
 import dev.stele.client.replica.Verdict;
 
-/** Says whether what a rollout has delivered does well. */
+/** Checks whether a ring is healthy after it has received a rollout. */
 @FunctionalInterface
 public interface HealthCheck {
   /**
-   * Judges a ring whose watchers have applied the new body. It is called about every second, one
-   * call at a time, until a call that started after the bake time accepts. A refusal takes all
-   * rings back.
+   * Checks a ring whose watchers have applied the new body. It is called about every second, one call at a time, until
+   * a call that started after the bake time accepts. A refusal rolls back all rings.
    *
-   * <p>It may block, and is interrupted after a minute. If it throws or returns null, the bake
-   * restarts and it is called again. The time of calls that fail, or have not returned yet, counts
-   * toward the plan's deadline.
+   * <p>It may block, and is interrupted after a minute. If it throws or returns null, the bake restarts and it is
+   * called again. The time of calls that fail, or have not returned yet, counts toward the plan's deadline.
    */
   Verdict check(Step step) throws Exception;
 
   /**
-   * Where a rollout is.
+   * The current step of a rollout.
    *
-   * @param rollout its name
-   * @param ring that is judged
-   * @param revision at which the ring got the new body
+   * @param rollout the rollout's name
+   * @param ring the ring to check
+   * @param revision the revision at which the ring received the new body
    */
   record Step(String rollout, FactKey<?> ring, long revision) {}
 }

@@ -6,8 +6,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * A document of the store as your program's own settings, always the last version that it could
- * use. {@link #get} costs nothing and answers also while the store is away.
+ * A document in the store, parsed into your program's settings and kept at the last valid version. {@link #get} reads
+ * from memory, and works during an outage.
  *
  * <pre>{@code
  * LiveConfig<Settings> config = store.config(Keys.config("app/all"), Settings::parse)
@@ -21,41 +21,41 @@ import java.util.Optional;
  *
  * <p>Thread-safe.
  *
- * @param <T> the settings
+ * @param <T> the type of the settings
  */
 public interface LiveConfig<T> extends AutoCloseable {
   /**
-   * Waits until there are settings.
+   * Waits until settings are loaded.
    *
-   * @throws dev.stele.client.error.UnavailableException when there are none within {@code atMost}
-   *     or the thread is interrupted, which stays set; says why
+   * @throws dev.stele.client.error.UnavailableException if none are loaded within {@code atMost}, or the thread is
+   *     interrupted (its interrupt status stays set); the message has the cause
    */
   void awaitReady(Duration atMost);
 
   /**
-   * The last settings that were taken.
+   * The last accepted settings.
    *
-   * @throws dev.stele.client.error.UnavailableException before there are any
+   * @throws dev.stele.client.error.UnavailableException if none are loaded yet
    */
   T get();
 
   /**
-   * How long ago they were last known to be the newest. It grows while the store is away, and while
-   * a newer version is refused.
+   * The time since the settings were last known to be current. It increases while the store is unavailable, and while a
+   * newer version is refused.
    *
-   * @throws dev.stele.client.error.UnavailableException before there are any
+   * @throws dev.stele.client.error.UnavailableException if none are loaded yet
    */
   Duration age();
 
-  /** Why the newest version was not taken; empty when it was, or when there is none. */
+  /** Why the newest version was refused; empty if it was accepted or there is none. */
   Optional<String> refusal();
 
-  /** The age, the refusal, and why nothing new arrives if that is so. */
+  /** The age, any refusal, and the cause if the settings are not updating. */
   default ReplicaStatus status() {
     throw new UnsupportedOperationException("this configuration has no status");
   }
 
-  /** Follows the document no more. The settings stay. */
+  /** Stops updating. The last settings stay readable. */
   @Override
   void close();
 }

@@ -5,56 +5,55 @@ import dev.stele.client.kind.ConfigDocument;
 import java.nio.file.Path;
 
 /**
- * Settings to be. Not thread-safe.
+ * Configures and starts a {@link LiveConfig}. Not thread-safe.
  *
- * @param <T> the settings
+ * @param <T> the type of the settings
  */
 public interface LiveConfigBuilder<T> {
   /**
-   * Makes settings of a document.
+   * Parses a document into settings.
    *
-   * @param <T> the settings
+   * @param <T> the type of the settings
    */
   @FunctionalInterface
   interface Parser<T> {
-    /** What it throws refuses the document: the settings before stay. */
+    /** Parses the document. An exception refuses it, and the previous settings stay in effect. */
     T parse(ConfigDocument document) throws Exception;
   }
 
   /**
-   * Takes settings up.
+   * Applies new settings.
    *
-   * @param <T> the settings
+   * @param <T> the type of the settings
    */
   @FunctionalInterface
   interface Change<T> {
-    /** What it throws refuses the settings. */
+    /** Applies the settings. An exception refuses them. */
     void apply(T next) throws Exception;
   }
 
   /**
-   * Reports as this watcher which versions were taken and which refused, and why: {@code stele
-   * applied} and {@link dev.stele.client.Cluster#awaitApplied} tell. One process at a time has a
-   * name.
+   * Reports accepted and refused versions under this watcher name, for {@code stele applied} and {@link
+   * dev.stele.client.Cluster#awaitApplied}. Only one process at a time can use a name.
    *
    * @param watcher 1 to 120 letters, digits, {@code -}, {@code _}, {@code .} and {@code /}
-   * @throws IllegalArgumentException when it is none
+   * @throws IllegalArgumentException if the name is invalid
    */
   LiveConfigBuilder<T> named(String watcher);
 
   /**
-   * Keeps a copy in this directory, which is made if it is missing, so that the next process begins
-   * with it when the store is away.
+   * Keeps a copy in this directory, which is created if it is missing, so that the next process can start during an
+   * outage.
    */
   LiveConfigBuilder<T> cache(Path directory);
 
   /**
-   * Is called with new settings before anybody gets them, the first ones too. When it throws, it is
-   * called again with those before, and these are refused. Calls come one at a time and may block.
-   * Refused settings are tried again after a minute, since what was in their way may have passed.
+   * Sets a callback that receives new settings, including the first, before {@link LiveConfig#get} returns them. If it
+   * throws, the new settings are refused, and it is called again with the previous ones. Calls are made one at a time
+   * and may block. Refused settings are retried after a minute, in case the failure was temporary.
    */
   LiveConfigBuilder<T> onChange(Change<? super T> change);
 
-  /** Starts it. Returns at once. */
+  /** Starts following the document and returns immediately. */
   LiveConfig<T> start();
 }

@@ -10,8 +10,8 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * Which rings get a new body one after the other, and what each takes before the next one gets it.
- * A ring is a fact, and the named watchers that read exactly this fact. Immutable.
+ * The rings that receive a new body, in order, and the conditions for advancing to the next ring. A ring is a fact,
+ * together with the named watchers that read exactly that fact. Immutable.
  *
  * <pre>{@code
  * Plan.first(Keys.config("app/canary"), 2)
@@ -19,38 +19,38 @@ import java.util.Set;
  *     .bake(Duration.ofMinutes(5))
  * }</pre>
  *
- * @param rings in their order
- * @param bake how long each ring must have applied it, without a break
- * @param deadline how long so many watchers may take at most. Time in which the store can't say
- *     what they have applied does not count
+ * @param rings in rollout order
+ * @param bake how long each ring must run the new body without interruption
+ * @param deadline how long the required watchers can take to apply it. Time during which the store cannot report their
+ *     progress does not count
  * @param late what happens after the deadline
  * @param <T> the type of the rings' bodies
  */
 public record Plan<T>(List<Ring<T>> rings, Duration bake, Duration deadline, Late late) {
-  /** The most rings. */
+  /** The maximum number of rings. */
   public static final int MAX_RINGS = 32;
 
-  /** The most watchers that a ring can ask for. */
+  /** The maximum number of watchers that a ring can require. */
   public static final int MAX_WATCHERS = 10_000;
 
-  /** The longest {@link #bake} and {@link #deadline}. */
+  /** The maximum {@link #bake} and {@link #deadline}. */
   public static final Duration LONGEST = Duration.ofDays(30);
 
-  /** {@link #deadline} where nothing else is said. */
+  /** The default {@link #deadline}. */
   public static final Duration DEFAULT_DEADLINE = Duration.ofMinutes(10);
 
   /**
-   * A plan.
+   * Validates the plan.
    *
-   * @throws IllegalArgumentException when there is no ring, more than {@link #MAX_RINGS}, one of
-   *     them twice, or rings of different kinds; or when a time is out of range
+   * @throws IllegalArgumentException if there are no rings, more than {@link #MAX_RINGS}, duplicate rings, or rings of
+   *     different kinds; or if a duration is out of range
    */
   public Plan {
     rings = List.copyOf(rings);
     Objects.requireNonNull(late, "late");
     if (rings.isEmpty() || rings.size() > MAX_RINGS) {
       throw new IllegalArgumentException(
-          "the plan has " + rings.size() + " rings, 1 to " + MAX_RINGS + " are allowed");
+          "a plan must have 1 to " + MAX_RINGS + " rings, but has " + rings.size());
     }
     Set<FactKey<?>> keys = new HashSet<>();
     for (Ring<T> ring : rings) {
@@ -70,54 +70,54 @@ public record Plan<T>(List<Ring<T>> rings, Duration bake, Duration deadline, Lat
   private static void check(String name, Duration duration, Duration least) {
     if (duration.compareTo(least) < 0 || duration.compareTo(LONGEST) > 0) {
       throw new IllegalArgumentException(
-          name + " is " + duration + ", " + least + " to " + LONGEST + " is allowed");
+          name + " must be between " + least + " and " + LONGEST + ", but is " + duration);
     }
   }
 
   /**
    * A fact that watchers read.
    *
-   * @param key of the fact. If there is none yet, the rollout makes it
-   * @param watchers how many must have applied it: say a number, since "all that are known" may be
-   *     one of forty after a restart. 1 to {@link #MAX_WATCHERS}
+   * @param key the fact's key. The rollout creates the fact if it does not exist
+   * @param watchers how many watchers must apply it, 1 to {@link #MAX_WATCHERS}. This is an absolute number, because
+   *     the store may know only a few of the watchers after a restart
    */
   public record Ring<T>(FactKey<T> key, int watchers) {
     public Ring {
       Objects.requireNonNull(key, "key");
       if (watchers < 1 || watchers > MAX_WATCHERS) {
         throw new IllegalArgumentException(
-            key + " asks for " + watchers + " watchers, 1 to " + MAX_WATCHERS + " are allowed");
+            "the number of watchers for " + key + " must be between 1 and " + MAX_WATCHERS + ", but is " + watchers);
       }
     }
   }
 
   /** What happens when too few watchers have applied the new body after {@link #deadline}. */
   public enum Late {
-    /** The rollout pauses, and a person decides. */
+    /** The rollout pauses until an operator resumes or aborts it. */
     PAUSE,
-    /** All rings go back. */
+    /** All rings are rolled back. */
     GO_BACK
   }
 
-  /** A plan with one ring, without baking. */
+  /** A plan with one ring and no bake time. */
   public static <T> Plan<T> first(FactKey<T> ring, int watchers) {
     return new Plan<>(
         List.of(new Ring<>(ring, watchers)), Duration.ZERO, DEFAULT_DEADLINE, Late.PAUSE);
   }
 
-  /** The same plan with one more ring at its end. */
+  /** Returns a copy with another ring at the end. */
   public Plan<T> then(FactKey<T> ring, int watchers) {
     List<Ring<T>> more = new ArrayList<>(rings);
     more.add(new Ring<>(ring, watchers));
     return new Plan<>(more, bake, deadline, late);
   }
 
-  /** The same plan, in which each ring must have applied the new body for so long. */
+  /** Returns a copy in which each ring must run the new body for this long. */
   public Plan<T> bake(Duration atLeast) {
     return new Plan<>(rings, atLeast, deadline, late);
   }
 
-  /** The same plan with this deadline for each ring, 10 minutes by default. */
+  /** Returns a copy with this deadline for each ring; 10 minutes by default. */
   public Plan<T> deadline(Duration atMost, Late then) {
     return new Plan<>(rings, bake, atMost, then);
   }

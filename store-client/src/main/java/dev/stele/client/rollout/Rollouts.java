@@ -8,9 +8,8 @@ import dev.stele.client.replica.Verdict;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Delivers a new body to one ring of watchers after the other, and takes it back where one refuses
- * it. A rollout goes on only when enough watchers say that they have applied the body: no answer is
- * never a yes.
+ * Delivers a new body to one ring of watchers at a time, and rolls back if a watcher refuses it. A rollout advances
+ * only when enough watchers report that they have applied the body; silence never counts as success.
  *
  * <pre>{@code
  * Controller rollouts = store.rollouts().start(); // in one process or more
@@ -18,58 +17,54 @@ import java.util.concurrent.CompletableFuture;
  *     Plan.first(Keys.config("app/canary"), 2).then(Keys.config("app/all"), 40).bake(Duration.ofMinutes(5)));
  * }</pre>
  *
- * <p>Watchers take part when they have a name and read exactly the ring's fact: {@link LiveConfig},
- * a {@link dev.stele.client.replica.Replica} of {@link dev.stele.client.Selector#key}, and {@code
- * stele replica run --key}.
+ * <p>Watchers take part when they have a name and read exactly the ring's fact: {@link LiveConfig}, a {@link
+ * dev.stele.client.replica.Replica} of {@link dev.stele.client.Selector#key}, and {@code stele replica run --key}.
  *
- * <p>The fact {@code rollout/NAME} tells where a rollout stands. Whoever may write it steers by its
- * phase, as {@link #pause}, {@link #resume} and {@link #abort} do. Thread-safe; nothing blocks.
+ * <p>The fact {@code rollout/NAME} holds a rollout's progress. Any caller that can write it controls the rollout by
+ * setting its phase, as {@link #pause}, {@link #resume} and {@link #abort} do. Thread-safe; no method blocks.
  */
 public interface Rollouts {
-  /** The largest body that can be rolled out, and that a ring may have before. */
+  /** The maximum size of the new body, and of a ring's previous body. */
   int MAX_BODY_BYTES = 180 * 1024;
 
   /**
-   * Begins a rollout. It is carried out by the processes that called {@link #start}, and waits as
-   * PENDING until there is one.
+   * Begins a rollout. A process that has called {@link #start} runs it; until there is one, it stays PENDING.
    *
-   * <p>The future fails with {@link dev.stele.client.error.AlreadyExistsException} when a rollout
-   * of this name goes on, or one that has a ring of this plan; then nothing has changed. The name
-   * of one that is over can be used again.
+   * <p>Fails with {@link dev.stele.client.error.AlreadyExistsException}, and changes nothing, if an active rollout has
+   * the same name or uses one of the plan's rings. The name of a finished rollout can be reused.
    *
-   * @throws IllegalArgumentException when the body has more than {@link #MAX_BODY_BYTES}
+   * @throws IllegalArgumentException if the body is larger than {@link #MAX_BODY_BYTES}
    */
   <T> CompletableFuture<Fact<Rollout>> begin(String name, T body, Plan<T> plan);
 
-  /** Stops before the next step. The rings keep what they have. */
+  /** Pauses before the next step. The rings keep their current bodies. */
   CompletableFuture<Fact<Rollout>> pause(String name);
 
-  /** Goes on after a pause. The ring bakes anew. */
+  /** Resumes after a pause. The current ring's bake time restarts. */
   CompletableFuture<Fact<Rollout>> resume(String name);
 
   /**
-   * Takes all rings back to what they had, the newest first. One that somebody else has written
-   * meanwhile stays as it is.
+   * Rolls back all rings, the newest first. A ring that another writer has changed meanwhile is left as it is.
    *
-   * <p>Like {@link #pause} and {@link #resume} it changes nothing when the rollout is over, and
-   * fails with {@link dev.stele.client.error.NotFoundException} when there is none.
+   * <p>Like {@link #pause} and {@link #resume}, it changes nothing if the rollout has finished, and fails with {@link
+   * dev.stele.client.error.NotFoundException} if the rollout does not exist.
    *
-   * @param reason for people
+   * @param reason human-readable
    */
   CompletableFuture<Fact<Rollout>> abort(String name, String reason);
 
-  /** Carries out all rollouts, without a check of your own. */
+  /** Runs all rollouts, without a health check. */
   default Controller start() {
     return start("", step -> Verdict.accept());
   }
 
   /**
-   * Carries out rollouts, in one process at a time. Start it in as many as you like. When another
-   * process takes over, the ring that bakes begins to do so anew.
+   * Runs rollouts, in one process at a time. Start it in any number of processes. When another process takes over, the
+   * current ring's bake time restarts.
    *
-   * @param namePrefix of the rollouts; empty, or ending with {@code /}. Let each rollout belong to
-   *     one prefix only, since each has its own check
-   * @throws IllegalArgumentException when the prefix does not end so
+   * @param namePrefix selects the rollouts; empty, or ending with {@code /}. Prefixes should not overlap, because each
+   *     has its own check
+   * @throws IllegalArgumentException if the prefix is not empty and does not end with {@code /}
    */
   Controller start(String namePrefix, HealthCheck check);
 }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Configuration that running processes take up, each in one step or not at all. {@link
- * dev.stele.client.StoreClient#config} follows one document, {@link
- * dev.stele.client.StoreClient#rollouts} delivers one to ring after ring.
+ * Live configuration, which running processes apply atomically. {@link dev.stele.client.StoreClient#config} follows one
+ * document, and {@link dev.stele.client.StoreClient#rollouts} delivers one ring by ring.
  */
 @NullMarked
 package dev.stele.client.rollout;

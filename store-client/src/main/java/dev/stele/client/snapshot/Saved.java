@@ -7,7 +7,7 @@ import dev.stele.snapshot.SnapshotSummary;
 /**
  * A finished snapshot.
  *
- * @param header cluster, epoch, revision and time
- * @param summary how many facts and bytes
+ * @param header its cluster, epoch, revision and time
+ * @param summary its number of facts and its size
  */
 public record Saved(SnapshotHeader header, SnapshotSummary summary) {}

@@ -71,16 +71,16 @@ public final class SnapshotSaver {
   }
 
   /**
-   * Saves all kinds. Only such a snapshot can be restored. Where there are permissions, they are in
-   * it, and the caller needs the role {@code backup} or {@code admin} in mode {@code enforce}.
+   * Saves all kinds. Only such a snapshot can be restored. It includes any permissions, and the caller needs the role
+   * {@code backup} or {@code admin} in mode {@code enforce}.
    */
   public static SnapshotSaver of(StoreClient store) {
     return new SnapshotSaver(store, ReadMode.linearizable(), List.of(), facts -> {}, Instant::now);
   }
 
   /**
-   * Saves what the node that answers has, so it works without a majority too. Writes that other
-   * nodes have acknowledged may be missing.
+   * Saves the responding node's local state, which works without a quorum. Writes that other nodes have acknowledged
+   * may be missing.
    */
   public SnapshotSaver local() {
     return new SnapshotSaver(store, ReadMode.local(), kinds, progress, wallClock);
@@ -94,7 +94,7 @@ public final class SnapshotSaver {
     return new SnapshotSaver(store, mode, sorted, progress, wallClock);
   }
 
-  /** Tells {@code listener} now and then how many facts were written. */
+  /** Periodically reports the number of written facts to {@code listener}. */
   public SnapshotSaver progress(LongConsumer listener) {
     return new SnapshotSaver(store, mode, kinds, listener, wallClock);
   }

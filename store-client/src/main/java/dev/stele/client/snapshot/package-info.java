@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Portable snapshots of a store that is running. */
+/** Portable snapshots of a running store. */
 @NullMarked
 package dev.stele.client.snapshot;
 

@@ -152,7 +152,7 @@ final class LifeTest {
     StoreClient client = cluster.client("a:1");
     assertThatIllegalArgumentException()
         .isThrownBy(() -> client.cluster().compact(0))
-        .withMessageContaining("revision: 0");
+        .withMessageContaining("revision must be at least 1, but is 0");
     assertThat(cluster.a.calls()).isZero();
   }
 

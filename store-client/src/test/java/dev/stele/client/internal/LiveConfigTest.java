@@ -137,7 +137,7 @@ final class LiveConfigTest {
     try (LiveConfig<Integer> config = on80()) {
       a().events(false, delete(11, KEY.text()));
       assertThat(config.get()).isEqualTo(80);
-      assertThat(config.refusal()).contains("there is no config/app/all");
+      assertThat(config.refusal()).contains("config/app/all does not exist");
       cluster.time.advance(Duration.ofSeconds(5));
       assertThat(config.age()).isGreaterThanOrEqualTo(Duration.ofSeconds(5));
     }
@@ -150,7 +150,7 @@ final class LiveConfigTest {
       a().mark(5);
       a().events(false, put(6, KEY, port("80")));
       assertThat(config.get()).isEqualTo(80);
-      assertThat(reports().get(0)).startsWith("1 ").contains("there is no config/app/all");
+      assertThat(reports().get(0)).startsWith("1 ").contains("config/app/all does not exist");
       assertThat(reports()).last().isEqualTo("6 ");
     }
   }

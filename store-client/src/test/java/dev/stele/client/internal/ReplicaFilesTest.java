@@ -221,7 +221,7 @@ final class ReplicaFilesTest {
     try (Replica replica = withCopy().start()) {
       assertThatThrownBy(replica::view)
           .isInstanceOf(UnavailableException.class)
-          .hasMessageContaining("cut off");
+          .hasMessageContaining("truncated");
       assertThat(a().lastCreate().getInitialState()).isTrue();
     }
   }

@@ -120,7 +120,7 @@ final class ShortLivedRequestTest {
       node.isSilent();
       OutcomeUnknownException unknown =
           Failures.of(client.facts().put(LOGO, new byte[1]), OutcomeUnknownException.class);
-      assertThat(unknown.getMessage()).contains("no answer in time");
+      assertThat(unknown.getMessage()).contains("timed out waiting for a response");
     }
   }
 

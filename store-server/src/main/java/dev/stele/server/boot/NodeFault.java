@@ -2,8 +2,8 @@
 package dev.stele.server.boot;
 
 /**
- * Why a node could not go on.
+ * The failure that stopped a node.
  *
- * @param what for people
+ * @param what a human-readable description
  */
 public record NodeFault(String what, Throwable cause) {}

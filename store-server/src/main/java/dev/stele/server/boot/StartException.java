@@ -3,12 +3,12 @@ package dev.stele.server.boot;
 
 import org.jspecify.annotations.Nullable;
 
-/** A node did not start. Everything that had been opened is closed again. */
+/** A node did not start. All resources that it had opened are closed. */
 public class StartException extends RuntimeException {
   /** The configuration or the data directory must be changed first. */
   static final int INPUT = 2;
 
-  /** The cause may go away by itself, such as a port in use. */
+  /** The cause may be temporary, such as a port in use. */
   static final int IN_THE_WAY = 3;
 
   private static final long serialVersionUID = 1L;

@@ -44,10 +44,9 @@ import org.slf4j.LoggerFactory;
  * }
  * }</pre>
  *
- * <p>All methods may be called by any thread. The node sets no handlers or hooks of the process,
- * and its threads are daemons: close it before the program ends. When it can't go on safely, for
- * example because its disk fails, it stops by itself and the program continues. {@link
- * #whenStopped} and {@link #fault} tell why. If you start it again, do so on the same data.
+ * <p>Thread-safe. The node installs no signal handlers or shutdown hooks, and its threads are daemons: close it before
+ * the program exits. If it cannot continue safely, for example because its disk fails, it stops, and the program
+ * continues. {@link #whenStopped} and {@link #fault} report the cause. Restart it on the same data directory.
  */
 public final class StoreServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StoreServer.class);
@@ -76,13 +75,12 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * How a node is connected to the program and the network around it.
+   * How a node integrates with its host program and the network.
    *
-   * @param faults told when the node can't go on; empty stops the node and keeps the reason in
-   *     {@link StoreServer#fault}
-   * @param network carries messages and calls; tests cut links and pause nodes with it
-   * @param applied wraps the store that entries are applied to; tests make a node's state differ
-   *     with it
+   * @param faults notified if the node cannot continue; empty: the node stops and records the cause in {@link
+   *     StoreServer#fault}
+   * @param network carries messages and calls; tests use it to cut links and pause nodes
+   * @param applied wraps the store that entries are applied to; tests use it to make a node's state diverge
    */
   public record Options(
       Optional<FaultPolicy> faults,
@@ -98,7 +96,7 @@ public final class StoreServer implements AutoCloseable {
       return new Options(Optional.of(policy), ticker, network, applied);
     }
 
-    /** The node's one source of time; monotonic. */
+    /** Sets the node's only time source, which must be monotonic. */
     public Options withTicker(Ticker source) {
       return new Options(faults, source, network, applied);
     }
@@ -119,11 +117,11 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * Starts a node. Returns once it listens, which may be before there is a leader ({@link
-   * #awaitReady}); blocks on the disk.
+   * Starts a node. Blocks on disk I/O, and returns once the node listens, which may be before there is a leader: see
+   * {@link #awaitReady}.
    *
-   * @throws DataDirectoryException when the data directory is not this node's
-   * @throws StartException when a part can't be opened, such as a port that is taken
+   * @throws DataDirectoryException if the data directory does not belong to this node
+   * @throws StartException if a component cannot be opened, for example because a port is in use
    */
   public static StoreServer start(StoreConfig config, Options options) {
     EmbeddedFaults embedded = new EmbeddedFaults(config.node().id(), config.node().dataDir());
@@ -210,34 +208,31 @@ public final class StoreServer implements AutoCloseable {
     return config;
   }
 
-  /**
-   * Where clients and the other nodes are served, with the actual port if any free one was asked
-   * for.
-   */
+  /** The API address for clients and peers, with the actual port if port 0 was configured. */
   public Endpoint apiAddress() {
     return new Endpoint(config.api().listen().host(), node.last().api().port());
   }
 
-  /** Where metrics and health are served, with the actual port if any free one was asked for. */
+  /** The address for metrics and health checks, with the actual port if port 0 was configured. */
   public Endpoint httpAddress() {
     return new Endpoint(config.http().listen().host(), node.last().http().port());
   }
 
-  /** Who leads, as far as this node knows. */
+  /** This node's view of the leadership. */
   public Leadership leadership() {
     return node::standing;
   }
 
-  /** Which nodes the cluster has, and how that is changed. */
+  /** The cluster's membership, and operations that change it. */
   public Membership membership() {
     return node.last().consensus().membership();
   }
 
   /**
-   * Puts a permission as this node, which may do everything: for the first one of a cluster that
-   * enforces them. Only the leader can.
+   * Writes a permission with this node's own full access, to bootstrap a cluster that enforces authorization. Works
+   * only on the leader.
    *
-   * @param name of the fact of kind {@code stele-auth}, such as {@code grant/admin}
+   * @param name the name of the {@code stele-auth} fact, such as {@code grant/admin}
    * @param body its lines, such as {@code name spiffe://prod/client/alice} and {@code role admin}
    */
   public CompletableFuture<Proposal> putPermission(String name, String body, Duration timeout) {
@@ -262,16 +257,16 @@ public final class StoreServer implements AutoCloseable {
     return node.revision();
   }
 
-  /** Why the node stopped by itself, if it did and nobody else was told. */
+  /** The failure that stopped the node, unless it was passed to a fault policy. */
   public Optional<NodeFault> fault() {
     return faults.first();
   }
 
   /**
-   * Waits until this node serves: the cluster is formed, there is a leader with a majority, and
-   * this node has applied what was committed when it was asked.
+   * Waits until this node is ready: the cluster is formed, it has a leader with a quorum, and this node has applied
+   * everything that was committed before the call.
    *
-   * @return false when the time ran out, or the node stopped
+   * @return false on timeout, or if the node stopped
    */
   public boolean awaitReady(Duration timeout) throws InterruptedException {
     long deadlineNanos = options.ticker().nanos() + timeout.toNanos();
@@ -312,8 +307,8 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * Completes once the node has stopped: with the fault for which it stopped by itself, or empty
-   * when it was told to stop. Dependent stages run on the thread that stopped the node.
+   * Completes once the node has stopped: with the failure that stopped it, or empty after a requested stop. Dependent
+   * stages run on the thread that stopped the node.
    */
   public CompletionStage<Optional<NodeFault>> whenStopped() {
     return end.minimalCompletionStage();
@@ -325,9 +320,9 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * Stops in an orderly way: hands leadership over, lets calls under way end, and flushes the
-   * store. Each of the first two takes about {@code node.stop-timeout} at most. Returns when the
-   * node has stopped, even if another thread stopped it.
+   * Stops gracefully: transfers leadership, waits for requests in flight, and flushes the store. Each of the first two
+   * steps takes at most about {@code node.stop-timeout}. Returns when the node has stopped, even if another thread
+   * stopped it.
    */
   @Override
   public void close() {
@@ -335,14 +330,14 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * Stops like a killed process: hands nothing over and flushes nothing. For tests and for faults.
-   * No acknowledged write is lost.
+   * Stops like a killed process, without a leadership transfer or a flush. For tests and failures. No acknowledged
+   * write is lost.
    */
   public void kill() {
     stop("at once", NodeComponents::kill);
   }
 
-  /** Why this node does not serve, for people; empty when it does. */
+  /** Why this node is not ready, human-readable; empty if it is ready. */
   Optional<String> obstacle() {
     return node.last().api().readiness().obstacle();
   }

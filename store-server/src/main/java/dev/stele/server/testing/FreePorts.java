@@ -13,10 +13,10 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds unused loopback ports for tests, even if several processes run tests at the same time. Each
- * process reserves a block of ports for as long as it runs, and returns the port that it returned
- * longest ago. So a port stays reserved before its node listens there, and while its node is down.
- * The ports are below the range that operating systems use for outgoing connections. Any thread.
+ * Finds unused loopback ports for tests, even if several processes run tests at the same time. Each process reserves a
+ * block of ports for as long as it runs, and returns the port that it returned longest ago. So a port stays reserved
+ * before its node listens there, and while its node is down. The ports are below the range that operating systems use
+ * for outgoing connections. Thread-safe.
  */
 public final class FreePorts {
   private static final int FIRST = 20_000;
@@ -35,7 +35,7 @@ public final class FreePorts {
   /**
    * Finds a port.
    *
-   * @throws IllegalStateException if there seem to be none
+   * @throws IllegalStateException if no free port is found
    */
   public static int find() {
     return findRow(1);
@@ -45,7 +45,7 @@ public final class FreePorts {
    * Finds {@code count} consecutive ports.
    *
    * @return the first of them
-   * @throws IllegalStateException if there seem to be none
+   * @throws IllegalStateException if no free port is found
    */
   public static synchronized int findRow(int count) {
     int block = block();
@@ -66,7 +66,7 @@ public final class FreePorts {
   /**
    * Finds {@code count} different ports.
    *
-   * @throws IllegalStateException if there seem to be none
+   * @throws IllegalStateException if no free port is found
    */
   public static List<Integer> find(int count) {
     int first = findRow(count);

@@ -41,15 +41,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster whose nodes all run in this JVM, on free loopback ports and in a temporary directory.
- * They communicate over the network like separate processes. Unless the settings say otherwise, a
- * silent leader is replaced after 1 to 2 s. That is longer than usual, because a busy machine
- * delays messages.
+ * A cluster whose nodes all run in this JVM, on free loopback ports and in a temporary directory. They communicate over
+ * the network like separate processes. By default, an unresponsive leader is replaced after 1 to 2 s. That is longer
+ * than usual, because a busy machine delays messages.
  *
  * <p>Only one thread at a time may start and stop nodes. Any thread may call the other methods.
  */
 public final class LocalCluster implements AutoCloseable {
-  /** How long a start may take until all nodes serve. */
+  /** The timeout for all nodes to become ready after a start. */
   public static final Duration START_TIMEOUT = Duration.ofSeconds(60);
 
   private static final int PORTS_TRIES = 3;
@@ -81,18 +80,18 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /**
-   * Starts 1 to 9 nodes, which are named n0, n1, and so on. Returns when all of them serve.
+   * Starts 1 to 9 nodes, which are named n0, n1, and so on. Returns when all of them are ready.
    *
-   * @param settings configuration keys and values for every node. The cluster itself sets
-   *     addresses, ids and the data directory, and makes certificates if {@code tls.mode} is given
-   * @throws StartException if not all nodes serve within {@link #START_TIMEOUT}
+   * @param settings configuration keys and values for every node. The cluster itself sets addresses, ids and the data
+   *     directory, and creates certificates if {@code tls.mode} is given
+   * @throws StartException if not all nodes are ready within {@link #START_TIMEOUT}
    */
   public static LocalCluster start(int nodes, Map<String, String> settings)
       throws InterruptedException {
     return start(nodes, settings, node -> UnaryOperator.identity());
   }
 
-  /** Starts nodes that apply entries to what {@code applied} makes of their stores. */
+  /** Starts nodes whose state stores are wrapped by {@code applied}. */
   static LocalCluster start(
       int nodes, Map<String, String> settings, IntFunction<UnaryOperator<StateStore>> applied)
       throws InterruptedException {
@@ -182,7 +181,7 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /**
-   * Removes a node from the cluster. It then stops by itself.
+   * Removes a node from the cluster. It then stops.
    *
    * @throws IllegalStateException if the cluster did not remove it in time
    */
@@ -191,16 +190,16 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /**
-   * Makes a certificate for the client {@code name}, with which it reaches the nodes if {@code
-   * tls.mode} is set to {@code allow} or {@code require}.
+   * Issues a certificate for the client {@code name}, for a cluster whose {@code tls.mode} is {@code allow} or {@code
+   * require}.
    */
   public TlsFiles client(String name) {
     return LocalConfigs.certificates(directory, settings).client(name);
   }
 
   /**
-   * Makes a certificate as {@link #client(String)} does, and lets the client do what {@code rules}
-   * say and nothing else. This counts if {@code cluster.auth} is set to {@code enforce}.
+   * Issues a certificate like {@link #client(String)}, and grants the client exactly these rules. They take effect if
+   * {@code cluster.auth} is {@code enforce}.
    *
    * @param rules at least one, such as {@code read desired/} or {@code write desired/prod/}
    * @throws IllegalArgumentException if the store does not accept a rule
@@ -210,7 +209,7 @@ public final class LocalCluster implements AutoCloseable {
     return client(name, name);
   }
 
-  /** Makes a certificate as {@link #client(String)} does, for a client that may do everything. */
+  /** Issues a certificate like {@link #client(String)}, for a client with the role {@code admin}. */
   public TlsFiles admin(String name) throws InterruptedException {
     return client(name, Permissions.ADMIN);
   }
@@ -329,9 +328,7 @@ public final class LocalCluster implements AutoCloseable {
     }
   }
 
-  /**
-   * Waits until all nodes that run and are not paused serve. Returns false if that takes too long.
-   */
+  /** Waits until all running, unpaused nodes are ready. Returns false on timeout. */
   public boolean awaitReady(Duration timeout) throws InterruptedException {
     long deadlineNanos = Ticker.SYSTEM.nanos() + timeout.toNanos();
     for (int i = 0; i < size(); i++) {
@@ -344,10 +341,7 @@ public final class LocalCluster implements AutoCloseable {
     return true;
   }
 
-  /**
-   * Stops a node in an orderly way. A paused node is resumed first. Does nothing if the node is
-   * down.
-   */
+  /** Stops a node gracefully. A paused node is resumed first. Does nothing if the node is down. */
   public void stop(int node) {
     resume(node);
     StoreServer server = places.get(node).running().getAndSet(null);
@@ -357,8 +351,8 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /**
-   * Stops a node like a killed process, even if it is paused. Requests that wait at the node are
-   * lost. Does nothing if the node is down.
+   * Stops a node like a killed process, even if it is paused. Requests in flight at the node are lost. Does nothing if
+   * the node is down.
    */
   public void kill(int node) {
     StoreServer server = places.get(node).running().getAndSet(null);
@@ -399,7 +393,7 @@ public final class LocalCluster implements AutoCloseable {
     cut(other, one);
   }
 
-  /** Cuts a node off from all others. Clients can still reach it. */
+  /** Partitions a node from all others. Clients can still reach it. */
   public void isolate(int node) {
     IntStream.range(0, size()).filter(other -> other != node).forEach(it -> partition(node, it));
   }
@@ -410,7 +404,7 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /**
-   * Undoes all faults, and waits until all nodes serve.
+   * Undoes all faults, and waits until all nodes are ready.
    *
    * @throws StartException if that takes longer than {@link #START_TIMEOUT}
    */
@@ -463,7 +457,7 @@ public final class LocalCluster implements AutoCloseable {
     return network.isPaused(id(node));
   }
 
-  /** The folder with the data of all nodes, one folder each. */
+  /** The directory with the nodes' data, one subdirectory per node. */
   public Path directory() {
     return directory;
   }

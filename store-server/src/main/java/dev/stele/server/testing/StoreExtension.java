@@ -72,12 +72,12 @@ public final class StoreExtension
     this.settings = Map.copyOf(settings);
   }
 
-  /** Starts the description of a cluster with 1 to 9 nodes. */
+  /** Returns a builder for a cluster with 1 to 9 nodes. */
   public static Builder nodes(int count) {
     return new Builder(count);
   }
 
-  /** Describes a cluster. */
+  /** Configures a cluster. */
   public static final class Builder {
     private final int nodes;
     private final Map<String, String> settings = new TreeMap<>();
@@ -92,10 +92,7 @@ public final class StoreExtension
       return this;
     }
 
-    /**
-     * Has the cluster take TLS only, and refuse what no permission allows: see {@link
-     * StoreExtension#client} and {@link StoreExtension#admin}.
-     */
+    /** Requires TLS and enforces authorization: see {@link StoreExtension#client} and {@link StoreExtension#admin}. */
     public Builder secure() {
       return set("tls.mode", "require").set("cluster.auth", "enforce");
     }
@@ -146,7 +143,7 @@ public final class StoreExtension
   }
 
   /**
-   * Undoes all faults, and waits until all nodes serve.
+   * Undoes all faults, and waits until all nodes are ready.
    *
    * @throws StartException if that takes longer than {@link #MEND_TIMEOUT}
    */
@@ -194,15 +191,14 @@ public final class StoreExtension
   }
 
   /**
-   * The files for a client of a {@link Builder#secure secure} cluster that may do what {@code
-   * rules} say, such as {@code read desired/}, and nothing else: see {@link
-   * LocalCluster#client(String, List)}.
+   * The TLS files for a client of a {@link Builder#secure secure} cluster with exactly these rules, such as {@code read
+   * desired/}: see {@link LocalCluster#client(String, List)}.
    */
   public TlsFiles client(String name, String... rules) throws InterruptedException {
     return cluster().client(name, List.of(rules));
   }
 
-  /** The files for a client of a {@link Builder#secure secure} cluster that may do everything. */
+  /** The TLS files for an admin of a {@link Builder#secure secure} cluster. */
   public TlsFiles admin(String name) throws InterruptedException {
     return cluster().admin(name);
   }
@@ -221,12 +217,12 @@ public final class StoreExtension
     return cluster().awaitLeader(LEADER_TIMEOUT);
   }
 
-  /** Stops a node at once, like kill -9: see {@link LocalCluster#kill}. */
+  /** Stops a node immediately, like kill -9: see {@link LocalCluster#kill}. */
   public void kill(int node) {
     cluster().kill(node);
   }
 
-  /** Stops a node in an orderly way: see {@link LocalCluster#stop}. */
+  /** Stops a node gracefully: see {@link LocalCluster#stop}. */
   public void stop(int node) {
     cluster().stop(node);
   }
@@ -241,7 +237,7 @@ public final class StoreExtension
     cluster().partition(one, other);
   }
 
-  /** Cuts a node off from all others. Clients can still reach it. */
+  /** Partitions a node from all others. Clients can still reach it. */
   public void isolate(int node) {
     cluster().isolate(node);
   }

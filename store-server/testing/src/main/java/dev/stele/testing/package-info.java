@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/** What makes clusters pleasant company in other projects' tests. */
+/** Support for running Stele clusters in other projects' tests. */
 @NullMarked
 package dev.stele.testing;
 

@@ -9,15 +9,12 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
 
-/**
- * The checksum that is sent with an object. The store refuses the object if it arrives with other
- * bytes.
- */
+/** The checksum that is sent with an object. The object store rejects an upload that does not match it. */
 public enum Checksum {
   /** In the header {@code x-amz-checksum-sha256}. */
   SHA256("SHA-256"),
 
-  /** In the header {@code Content-MD5}, for stores that know no other. */
+  /** In the header {@code Content-MD5}, for object stores that support no other. */
   MD5("MD5");
 
   private final String algorithm;

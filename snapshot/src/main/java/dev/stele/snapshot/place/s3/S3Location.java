@@ -14,14 +14,13 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code s3://bucket/prefix?endpoint=…&region=…&path-style=…&checksum=…} says. Knows nothing
- * of the SDK.
+ * A parsed {@code s3://bucket/prefix?endpoint=…&region=…&path-style=…&checksum=…}. Independent of the AWS SDK.
  *
- * @param prefix of all keys; empty, or with a slash at its end
- * @param endpoint empty: Amazon's
- * @param region empty: as the SDK finds it
- * @param pathStyle whether the bucket stands in the path and not in the host's name
- * @param checksum what objects are sent with
+ * @param prefix the prefix of all keys; empty, or ending with a slash
+ * @param endpoint empty: Amazon S3
+ * @param region empty: the SDK's default
+ * @param pathStyle whether the bucket is in the path instead of the host name
+ * @param checksum the checksum for uploads
  */
 public record S3Location(
     String bucket,
@@ -41,14 +40,14 @@ public record S3Location(
   private static final int MAX_PREFIX_BYTES = 900;
 
   /**
-   * Reads a location.
+   * Parses a location.
    *
-   * @throws IllegalArgumentException if a part is wrong; the message names it
+   * @throws IllegalArgumentException if a part is invalid; the message names it
    */
   public static S3Location parse(String location) {
     if (!location.regionMatches(true, 0, START, 0, START.length())) {
       throw new IllegalArgumentException(
-          "a place in an object store is written s3://bucket/prefix");
+          "an S3 place must have the form s3://bucket/prefix");
     }
     String[] parts = location.substring(START.length()).split("\\?", 2);
     String[] path = parts[0].split("/", 2);
@@ -68,11 +67,10 @@ public record S3Location(
     if (name.contains("@")) {
       // Do not repeat the text in the message: it may be a secret.
       throw new IllegalArgumentException(
-          "credentials don't belong into the place: the SDK finds them, for instance in"
-              + " AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+          "the place must not contain credentials: provide them to the AWS SDK, for example" + " in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
     }
     if (!BUCKET.matcher(name).matches()) {
-      throw new IllegalArgumentException("'" + name + "' is no name of a bucket");
+      throw new IllegalArgumentException("'" + name + "' is not a valid bucket name");
     }
     return name;
   }
@@ -80,7 +78,7 @@ public record S3Location(
   private static String prefix(String path) {
     String prefix = path.replaceAll("^/+|/+$", "");
     if (prefix.getBytes(StandardCharsets.UTF_8).length > MAX_PREFIX_BYTES) {
-      throw new IllegalArgumentException("the prefix has more than " + MAX_PREFIX_BYTES + " bytes");
+      throw new IllegalArgumentException("the prefix is longer than " + MAX_PREFIX_BYTES + " bytes");
     }
     return prefix.isEmpty() ? "" : prefix + "/";
   }
@@ -91,12 +89,12 @@ public record S3Location(
       String[] parts = parameter.split("=", 2);
       if (!PARAMETERS.contains(parts[0])) {
         throw new IllegalArgumentException(
-            "'%s' is no parameter of a place in an object store: there are %s"
+            "unknown S3 parameter '%s'; valid parameters are %s"
                 .formatted(parts[0], String.join(", ", PARAMETERS)));
       }
       String value = parts.length < 2 ? "" : URLDecoder.decode(parts[1], StandardCharsets.UTF_8);
       if (parameters.put(parts[0], value) != null) {
-        throw new IllegalArgumentException(parts[0] + " is there twice");
+        throw new IllegalArgumentException(parts[0] + " is given twice");
       }
     }
     return parameters;
@@ -110,7 +108,7 @@ public record S3Location(
         return endpoint;
       }
     } catch (URISyntaxException e) {
-      throw new IllegalArgumentException("the endpoint '" + text + "' is no address", e);
+      throw new IllegalArgumentException("the endpoint '" + text + "' is not a valid URL", e);
     }
     throw new IllegalArgumentException(
         "the endpoint '" + text + "' is not of the form https://host:port");
@@ -118,7 +116,7 @@ public record S3Location(
 
   private static String region(String name) {
     if (!REGION.matcher(name).matches()) {
-      throw new IllegalArgumentException("'" + name + "' is no name of a region");
+      throw new IllegalArgumentException("'" + name + "' is not a valid region name");
     }
     return name;
   }
@@ -129,7 +127,7 @@ public record S3Location(
       return own;
     }
     if (!value.equals("true") && !value.equals("false")) {
-      throw new IllegalArgumentException("path-style is true or false, not '" + value + "'");
+      throw new IllegalArgumentException("path-style must be true or false, but is '" + value + "'");
     }
     return value.equals("true");
   }
@@ -139,7 +137,7 @@ public record S3Location(
       case "sha256" -> Checksum.SHA256;
       case "md5" -> Checksum.MD5;
       default ->
-          throw new IllegalArgumentException("checksum is sha256 or md5, not '" + name + "'");
+          throw new IllegalArgumentException("checksum must be sha256 or md5, but is '" + name + "'");
     };
   }
 

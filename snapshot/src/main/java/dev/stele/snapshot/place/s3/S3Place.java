@@ -48,12 +48,11 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.utils.AttributeMap;
 
 /**
- * A bucket of an object store that speaks the S3 protocol, or a part of one. An object appears
- * there only when it is complete and its checksum is right. The pointer is the object {@code
- * latest}.
+ * A bucket, or a prefix in one, in an S3-compatible object store. An object appears only when it is complete and its
+ * checksum matches. The pointer is the object {@code latest}.
  */
 public final class S3Place implements SnapshotPlace {
-  /** The largest file that S3 accepts in one request. */
+  /** The maximum file size that S3 accepts in one request. */
   public static final long MAX_FILE_BYTES = 5L << 30;
 
   private final S3Location location;
@@ -69,7 +68,7 @@ public final class S3Place implements SnapshotPlace {
   }
 
   /**
-   * Opens a place. Sends no request yet. The SDK finds the credentials in its usual way.
+   * Opens a place. Sends no request yet. The SDK uses its default credentials chain.
    *
    * @throws IllegalArgumentException if no region is given or found
    */
@@ -105,7 +104,7 @@ public final class S3Place implements SnapshotPlace {
       }
       next = page.nextContinuationToken();
       if (next != null && !pages.add(next)) {
-        throw new IOException(location + " gives the same page of its list again and again");
+        throw new IOException(location + " keeps returning the same page of its listing");
       }
     } while (next != null);
     found.sort(PublishedSnapshot.NEWEST_FIRST);
@@ -144,7 +143,7 @@ public final class S3Place implements SnapshotPlace {
       throw new IOException(
           String.format(
               Locale.ROOT,
-              "%s has %,d bytes, an object that is sent in one piece may have %,d",
+              "%s has %,d bytes, but a single upload can have at most %,d",
               file,
               bytes,
               MAX_FILE_BYTES));
@@ -185,7 +184,7 @@ public final class S3Place implements SnapshotPlace {
     http.close();
   }
 
-  /** The text form with its endpoint, since other stores may have a bucket of the same name. */
+  /** The text form, including the endpoint, because bucket names are unique only within one object store. */
   @Override
   public String toString() {
     return location
@@ -353,8 +352,7 @@ public final class S3Place implements SnapshotPlace {
           .orElseThrow(
               () ->
                   new IllegalStateException(
-                      "s3:// needs an HTTP client of the AWS SDK on the class path, for instance"
-                          + " software.amazon.awssdk:apache5-client"));
+                      "s3:// needs an HTTP client of the AWS SDK on the class path, for" + " example software.amazon.awssdk:apache5-client"));
     }
   }
 
@@ -386,9 +384,7 @@ public final class S3Place implements SnapshotPlace {
      */
     private static String noCredentials(String message) {
       int reasons = message.indexOf(") : [");
-      return "no credentials were found. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or mend"
-          + " what should have given some: "
-          + (reasons < 0 ? message : message.substring(reasons + 4));
+      return "no credentials were found. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or" + " fix the intended credentials provider: " + (reasons < 0 ? message : message.substring(reasons + 4));
     }
   }
 }

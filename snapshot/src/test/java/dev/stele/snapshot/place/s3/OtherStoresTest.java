@@ -150,7 +150,7 @@ final class OtherStoresTest {
         "<ListBucketResult><NextContinuationToken>1</NextContinuationToken></ListBucketResult>";
     try (ScriptedStore store = new ScriptedStore(request -> new Answer(200, same));
         SnapshotPlace place = store.open("")) {
-      assertThatThrownBy(place::list).hasMessageContaining("again and again");
+      assertThatThrownBy(place::list).hasMessageContaining("keeps returning the same page");
     }
   }
 

@@ -147,7 +147,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
       return;
     }
     if (leftNanos <= 0) {
-      fail(unavailable("the request's time is over"));
+      fail(unavailable("the request timed out"));
       return;
     }
     if (owesToken && !rpcClient.retryBudget().take(now)) {
@@ -235,19 +235,19 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     }
     if (!sameHistory) {
       String message =
-          "the answer is of cluster " + header.getClusterId() + ", epoch " + header.getEpoch();
+          "the response is from cluster " + header.getClusterId() + ", epoch " + header.getEpoch();
       return new WrongEpochException(message + " (" + endpoint + ")", "header");
     }
     if (rpcCall.monotonic() && header.getRevision() < seenBefore) {
       String message =
-          "a linearizable read at revision " + header.getRevision() + " after one at " + seenBefore;
+          "a linearizable read returned revision " + header.getRevision() + " after revision " + seenBefore + " was seen";
       return new CorruptException(Reason.CORRUPT, message + " (" + endpoint + ")", null, null);
     }
     return null;
   }
 
   private SteleException unreadable(EndpointConnection endpoint, RuntimeException cause) {
-    String message = "the answer can't be read: " + cause.getMessage() + " (" + endpoint + ")";
+    String message = "cannot decode the response: " + cause.getMessage() + " (" + endpoint + ")";
     return rpcCall.method().write()
         ? new OutcomeUnknownException(message, cause)
         : new CorruptException(Reason.CORRUPT, message, null, cause);

@@ -38,7 +38,7 @@ public final class WriteQueue {
   /** How often the queue looks for writes whose time is over. They end up to this late. */
   private static final long SWEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-  private static final String NO_HELLO = "no node that knows the cluster said hello in time";
+  private static final String NO_HELLO = "timed out opening a session: no node that has joined the cluster responded";
 
   private static final RpcCall<HelloRequest, HelloResponse, HelloResponse> HELLO =
       RpcMethod.hello(Route.LEADER);
@@ -81,7 +81,7 @@ public final class WriteQueue {
     }
     if (waitingCount.incrementAndGet() > MAX_WAITING_WRITES) {
       waitingCount.decrementAndGet();
-      write.refused(full(MAX_WAITING_WRITES + " writes of this client wait for room already"));
+      write.refused(full("the client's write queue is full: " + MAX_WAITING_WRITES + " writes are queued"));
       return null;
     }
     arrived.add(write);
@@ -287,7 +287,7 @@ public final class WriteQueue {
   private SteleException late() {
     return heldByHello
         ? new UnavailableException(Reason.NO_QUORUM, NO_HELLO, null, null)
-        : full("no write of this client made room in time");
+        : full("timed out in the client's write queue: too many writes are in flight");
   }
 
   private static LimitExceededException full(String message) {

@@ -183,7 +183,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
       for (String item : once) {
         if (item.isEmpty() || item.indexOf('/') >= 0) {
           throw new IllegalArgumentException(
-              "an item is '" + item + "', it must not be empty nor have a slash");
+              "an item must not be empty or contain a slash, but is '" + item + "'");
         }
         keys.add(Keys.claim(pool + "/" + item));
       }

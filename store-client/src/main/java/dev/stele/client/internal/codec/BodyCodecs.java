@@ -61,7 +61,7 @@ public final class BodyCodecs {
       try {
         message.writeTo(out);
       } catch (IOException e) {
-        throw new UncheckedIOException("an array of the right size was not", e);
+        throw new UncheckedIOException("cannot encode the body: its computed size is wrong", e);
       }
       out.checkNoSpaceLeft();
       return bytes;
@@ -72,7 +72,7 @@ public final class BodyCodecs {
       try {
         return fromMessage(parser.parseFrom(bytes));
       } catch (InvalidProtocolBufferException e) {
-        throw new IllegalArgumentException("body is no message of its kind: " + e.getMessage(), e);
+        throw new IllegalArgumentException("body is not a valid message of its kind: " + e.getMessage(), e);
       }
     }
   }
@@ -100,7 +100,7 @@ public final class BodyCodecs {
         bytes.get(exact);
         return exact;
       } catch (CharacterCodingException e) {
-        throw new IllegalArgumentException("body is no well-formed Unicode", e);
+        throw new IllegalArgumentException("body is not well-formed Unicode", e);
       }
     }
 

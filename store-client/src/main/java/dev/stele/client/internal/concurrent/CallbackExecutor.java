@@ -30,7 +30,7 @@ public final class CallbackExecutor implements Executor {
       // better on this thread than never.
       LOG.atWarn()
           .setCause(e)
-          .log("the callback executor refused a callback, so it runs on this thread");
+          .log("the callback executor rejected a callback, so it runs on this thread");
       task.run();
     }
   }

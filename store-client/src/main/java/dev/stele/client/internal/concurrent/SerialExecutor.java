@@ -88,7 +88,7 @@ public final class SerialExecutor {
       // than never.
       LOG.atWarn()
           .setCause(e)
-          .log("the watch executor refused a listener, so it runs on this thread");
+          .log("the watch executor rejected a listener call, so it runs on this thread");
       turn();
     }
   }

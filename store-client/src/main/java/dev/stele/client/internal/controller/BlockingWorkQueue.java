@@ -38,7 +38,7 @@ public final class BlockingWorkQueue<K> implements WorkQueue<K> {
     checkOpen();
     if (keys.size() >= MAX_KEYS) {
       throw new LimitExceededException(
-          Reason.LIMIT_REACHED, MAX_KEYS + " keys are in this queue already", null, null);
+          Reason.LIMIT_REACHED, "the work queue is full: it has " + MAX_KEYS + " keys", null, null);
     }
     long now = now();
     long delay = ApplicationCode.nanos(in);

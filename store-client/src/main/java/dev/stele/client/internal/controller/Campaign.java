@@ -140,15 +140,7 @@ final class Campaign {
   static Duration checkTtl(Duration ttl) {
     if (ttl.compareTo(SHORTEST_TTL) < 0 || ttl.compareTo(LONGEST_TTL) > 0) {
       throw new IllegalArgumentException(
-          "ttl is "
-              + ttl
-              + ", "
-              + SHORTEST_TTL
-              + " to "
-              + LONGEST_TTL
-              + " is allowed, "
-              + ElectorBuilder.DEFAULT_TTL
-              + " is usual");
+          "ttl must be between " + SHORTEST_TTL + " and " + LONGEST_TTL + ", but is " + ttl + "; the default is " + ElectorBuilder.DEFAULT_TTL);
     }
     return ttl;
   }

@@ -372,7 +372,7 @@ final class ControllerTerm<T> {
     Optional<Fact<T>> fact = read.value();
     if (read.failure() != null) {
       // Neither absent nor deleted: nothing is done about it before it changes.
-      Next stuck = Next.stuck("the fact can't be read: " + read.failure());
+      Next stuck = Next.stuck("cannot decode the fact: " + read.failure());
       return new Result(PassEnd.DONE, view.revision(), 0, stuck, null);
     }
     long created = Objects.requireNonNull(fact).map(Fact::createRevision).orElse(0L);

@@ -144,7 +144,7 @@ public final class Controllers implements AutoCloseable {
     public WorkersBuilder concurrency(int atOnce) {
       if (atOnce < 1 || atOnce > MAX_CONCURRENCY) {
         throw new IllegalArgumentException(
-            "concurrency is " + atOnce + ", 1 to " + MAX_CONCURRENCY + " are allowed");
+            "concurrency must be between 1 and " + MAX_CONCURRENCY + ", but is " + atOnce);
       }
       concurrency = atOnce;
       return this;
@@ -153,7 +153,7 @@ public final class Controllers implements AutoCloseable {
     @Override
     public WorkersBuilder attempts(int most) {
       if (most < 1) {
-        throw new IllegalArgumentException("attempts is " + most + ", at least 1 is needed");
+        throw new IllegalArgumentException("attempts must be at least 1, but is " + most);
       }
       attempts = most;
       return this;
@@ -290,7 +290,7 @@ public final class Controllers implements AutoCloseable {
     public ControllerBuilder<T> sweep(Duration every, Supplier<Set<String>> names) {
       if (every.compareTo(SHORTEST_SWEEP) < 0) {
         throw new IllegalArgumentException(
-            "a sweep every " + every + ", at least " + SHORTEST_SWEEP + " is needed");
+            "the sweep interval must be at least " + SHORTEST_SWEEP + ", but is " + every);
       }
       sweep = new Sweep(every, Objects.requireNonNull(names, "names"));
       return this;
@@ -318,7 +318,7 @@ public final class Controllers implements AutoCloseable {
     public ControllerBuilder<T> workers(int atOnce) {
       if (atOnce < 1 || atOnce > MAX_WORKERS) {
         throw new IllegalArgumentException(
-            "workers is " + atOnce + ", 1 to " + MAX_WORKERS + " are allowed");
+            "workers must be between 1 and " + MAX_WORKERS + ", but is " + atOnce);
       }
       workers = atOnce;
       return this;
@@ -327,7 +327,7 @@ public final class Controllers implements AutoCloseable {
     @Override
     public ControllerBuilder<T> pause(Duration least) {
       if (least.isNegative()) {
-        throw new IllegalArgumentException("pause is " + least + ", zero is the least");
+        throw new IllegalArgumentException("pause must not be negative, but is " + least);
       }
       pause = least;
       return this;

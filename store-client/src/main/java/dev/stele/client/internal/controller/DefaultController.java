@@ -166,7 +166,7 @@ final class DefaultController<T> implements Controller {
   public void wake(String name, long atLeast) {
     if (!context.spec().sources().isOurs(name)) {
       throw new IllegalArgumentException(
-          "the controller " + context.spec().name() + " has no keys like " + name);
+          "the controller " + context.spec().name() + " does not select the key " + name);
     }
     ControllerTerm<T> now = term;
     if (now != null) {
@@ -177,7 +177,7 @@ final class DefaultController<T> implements Controller {
   @Override
   public boolean settle(String name, String action, Seen seen) throws InterruptedException {
     if (seen == Seen.UNKNOWN) {
-      throw new IllegalArgumentException("UNKNOWN settles nothing");
+      throw new IllegalArgumentException("an effect must be settled as DONE or NOT_DONE, not UNKNOWN");
     }
     EffectLog log = context.spec().effects().orElseThrow(DefaultPass::noEffects);
     return context.threads().await(log.settle(context.facts(), name, action, seen));

@@ -78,7 +78,7 @@ final class DefaultOutbox implements Outbox {
     }
     if (replaced != null) {
       replaced.written.completeExceptionally(
-          new CancellationException("a later write of " + key + " took its place"));
+          new CancellationException("replaced by a later write of " + key));
     }
     send();
     return write.written;
@@ -87,11 +87,7 @@ final class DefaultOutbox implements Outbox {
   private static LimitExceededException full() {
     return new LimitExceededException(
         Reason.LIMIT_REACHED,
-        "the outbox is full: "
-            + MAX_WRITES
-            + " writes or "
-            + MAX_BYTES
-            + " bytes wait for the store",
+        "the outbox is full: it queues at most " + MAX_WRITES + " writes and " + MAX_BYTES + " bytes",
         null,
         null);
   }
@@ -126,7 +122,7 @@ final class DefaultOutbox implements Outbox {
       write.written.completeExceptionally(
           new UnavailableException(
               Reason.NO_QUORUM,
-              "the write of " + write.key + " has waited for " + MAX_AGE + " and was not sent",
+              "the write of " + write.key + " was queued for " + MAX_AGE + " and was not sent",
               null,
               null));
       goOn();
@@ -178,7 +174,7 @@ final class DefaultOutbox implements Outbox {
     }
     if (replaced) {
       write.written.completeExceptionally(
-          new CancellationException("a later write of " + write.key + " took its place"));
+          new CancellationException("replaced by a later write of " + write.key));
     }
     return true;
   }

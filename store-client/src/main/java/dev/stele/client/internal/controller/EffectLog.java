@@ -49,7 +49,7 @@ final class EffectLog {
     static Entry parse(String body) {
       Matcher parts = BODY.matcher(body);
       if (!parts.matches()) {
-        throw new IllegalArgumentException("no record of an effect: " + body);
+        throw new IllegalArgumentException("invalid effect record: " + body);
       }
       return new Entry(
           State.valueOf(parts.group(1)), Long.parseLong(parts.group(2)), parts.group(3));
@@ -92,7 +92,7 @@ final class EffectLog {
   FactKey<String> key(String name, String action) {
     if (!ACTION.matcher(action).matches()) {
       throw new IllegalArgumentException(
-          "action is '" + action + "', 1 to 100 letters, digits, '-', '_' and '.' are allowed");
+          "action must be 1 to 100 letters, digits, '-', '_' and '.', but is '" + action + "'");
     }
     return FactKey.of(ControlKind.KIND, prefix + name + "/" + action);
   }
@@ -128,11 +128,7 @@ final class EffectLog {
 
     ParkedException(String action, String id) {
       super(
-          "nobody knows whether the effect "
-              + action
-              + " has happened, its id is "
-              + id
-              + ": find out and tell by Controller.settle");
+          "the outcome of the effect " + action + " with id " + id + " is unknown: check it, then call Controller.settle");
     }
   }
 }

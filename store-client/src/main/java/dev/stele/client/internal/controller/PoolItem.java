@@ -65,7 +65,7 @@ final class PoolItem implements Job {
   void start() {
     claim.lost().thenRun(() -> stop(true));
     if (epoch() > WorkersBuilder.MAX_OWNERS) {
-      giveUp(WorkersBuilder.MAX_OWNERS + " owners had it, and none has done it");
+      giveUp(WorkersBuilder.MAX_OWNERS + " owners took it without finishing it");
     } else {
       run();
     }
@@ -153,7 +153,7 @@ final class PoolItem implements Job {
               boolean retire = failure == null || isInvalid(ApplicationCode.unwrap(failure));
               if (retire) {
                 setting.givenUp().incrementAndGet();
-                String where = failure == null ? "see " + key : "the store refuses " + key;
+                String where = failure == null ? "see " + key : "the store rejected " + key;
                 log().setCause(failure).log(subject("gives up") + " (" + where + "): " + reason);
               }
               end(retire);

@@ -30,7 +30,7 @@ public final class Readiness {
         if (left <= 0 || state == ElectorState.CLOSED || Thread.currentThread().isInterrupted()) {
           String why = now.election().trouble().map(text -> ": " + text).orElse("");
           throw new UnavailableException(
-              Reason.NO_QUORUM, "the controller is not ready, it is " + state + why, null, null);
+              Reason.NO_QUORUM, "the controller is not ready: it is " + state + why, null, null);
         }
         LockSupport.parkNanos(Math.min(left, POLL_NANOS));
       }

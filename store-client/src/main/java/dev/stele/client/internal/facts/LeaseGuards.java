@@ -64,12 +64,7 @@ public record LeaseGuards(List<LeaseRef> refs, List<LeaseHandle> handles) {
                 .orElse("");
     return Optional.of(
         new FencedException(
-            "the lease "
-                + handle.name()
-                + " with token "
-                + handle.token()
-                + " is lost here, "
-                + why,
+            "the lease " + handle.name() + " with token " + handle.token() + " is lost: " + why,
             field));
   }
 

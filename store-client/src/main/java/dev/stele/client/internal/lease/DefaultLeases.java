@@ -122,7 +122,7 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   }
 
   private static CompletableFuture<LeaseHandle> noRoom() {
-    String message = "this client keeps " + MAX_HELD + " leases already";
+    String message = "this client already holds the maximum of " + MAX_HELD + " leases";
     return ClientFuture.failed(
         new LimitExceededException(Reason.LIMIT_REACHED, message, null, null));
   }
@@ -192,7 +192,7 @@ public final class DefaultLeases implements Leases, AutoCloseable {
 
   /** Loses all leases: the store ended them when it was restored. Any thread. */
   public void forgetEpoch() {
-    renewer.execute(() -> renewer.loseAll(LeaseLoss.FENCED, "its epoch was forgotten"));
+    renewer.execute(() -> renewer.loseAll(LeaseLoss.FENCED, "forgetEpoch was called"));
   }
 
   /** Loses all leases and ends the stream. */

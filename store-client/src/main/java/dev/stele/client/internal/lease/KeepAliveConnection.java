@@ -86,7 +86,7 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
   void check(long now) {
     KeepAliveStream open = current();
     if (open != null && !open.isOutdated() && open.isSilent(now)) {
-      open.silent("renewals are not answered");
+      open.silent("lease renewals timed out");
     }
   }
 

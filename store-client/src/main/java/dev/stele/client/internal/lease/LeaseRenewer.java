@@ -106,7 +106,7 @@ final class LeaseRenewer {
         // The same lease was adopted twice. One renewal serves both; the newer handle keeps it.
         timers.remove(before);
         due.remove(before);
-        before.deadline().lose(LeaseLoss.HANDED_OVER, "adopted anew by this client");
+        before.deadline().lose(LeaseLoss.HANDED_OVER, "this client adopted it again");
         before.announce(before.status());
       }
       long now = scheduler.nanoTime();
@@ -291,7 +291,7 @@ final class LeaseRenewer {
         }
       }
       case OUTCOME_NOT_SET ->
-          held.deadline().troubled("an answer that this client does not understand");
+          held.deadline().troubled("the renewal response has an unknown type");
     }
     look(held);
   }

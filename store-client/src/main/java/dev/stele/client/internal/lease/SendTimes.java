@@ -37,7 +37,7 @@ public final class SendTimes {
    */
   public synchronized long note() {
     if (!any && unwanted.getAsBoolean()) {
-      throw new CancellationException("nobody waits for it any more");
+      throw new CancellationException("the acquisition was cancelled");
     }
     lastNanos = scheduler.nanoTime();
     firstNanos = any ? firstNanos : lastNanos;

@@ -155,7 +155,7 @@ final class MemberRpc {
     static List<ReportOutcome> outcomes(int reports, ReportMembersResponse answer) {
       if (answer.getOutcomesCount() != reports) {
         throw new IllegalArgumentException(
-            answer.getOutcomesCount() + " outcomes of " + reports + " reports");
+            "the response has " + answer.getOutcomesCount() + " outcomes for " + reports + " reports");
       }
       return answer.getOutcomesList().stream().map(MemberMessages::outcome).toList();
     }

@@ -42,7 +42,7 @@ final class SharedClients {
   synchronized void giveBack(String endpoints) {
     Shared shared = stores.get(endpoints);
     if (shared == null) {
-      throw new IllegalStateException("nobody has a client for " + endpoints);
+      throw new IllegalStateException("no shared client exists for " + endpoints);
     }
     shared.users--;
     if (shared.users == 0) {

@@ -66,7 +66,7 @@ public final class StoreNameResolverProvider extends NameResolverProvider {
     int split = rest.indexOf('/', 1);
     if (split < 2 || split + 1 == rest.length()) {
       throw new IllegalArgumentException(
-          "target is '" + target + "', stele:///host:port,host:port/service is needed");
+          "target must be stele:///host:port,host:port/service, but is '" + target + "'");
     }
     return new StoreNameResolver(
         stores, rest.substring(1, split), rest.substring(split + 1), args, names);

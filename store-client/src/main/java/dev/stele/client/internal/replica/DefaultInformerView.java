@@ -116,7 +116,7 @@ final class DefaultInformerView implements InformerView {
     IndexEntries entries = indexes.get(index);
     if (entries == null) {
       throw new IllegalArgumentException(
-          "the informer has no such index: give it to InformerBuilder.index");
+          "the informer has no such index: register it with InformerBuilder.index");
     }
     List<Fact<T>> found = new ArrayList<>();
     // Nothing is found where the value itself has a separator, and another one begins with it.

@@ -77,7 +77,7 @@ final class DefaultReplica implements Replica {
     String troubles = problems.troubles().orElse("");
     String files = String.join("; ", problems.passedOver());
     String all = String.join("; ", refused, troubles, files).replaceAll("^(; )+|(; )+$", "");
-    return all.isEmpty() ? "no file, and no answer of the store yet" : all;
+    return all.isEmpty() ? "no usable file, and no response from the store yet" : all;
   }
 
   @Override

@@ -157,7 +157,7 @@ final class DiskCopy {
           wrote(view, time.nanoTime() - startNanos);
         } catch (IOException e) {
           // The next state is written again: a progress mark brings one every few seconds.
-          problems.begin(About.COPY, "can't write the disk copy: " + e);
+          problems.begin(About.COPY, "cannot write the disk copy: " + e);
         }
       }
     }

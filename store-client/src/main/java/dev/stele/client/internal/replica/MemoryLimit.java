@@ -22,8 +22,7 @@ record MemoryLimit(long maxBytes) {
           Reason.LIMIT_REACHED,
           String.format(
               Locale.ROOT,
-              "the selected facts take more memory than the %d bytes that maxBytes allows: select"
-                  + " less, or raise it or the heap, of which it is a quarter if it is not set",
+              "the selected facts need more memory than the %d bytes that maxBytes allows:" + " select fewer facts, or raise maxBytes, which defaults to a quarter of the" + " heap",
               maxBytes),
           null,
           null);

@@ -239,7 +239,7 @@ final class ReplicaSync {
     if (cause instanceof FencedException) {
       // Another process uses the name now. This replica continues without reports, because the data
       // matter more.
-      context.problems().begin(About.REPORTS, "another process is called " + name);
+      context.problems().begin(About.REPORTS, "another process uses the watcher name " + name);
       name = null;
       base = last;
     } else if (cause instanceof CompactedException compacted && last != null) {
@@ -389,7 +389,7 @@ final class ReplicaSync {
     private void through(long revision) {
       DefaultReplicaView before = seen;
       if (before == null) {
-        throw new IllegalStateException("changes before the facts that they change");
+        throw new IllegalStateException("received changes before the initial state");
       }
       show(before.after(revision, context.storeTimeMillis(), facts));
     }
@@ -433,7 +433,7 @@ final class ReplicaSync {
 
     @Override
     public void onReportRefused(SteleException reason) {
-      context.problems().begin(About.REPORTS, "a report was refused: " + reason.getMessage());
+      context.problems().begin(About.REPORTS, "a report was rejected: " + reason.getMessage());
     }
   }
 }

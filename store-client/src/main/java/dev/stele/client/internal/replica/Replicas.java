@@ -94,7 +94,7 @@ public final class Replicas implements AutoCloseable {
     @Override
     public ReplicaBuilder place(SnapshotPlace place) {
       if (places.size() == MAX_PLACES) {
-        throw new IllegalStateException("more than " + MAX_PLACES + " places");
+        throw new IllegalStateException("a replica can have at most " + MAX_PLACES + " places");
       }
       places.add(Objects.requireNonNull(place, "place"));
       return this;
@@ -136,7 +136,7 @@ public final class Replicas implements AutoCloseable {
     static void checkMaxBytes(long bytes) {
       if (bytes < MIN_BYTES) {
         throw new IllegalArgumentException(
-            "maxBytes is " + bytes + ", at least " + MIN_BYTES + " is needed");
+            "maxBytes must be at least " + MIN_BYTES + ", but is " + bytes);
       }
     }
 

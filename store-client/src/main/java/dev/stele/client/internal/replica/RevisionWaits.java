@@ -75,11 +75,7 @@ final class RevisionWaits {
     void end(InformerView view) {
       if (isLost(view)) {
         String message =
-            "revision "
-                + revision
-                + " is of epoch "
-                + history.getEpoch()
-                + ", the store was restored";
+            "revision " + revision + " is from epoch " + history.getEpoch() + ", and the store has since been restored";
         future.completeExceptionally(new WrongEpochException(message, null));
       } else {
         future.complete(view);
@@ -99,7 +95,7 @@ final class RevisionWaits {
         wait.future.completeExceptionally(
             new LimitExceededException(
                 Reason.LIMIT_REACHED,
-                Informer.MAX_WAITING + " futures wait for this informer already",
+                "this informer already has the maximum of " + Informer.MAX_WAITING + " pending futures",
                 null,
                 null));
       } else {

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The facts that a replica selects, and which snapshots contain all of them. Immutable. */
 final class Selection {
-  private static final String PART = "(a part)";
+  private static final String PART = "(partial)";
   private static final String PERMISSIONS = "stele-auth";
 
   private final Selector selector;

@@ -187,6 +187,6 @@ final class ViewPublisher {
 
   static UnavailableException empty(String why) {
     return new UnavailableException(
-        Reason.NO_QUORUM, "the replica has nothing yet: " + why, null, null);
+        Reason.NO_QUORUM, "the replica has no state yet: " + why, null, null);
   }
 }

@@ -80,12 +80,12 @@ public final class DefaultLiveConfig<T> implements LiveConfig<T> {
 
   private Verdict take(Optional<Fact<ConfigDocument>> fact) throws Exception {
     if (fact.isEmpty()) {
-      return Verdict.refuse("there is no " + key);
+      return Verdict.refuse(key + " does not exist");
     }
     Taken<T> before = taken;
     ConfigDocument document = fact.get().body();
     if (before == null || dirty || !before.document().equals(document)) {
-      T next = Objects.requireNonNull(parser.parse(document), "the parser gave null");
+      T next = Objects.requireNonNull(parser.parse(document), "the parser returned null");
       apply(next, before);
       taken = new Taken<>(document, next);
     }
@@ -124,9 +124,9 @@ public final class DefaultLiveConfig<T> implements LiveConfig<T> {
     Taken<T> now = taken;
     if (now == null) {
       String why =
-          refusal().or(() -> replica.status().trouble()).orElse("no answer of the store yet");
+          refusal().or(() -> replica.status().trouble()).orElse("no response from the store yet");
       throw new UnavailableException(
-          Reason.NO_QUORUM, "there are no settings of " + key + " yet: " + why, null, null);
+          Reason.NO_QUORUM, "the settings of " + key + " are not loaded yet: " + why, null, null);
     }
     return now.settings();
   }

@@ -51,11 +51,7 @@ public final class DefaultRollouts implements Rollouts {
     byte[] bytes = plan.rings().get(0).key().kind().codec().encode(body);
     if (bytes.length > MAX_BODY_BYTES) {
       throw new IllegalArgumentException(
-          "the body has "
-              + bytes.length
-              + " bytes, up to "
-              + MAX_BODY_BYTES
-              + " can be rolled out");
+          "the body of a rollout must be at most " + MAX_BODY_BYTES + " bytes, but is " + bytes.length);
     }
     List<Ring<byte[]>> rings = new ArrayList<>();
     plan.rings()
@@ -79,7 +75,7 @@ public final class DefaultRollouts implements Rollouts {
             0,
             Phase.PENDING,
             0,
-            "waits for a process that carries out rollouts");
+            "waiting for a process that runs rollouts");
     List<FactKey<String>> records = new ArrayList<>();
     records.add(RolloutRecords.planKey(name));
     stored.plan().rings().forEach(ring -> records.add(RolloutRecords.ringKey(ring.key())));
@@ -132,20 +128,17 @@ public final class DefaultRollouts implements Rollouts {
         String ring = records.get(i).name().substring(RolloutRecords.RINGS.length());
         String message =
             i == 0
-                ? "the rollout " + name + " goes on"
-                : ring
-                    + " belongs to the rollout "
-                    + StoredRing.parse(record.get().body()).rollout()
-                    + " until that is over";
+                ? "the rollout " + name + " is still in progress"
+                : ring + " is in use by the rollout " + StoredRing.parse(record.get().body()).rollout() + " until that finishes";
         return new AlreadyExistsException(message, null, record.get().modRevision());
       }
     }
-    return new AlreadyExistsException("somebody else has just written rollout/" + name, null, 0);
+    return new AlreadyExistsException("rollout/" + name + " was changed concurrently", null, 0);
   }
 
   @Override
   public CompletableFuture<Fact<Rollout>> pause(String name) {
-    return steer(name, GOING, Phase.PAUSED, "paused by a person");
+    return steer(name, GOING, Phase.PAUSED, "paused by an operator");
   }
 
   @Override
@@ -169,7 +162,7 @@ public final class DefaultRollouts implements Rollouts {
             key,
             old -> {
               Rollout now =
-                  old.orElseThrow(() -> new NotFoundException("there is no " + key, null));
+                  old.orElseThrow(() -> new NotFoundException(key + " does not exist", null));
               return from.contains(now.phase())
                   ? new Rollout(
                       now.target(), now.fromRevision(), now.toRevision(), to, now.percent(), reason)

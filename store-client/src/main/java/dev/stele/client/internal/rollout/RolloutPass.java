@@ -69,7 +69,7 @@ final class RolloutPass {
               .orElseThrow(
                   () ->
                       new IllegalStateException(
-                          "somebody has deleted " + RolloutRecords.ringKey(ring.key())));
+                          "another writer deleted " + RolloutRecords.ringKey(ring.key())));
       HeldRing held = new HeldRing(ring, record.modRevision(), StoredRing.parse(record.body()));
       last = held.revision() == 0 ? last : rings.size();
       rings.add(held);
@@ -140,7 +140,7 @@ final class RolloutPass {
     try {
       return write(ring, before, writes);
     } catch (InvalidRequestException refused) {
-      return fail("the store refuses " + ring.key() + ": " + refused.getMessage());
+      return fail("the store rejected " + ring.key() + ": " + refused.getMessage());
     }
   }
 
@@ -150,11 +150,7 @@ final class RolloutPass {
    */
   private Next taken(HeldRing ring, long standing) throws InterruptedException {
     String why =
-        "somebody else has written "
-            + ring.key()
-            + " at revision "
-            + standing
-            + ": resume to write over it, or abort";
+        "another writer changed " + ring.key() + " at revision " + standing + ": resume to overwrite it, or abort";
     return write(
         ring,
         standing,
@@ -187,7 +183,7 @@ final class RolloutPass {
             RolloutRecords.ringKey(ring.key()), StoredRing.waits(pass.key().name()).text()));
     if (standing != ring.revision()) {
       String why =
-          rollout().body().reason() + "; " + ring.key() + " stays, somebody has written it";
+          rollout().body().reason() + "; " + ring.key() + " was not rolled back, because another writer changed it";
       writes.add(Operation.put(pass.key(), status(Phase.FAILED, why)));
     } else if (ring.state().state() == RingState.WRITTEN) {
       writes.add(

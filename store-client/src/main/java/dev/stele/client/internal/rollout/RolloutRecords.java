@@ -167,7 +167,7 @@ final class RolloutRecords {
     Matcher parts = pattern.matcher(text);
     if (!parts.matches()) {
       throw new IllegalArgumentException(
-          "no record of a rollout: " + text.substring(0, Math.min(text.length(), 200)));
+          "invalid rollout record: " + text.substring(0, Math.min(text.length(), 200)));
     }
     return parts;
   }

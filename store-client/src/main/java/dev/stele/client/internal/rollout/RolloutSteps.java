@@ -128,7 +128,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
       case PAUSED -> Next.done();
       case FAILED -> steps.back();
       case SUCCEEDED, ROLLED_BACK -> steps.forget();
-      case UNRECOGNIZED -> Next.stuck("a newer release has given it a phase");
+      case UNRECOGNIZED -> Next.stuck("its phase was set by a newer release");
     };
   }
 
@@ -254,7 +254,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
               ? Answer.of(Heard.YES, "")
               : Answer.of(Heard.NOT_YET, tooFew(ring, report));
       case INCOMPLETE ->
-          Answer.of(Heard.NOTHING, "could not ask " + String.join(", ", report.unheardNodes()));
+          Answer.of(Heard.NOTHING, "could not query " + String.join(", ", report.unheardNodes()));
     };
   }
 
@@ -268,7 +268,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
             .filter(watcher -> watcher.state() == AppliedReport.State.REFUSED)
             .findFirst()
             .map(
-                one -> ", " + one.name() + " refuses since " + one.refused() + ": " + one.refusal())
+                one -> ", " + one.name() + " has refused since revision " + one.refused() + ": " + one.refusal())
             .orElse("");
     return (applied < ring.watchers() ? "only " : "")
         + applied

@@ -241,7 +241,7 @@ public record CallFailure(
       if (write && !details.text("mayHaveHappened").equals("false")) {
         return unknownOutcome(status, endpoint);
       }
-      String message = reason + ", which this client does not know: " + description(status);
+      String message = reason + " (unknown to this client): " + description(status);
       return switch (status.getCode()) {
         case UNAVAILABLE, DEADLINE_EXCEEDED ->
             CallFailure.elsewhere(unavailable(Reason.NO_QUORUM, message, endpoint, null));
@@ -291,7 +291,7 @@ public record CallFailure(
     }
 
     private static CallFailure unknownOutcome(Status status, String endpoint) {
-      String message = at("sent, and then: " + description(status), endpoint);
+      String message = at("failed after the request was sent: " + description(status), endpoint);
       return CallFailure.lastAndEndpointFailed(
           new OutcomeUnknownException(message, status.getCause()));
     }
@@ -312,10 +312,10 @@ public record CallFailure(
       }
       if (status.getCause() instanceof ConnectException) {
         // The transport itself only says "io exception".
-        return "can't be reached: connection refused";
+        return "unreachable: connection refused";
       }
       if (status.getCode() == Status.Code.DEADLINE_EXCEEDED) {
-        return "no answer in time";
+        return "timed out waiting for a response";
       }
       String description = status.getDescription();
       return description == null ? status.getCode().name() : description;

@@ -95,7 +95,7 @@ public final class CallPipeline {
     if (calls.incrementAndGet() > MAX_CALLS) {
       calls.decrementAndGet();
       call.stage = Stage.ENDED;
-      String message = MAX_CALLS + " calls of this client to one endpoint are under way already";
+      String message = "this client already has the maximum of " + MAX_CALLS + " calls in flight to one endpoint";
       call.failed(
           CallFailure.last(new LimitExceededException(Reason.OVERLOADED, message, null, null)));
       return;
@@ -245,7 +245,7 @@ public final class CallPipeline {
       call.failed(
           CallFailure.last(
               new InvalidRequestException(
-                  Reason.INVALID_FIELD, "more than " + CALL_MAX_BYTES + " bytes", null, null)));
+                  Reason.INVALID_FIELD, "the request is larger than " + CALL_MAX_BYTES + " bytes", null, null)));
       return false;
     }
     return true;

@@ -57,7 +57,7 @@ public final class EndpointConnection {
       int identity,
       @Nullable Open earlier) {
     CallPipeline pipeline() {
-      return Objects.requireNonNull(together, "calls go alone here");
+      return Objects.requireNonNull(together, "pipelining is disabled on this connection");
     }
   }
 
@@ -286,7 +286,7 @@ public final class EndpointConnection {
           call.answered(ResponseHeader.getDefaultInstance(), received);
         } else {
           Status failure =
-              status.isOk() ? Status.INTERNAL.withDescription("success without an answer") : status;
+              status.isOk() ? Status.INTERNAL.withDescription("the call succeeded without a response") : status;
           call.ended(failure, trailers, sent);
         }
       } catch (RuntimeException | Error e) {

@@ -77,8 +77,8 @@ public final class HostPort {
       boolean tls = text.regionMatches(true, 0, HTTPS, 0, HTTPS.length());
       String why =
           tls
-              ? "; write host:port alone, and give the client the cluster's authority for TLS"
-              : isAddress(text) ? "; that is no host's name" : "";
+              ? "; omit the scheme, and configure the cluster's CA to use TLS"
+              : isAddress(text) ? "; the host name is invalid" : "";
       throw new IllegalArgumentException("endpoint is not host:port: '" + written + "'" + why);
     }
     return text;

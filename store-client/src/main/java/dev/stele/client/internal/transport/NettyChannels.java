@@ -92,7 +92,7 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
           SslContextBuilder.forClient().keyManager(own.keys()).trustManager(own.servers());
       return GrpcSslContexts.configure(builder, SslProvider.JDK).build();
     } catch (SSLException e) {
-      throw new IllegalStateException("the JDK has no TLS for gRPC", e);
+      throw new IllegalStateException("the JDK has no TLS provider that gRPC can use", e);
     }
   }
 

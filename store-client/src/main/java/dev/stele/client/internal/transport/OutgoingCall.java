@@ -113,7 +113,7 @@ public abstract class OutgoingCall<Q, A> {
     } else if (outcome == OutcomeCase.REFUSED) {
       fail(Parser.read(answer.getRefused(), changes, endpoint));
     } else {
-      Status other = Status.INTERNAL.withDescription("an answer of another kind: " + outcome);
+      Status other = Status.INTERNAL.withDescription("unexpected response type: " + outcome);
       ended(other, new Metadata(), true, true);
     }
   }
@@ -127,7 +127,7 @@ public abstract class OutgoingCall<Q, A> {
   private PipelineCodec<Q, A> codec() {
     PipelineCodec<Q, A> known = codec;
     if (known == null) {
-      throw new IllegalStateException(method.getFullMethodName() + " does not go with others");
+      throw new IllegalStateException(method.getFullMethodName() + " cannot be pipelined");
     }
     return known;
   }

@@ -64,7 +64,7 @@ public final class TokenSource implements ClientInterceptor {
     AccessToken token =
         AccessToken.of(text)
             .orElseThrow(
-                () -> new IllegalArgumentException("token: has characters that no token has"));
+                () -> new IllegalArgumentException("the token contains invalid characters"));
     return new TokenSource(token, null, () -> 0);
   }
 
@@ -81,13 +81,13 @@ public final class TokenSource implements ClientInterceptor {
   private static AccessToken read(Path file) {
     try {
       if (Files.size(file) > 2L * AccessToken.MAX_CHARS) {
-        throw new IllegalArgumentException(file + " is too long for a token");
+        throw new IllegalArgumentException(file + " is too large to be a token file");
       }
       return AccessToken.of(Files.readString(file).strip())
           .orElseThrow(
-              () -> new IllegalArgumentException(file + " has no token, which is one line"));
+              () -> new IllegalArgumentException(file + " must contain a token on a single line"));
     } catch (IOException e) {
-      throw new IllegalArgumentException("can't read the token in " + file + ": " + e, e);
+      throw new IllegalArgumentException("cannot read the token file " + file + ": " + e, e);
     }
   }
 

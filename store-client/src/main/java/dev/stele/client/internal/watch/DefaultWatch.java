@@ -151,11 +151,7 @@ final class DefaultWatch implements Watch {
     checkReport(revision);
     if (reason.isEmpty() || reason.length() > AppliedReports.MAX_REASON) {
       throw new IllegalArgumentException(
-          "a reason of "
-              + reason.length()
-              + " characters, 1 to "
-              + AppliedReports.MAX_REASON
-              + " allowed");
+          "the reason must be 1 to " + AppliedReports.MAX_REASON + " characters long, but has " + reason.length());
     }
     reports.refused(revision, reason);
     connection.execute(watch::sendReports);
@@ -163,12 +159,12 @@ final class DefaultWatch implements Watch {
 
   private void checkReport(long revision) {
     if (name == null) {
-      throw new IllegalStateException("a watch without a name does not report");
+      throw new IllegalStateException("only a named watch can report: call WatchBuilder.named");
     }
     long most = Math.max(position, handing);
     if (revision < 1 || revision > most) {
       throw new IllegalArgumentException(
-          "a report of revision " + revision + ", 1 to " + most + " was handed over");
+          "cannot report revision " + revision + ": it must be between 1 and the last delivered revision, " + most);
     }
   }
 

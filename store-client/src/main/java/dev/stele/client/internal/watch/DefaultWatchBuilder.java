@@ -40,7 +40,7 @@ final class DefaultWatchBuilder implements WatchBuilder {
   @Override
   public WatchBuilder from(long revision) {
     if (revision < 1) {
-      throw new IllegalArgumentException("from is " + revision + ", at least 1 is allowed");
+      throw new IllegalArgumentException("the start revision must be at least 1, but is " + revision);
     }
     start = new Start.From(revision);
     return this;
@@ -97,7 +97,7 @@ final class DefaultWatchBuilder implements WatchBuilder {
 
   private WatchBuilder checkSomethingIsLeft() {
     if (!puts && !deletes) {
-      throw new IllegalStateException("puts only and deletes only leave nothing");
+      throw new IllegalStateException("putsOnly and deletesOnly are mutually exclusive");
     }
     return this;
   }
@@ -111,7 +111,7 @@ final class DefaultWatchBuilder implements WatchBuilder {
   static void checkProgress(Duration interval) {
     if (interval.compareTo(MIN_PROGRESS) < 0 || interval.compareTo(MAX_PROGRESS) > 0) {
       throw new IllegalArgumentException(
-          "progress every " + interval + ", " + MIN_PROGRESS + " to " + MAX_PROGRESS + " allowed");
+          "the progress interval must be between " + MIN_PROGRESS + " and " + MAX_PROGRESS + ", but is " + interval);
     }
   }
 
@@ -131,7 +131,7 @@ final class DefaultWatchBuilder implements WatchBuilder {
   static void checkName(String watcher) {
     if (!NAME.matcher(watcher).matches()) {
       throw new IllegalArgumentException(
-          "name is '" + watcher + "', 1 to 120 letters, digits, '-', '_', '.', '/' are allowed");
+          "the watcher name must be 1 to 120 letters, digits, '-', '_', '.' and '/', but is" + " '" + watcher + "'");
     }
   }
 

@@ -101,20 +101,20 @@ final class EventSequence {
     if (received == UNKNOWN && nextRevision >= 1) {
       received = nextRevision - 1;
     } else if (nextRevision != received + 1) {
-      throw broken("it begins at " + nextRevision + " and not at " + (received + 1));
+      throw broken("it starts at revision " + nextRevision + " instead of " + (received + 1));
     }
   }
 
   /** A page of the first facts. */
   List<Delivery> page(InitialFacts message, String node) {
     if (!initial) {
-      throw broken("a page of first facts that were not asked for, or after the last");
+      throw broken("an initial page that was not requested, or that follows the last one");
     }
     if (anyPage && message.getRevision() != pagesRevision) {
-      throw broken("a page of " + message.getRevision() + " after one of " + pagesRevision);
+      throw broken("an initial page at revision " + message.getRevision() + " after one at revision " + pagesRevision);
     }
     if (message.getRevision() < received) {
-      throw broken("first facts of " + message.getRevision() + " after revision " + received);
+      throw broken("an initial state at revision " + message.getRevision() + " after revision " + received);
     }
     List<Fact<byte[]>> facts = new ArrayList<>(message.getFactsCount());
     for (dev.stele.proto.v1.Fact fact : message.getFactsList()) {
@@ -135,11 +135,11 @@ final class EventSequence {
   private Fact<byte[]> first(dev.stele.proto.v1.Fact fact, long revision) {
     int order = ByteString.unsignedLexicographicalComparator().compare(lastKey, fact.getKey());
     if (order >= 0) {
-      throw broken("facts out of the order of their keys: " + fact.getKey().toStringUtf8());
+      throw broken("facts are not in key order: " + fact.getKey().toStringUtf8());
     }
     lastKey = fact.getKey();
     if (fact.getModRevision() > revision) {
-      throw broken("a fact of " + fact.getModRevision() + " among those of " + revision);
+      throw broken("a fact with revision " + fact.getModRevision() + " in an initial state at revision " + revision);
     }
     return Responses.rawFact(fact);
   }
@@ -147,7 +147,7 @@ final class EventSequence {
   /** Events. */
   List<Delivery> events(WatchEvents message, String node) {
     if (initial) {
-      throw broken("events before the last of the first facts");
+      throw broken("events before the last initial page");
     }
     List<Delivery> deliveries = new ArrayList<>();
     for (dev.stele.proto.v1.WatchEvent event : message.getEventsList()) {
@@ -168,14 +168,14 @@ final class EventSequence {
     long revision = event.getFact().getModRevision();
     if (revision != open) {
       if (split) {
-        throw broken("revision " + open + " breaks off before " + revision);
+        throw broken("revision " + open + " is incomplete when revision " + revision + " starts");
       }
       finish(node, deliveries);
       if (revision <= received) {
         throw broken("revision " + revision + " after " + received);
       }
       if (toSkip > 0 && revision != partialRevision) {
-        throw broken("revision " + revision + " comes and the rest of " + partialRevision + " not");
+        throw broken("revision " + revision + " arrived before the rest of revision " + partialRevision);
       }
       open = revision;
     }
@@ -194,7 +194,7 @@ final class EventSequence {
       return;
     }
     if (toSkip > 0) {
-      throw broken("revision " + open + " is shorter than it was");
+      throw broken("revision " + open + " has fewer events than before the reconnect");
     }
     received = open;
     if (!gathered.isEmpty() || partialEvents > 0) {
@@ -229,7 +229,7 @@ final class EventSequence {
     dev.stele.proto.v1.Fact previous = event.getPrevious();
     if (!previous.getKey().equals(event.getFact().getKey())
         || previous.getModRevision() >= revision) {
-      throw broken("what stood before revision " + revision + " is of another key, or not before");
+      throw broken("the previous fact of an event at revision " + revision + " has another key, or is not older");
     }
     return Responses.rawFact(previous);
   }
@@ -238,13 +238,13 @@ final class EventSequence {
   List<Delivery> progress(dev.stele.proto.v1.WatchProgress message, String node) {
     long revision = message.getRevision();
     if (initial || split) {
-      throw broken("a mark at " + revision + " amid what is not whole");
+      throw broken("a progress notification at " + revision + " within an incomplete revision or initial state");
     }
     if (revision < received) {
-      throw broken("a mark at " + revision + " behind revision " + received);
+      throw broken("a progress notification at " + revision + " after revision " + received);
     }
     if (toSkip > 0 && revision >= partialRevision) {
-      throw broken("a mark at " + revision + " before the rest of " + partialRevision);
+      throw broken("a progress notification at " + revision + " before the rest of revision " + partialRevision);
     }
     received = revision;
     return List.of(new Delivery.Mark(new WatchProgress(revision, message.getLeaderKnown(), node)));
@@ -252,7 +252,7 @@ final class EventSequence {
 
   private static CorruptException broken(String what) {
     return new CorruptException(
-        Reason.CORRUPT, "the watch breaks its promise: " + what, null, null);
+        Reason.CORRUPT, "the watch violates the protocol: " + what, null, null);
   }
 
   /** Something that the listener is given. */

@@ -132,7 +132,7 @@ public final class Watches implements AutoCloseable {
             watch.fail(
                 new LimitExceededException(
                     Reason.LIMIT_REACHED,
-                    "more than " + ListenerExecutor.MAX_WATCHES + " watches of one client",
+                    "a client can have at most " + ListenerExecutor.MAX_WATCHES + " watches",
                     null,
                     null));
           } else {

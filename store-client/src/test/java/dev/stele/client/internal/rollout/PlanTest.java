@@ -24,7 +24,7 @@ final class PlanTest {
   void whatMakesNoSenseIsRefused() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> new Plan<>(List.of(), Duration.ZERO, Plan.DEFAULT_DEADLINE, Late.PAUSE))
-        .withMessageContaining("0 rings");
+        .withMessageContaining("rings, but has 0");
     assertThatIllegalArgumentException()
         .isThrownBy(() -> PLAN.then(RING, 1))
         .withMessageContaining("x/a is in the plan twice");
@@ -33,7 +33,7 @@ final class PlanTest {
         .withMessageContaining("not of the kind x");
     assertThatIllegalArgumentException()
         .isThrownBy(() -> PLAN.then(Keys.raw("x/b"), 0))
-        .withMessageContaining("x/b asks for 0 watchers");
+        .withMessageContaining("watchers for x/b must be between 1 and");
     assertThatIllegalArgumentException().isThrownBy(() -> PLAN.bake(Duration.ofSeconds(-1)));
     assertThatIllegalArgumentException().isThrownBy(() -> PLAN.bake(Duration.ofDays(31)));
     assertThatIllegalArgumentException().isThrownBy(() -> PLAN.deadline(Duration.ZERO, Late.PAUSE));

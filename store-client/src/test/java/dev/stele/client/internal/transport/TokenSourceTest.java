@@ -60,11 +60,11 @@ final class TokenSourceTest {
     Files.writeString(file, "secret secret");
     assertThatThrownBy(() -> TokenSource.in(file, nanos::get))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessageContaining("ci.token has no token")
+        .hasMessageContaining("ci.token must contain a token")
         .hasMessageNotContaining("secret");
     Files.writeString(file, "a".repeat(2 * AccessToken.MAX_CHARS + 1));
     assertThatThrownBy(() -> TokenSource.in(file, nanos::get))
-        .hasMessageContaining("ci.token is too long");
+        .hasMessageContaining("ci.token is too large");
     assertThatThrownBy(() -> TokenSource.in(folder.resolve("none"), nanos::get))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("none");

@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Makes the configuration of a node for a program that embeds it: the defaults, and what is said
- * here. Unless {@code cluster.nodes} is set, the node is a cluster by itself. One thread.
+ * Builds the configuration of an embedded node, starting from the defaults. Unless {@code cluster.nodes} is set, the
+ * node forms a single-node cluster. Not thread-safe.
  */
 public final class ConfigBuilder {
   /** The last port that leaves room for two more. */
@@ -18,16 +18,16 @@ public final class ConfigBuilder {
 
   ConfigBuilder() {}
 
-  /** Where the node keeps everything; created at the start if it is missing. */
+  /** Sets the data directory, which is created at startup if it is missing. */
   public ConfigBuilder dataDir(Path directory) {
     return set(Settings.NODE_DATA_DIR.name(), directory.toString());
   }
 
   /**
-   * Where the node listens on loopback: clients at {@code first}, other nodes' Raft messages at the
-   * next port, metrics and health at the one after that; 1 to 65533. Default 7400.
+   * Sets three consecutive loopback ports: {@code first} for clients, the next for Raft, and the third for metrics and
+   * health. 1 to 65533; 7400 by default.
    *
-   * @throws ConfigException when it is out of range
+   * @throws ConfigException if it is out of range
    */
   public ConfigBuilder ports(int first) {
     if (first < 1 || first > LAST_PORT) {
@@ -43,8 +43,7 @@ public final class ConfigBuilder {
   }
 
   /**
-   * Sets any key, as {@code --set} does; the last value wins. What is wrong with it is told by
-   * {@link #build}.
+   * Sets any key, as {@code --set} does; the last value wins. {@link #build} validates it.
    *
    * @param key one of {@link Settings}, such as {@code storage.block-cache}
    */
@@ -54,9 +53,9 @@ public final class ConfigBuilder {
   }
 
   /**
-   * The configuration.
+   * Builds the configuration.
    *
-   * @throws ConfigException with everything that is wrong
+   * @throws ConfigException listing every problem
    */
   public StoreConfig build() {
     Map<String, String> all = new TreeMap<>(settings);

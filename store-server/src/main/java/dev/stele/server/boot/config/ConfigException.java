@@ -4,7 +4,7 @@ package dev.stele.server.boot.config;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** A configuration that can't be used, with everything that is wrong with it. */
+/** An invalid configuration, with all of its problems. */
 public final class ConfigException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 

@@ -4,17 +4,17 @@ package dev.stele.server.boot.config;
 import java.util.List;
 
 /**
- * One thing that is wrong with a configuration.
+ * One problem in a configuration.
  *
- * @param keys the keys that it is about, the first one being where to begin
- * @param message what is wrong and what would be right; shows no secret
+ * @param keys the keys involved, the most relevant first
+ * @param message the problem and the valid values; never contains a secret
  */
 public record ConfigProblem(List<String> keys, String message) {
   public ConfigProblem {
     keys = List.copyOf(keys);
   }
 
-  /** The line that people read. */
+  /** A one-line, human-readable description. */
   @Override
   public String toString() {
     return keys.get(0) + ": " + message;

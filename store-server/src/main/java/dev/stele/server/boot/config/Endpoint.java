@@ -2,10 +2,10 @@
 package dev.stele.server.boot.config;
 
 /**
- * Where something listens or is reached.
+ * A network address.
  *
- * @param host a name, or an IP address; one of version 6 without its brackets
- * @param port 0 to 65535; as a listener, 0 means any free one
+ * @param host a host name or an IP address; IPv6 without brackets
+ * @param port 0 to 65535; for a listener, 0 means any free port
  */
 public record Endpoint(String host, int port) {
   private static final int MAX_PORT = 65_535;
@@ -16,7 +16,7 @@ public record Endpoint(String host, int port) {
     }
   }
 
-  /** Reads {@code host:port}; version 6 addresses stand in brackets. */
+  /** Parses {@code host:port}, with IPv6 addresses in brackets. */
   static Endpoint parse(String text) throws BadValue {
     int colon = text.lastIndexOf(':');
     String host = colon < 0 ? text : text.substring(0, colon);
@@ -33,7 +33,7 @@ public record Endpoint(String host, int port) {
     return new Endpoint(host, Integer.parseInt(port));
   }
 
-  /** Whether only this machine can reach it; names other than localhost count as reachable. */
+  /** Whether this is a loopback address. Host names other than localhost are assumed not to be. */
   public boolean isLoopback() {
     return host.equals("localhost")
         || host.matches("127(\\.[0-9]{1,3}){3}")
@@ -41,7 +41,7 @@ public record Endpoint(String host, int port) {
         || host.equals("0:0:0:0:0:0:0:1");
   }
 
-  /** The form that is read back: {@code host:port}. */
+  /** The form that {@link #parse} accepts: {@code host:port}. */
   @Override
   public String toString() {
     return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port;

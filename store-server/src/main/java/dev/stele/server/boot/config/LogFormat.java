@@ -3,8 +3,8 @@ package dev.stele.server.boot.config;
 
 /** How log lines are written. */
 public enum LogFormat {
-  /** For people: a sentence, and {@code key=value}. */
+  /** Human-readable: a message followed by {@code key=value} fields. */
   TEXT,
-  /** For machines: one JSON object a line. */
+  /** One JSON object per line. */
   JSON
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot.config;
 
-/** The least severe messages that are logged. */
+/** The minimum severity of logged messages. */
 public enum LogLevel {
   ERROR,
   WARN,

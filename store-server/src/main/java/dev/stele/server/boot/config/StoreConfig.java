@@ -17,8 +17,8 @@ import java.util.Optional;
 import java.util.SortedMap;
 
 /**
- * The configuration of one node. Every instance is valid, however it was made: the constructors
- * throw {@link ConfigException} for a value out of range, and for values that don't go together.
+ * The configuration of one node. Every instance is valid: the constructors throw {@link ConfigException} for values
+ * that are out of range or inconsistent.
  */
 public record StoreConfig(
     Cluster cluster,
@@ -39,7 +39,7 @@ public record StoreConfig(
     }
   }
 
-  /** Without TLS, and with the usual settings for permissions. */
+  /** Without TLS, and with the default authorization settings. */
   public StoreConfig(
       Cluster cluster,
       Node node,
@@ -53,21 +53,21 @@ public record StoreConfig(
     this(cluster, node, api, raft, http, Tls.OFF, storage, compaction, members, Auth.USUAL, log);
   }
 
-  /** For programs that embed a node. */
+  /** Returns a builder, for programs that embed a node. */
   public static ConfigBuilder builder() {
     return new ConfigBuilder();
   }
 
-  /** One node by itself, on loopback. */
+  /** A single-node cluster on loopback. */
   public static StoreConfig defaults() {
     return of(Map.of());
   }
 
   /**
-   * The defaults with some keys set, as {@code --set} does.
+   * The defaults with some keys set, as by {@code --set}.
    *
-   * @param settings texts by the names of {@link Settings}
-   * @throws ConfigException with everything that is wrong
+   * @param settings values by the key names of {@link Settings}
+   * @throws ConfigException listing every problem
    */
   public static StoreConfig of(Map<String, String> settings) {
     List<String> overrides =
@@ -75,7 +75,7 @@ public record StoreConfig(
     return ConfigLoader.load(ConfigSources.none().withOverrides(overrides)).config();
   }
 
-  /** The same with other listeners. */
+  /** Returns a copy with other listen addresses. */
   public StoreConfig at(Endpoint apiListen, Endpoint httpListen) {
     return new StoreConfig(
         cluster,
@@ -91,20 +91,19 @@ public record StoreConfig(
         log);
   }
 
-  /** Where the others reach this node. */
+  /** This node's addresses for its peers. */
   public NodeAddress address() {
     return cluster.node(node.id());
   }
 
   /**
-   * What all nodes agree on.
+   * Settings that all nodes share.
    *
-   * @param secret empty when there is none, or a file has it
-   * @param secretFile path of the {@link SecretFile}; empty when there is none
+   * @param secret the cluster secret; empty if there is none, or if it is in a file
+   * @param secretFile the path of the {@link SecretFile}; empty if there is none
    * @param join whether this node waits to be added to a running cluster, if it has no data yet
-   * @param kinds policies of kinds that a new cluster begins with, each good by itself;
-   *     unmodifiable
-   * @param auth the mode of permissions that a new cluster begins with; empty: {@code open}
+   * @param kinds a new cluster's initial kind policies, each individually valid; unmodifiable
+   * @param auth a new cluster's initial authorization mode; empty: {@code open}
    */
   public record Cluster(
       String name,
@@ -123,7 +122,7 @@ public record StoreConfig(
       auth = Settings.CLUSTER_AUTH.require(auth);
     }
 
-    /** Without a file of secrets, and without permissions in a new cluster. */
+    /** Without a secret file, and without authorization in a new cluster. */
     public Cluster(
         String name,
         String secret,
@@ -144,9 +143,9 @@ public record StoreConfig(
   }
 
   /**
-   * This node.
+   * This node's settings.
    *
-   * @param maxFeatureLevel the highest whose rules it says that it knows; 0: all that it does
+   * @param maxFeatureLevel the highest feature level that it advertises; 0: the highest that it supports
    */
   public record Node(String id, Path dataDir, Duration stopTimeout, int maxFeatureLevel) {
     public Node {
@@ -156,16 +155,16 @@ public record StoreConfig(
       maxFeatureLevel = Settings.NODE_MAX_FEATURE_LEVEL.require(maxFeatureLevel);
     }
 
-    /** The highest feature level whose rules it knows, from 1. */
+    /** The highest feature level that the node advertises, from 1. */
     public int knownFeatureLevel() {
       return maxFeatureLevel == 0 ? Limits.FEATURE_LEVEL_MAX : maxFeatureLevel;
     }
   }
 
   /**
-   * The listener for clients and for the other nodes' calls.
+   * The API listener, for clients and peers.
    *
-   * @param maxConnections of clients; 0: as many as the heap bears
+   * @param maxConnections the maximum number of client connections; 0: derived from the heap size
    */
   public record Api(Endpoint listen, int maxConnections) {
     public Api {
@@ -175,12 +174,12 @@ public record StoreConfig(
   }
 
   /**
-   * Consensus.
+   * Raft settings.
    *
-   * @param segmentBytes of one file of the log
-   * @param laggardLogBytes of the log that are kept for nodes that are behind
-   * @param checkpointBytesPerSecond that nodes which copy this one's state get together
-   * @param minFreeSpaceBytes that the disk must have for the node to start
+   * @param segmentBytes the size of one log segment
+   * @param laggardLogBytes how much log is retained for lagging nodes
+   * @param checkpointBytesPerSecond the total rate limit for sending snapshots to peers
+   * @param minFreeSpaceBytes the free disk space that the node needs to start
    */
   public record Raft(
       Endpoint listen,
@@ -203,9 +202,9 @@ public record StoreConfig(
   }
 
   /**
-   * The listener for metrics and health.
+   * The listener for metrics and health checks.
    *
-   * @param tls whether it speaks HTTPS
+   * @param tls whether it uses HTTPS
    */
   public record Http(Endpoint listen, boolean tls) {
     public Http {
@@ -219,14 +218,14 @@ public record StoreConfig(
   }
 
   /**
-   * Encryption. The files are paths; empty when there is none.
+   * TLS settings. The files are paths; empty if not set.
    *
-   * @param cert of this node
-   * @param ca makes certificates for nodes and clients
-   * @param clientCa makes certificates for clients only
+   * @param cert this node's certificate
+   * @param ca the CA certificates for nodes and clients
+   * @param clientCa the CA certificates for clients only
    */
   public record Tls(NodeTls.Mode mode, String cert, String key, String ca, String clientCa) {
-    /** Nothing is encrypted. */
+    /** TLS is disabled. */
     public static final Tls OFF = new Tls(NodeTls.Mode.OFF, "", "", "", "");
 
     public Tls {
@@ -236,7 +235,7 @@ public record StoreConfig(
       clientCa = Settings.TLS_CLIENT_CA.require(clientCa);
     }
 
-    /** The files that are there; only while the mode is not {@code OFF}. */
+    /** The configured files. Valid only if the mode is not {@code OFF}. */
     public TlsFiles files() {
       return new TlsFiles(
           Path.of(ca),
@@ -247,10 +246,10 @@ public record StoreConfig(
   }
 
   /**
-   * The store on disk.
+   * Storage settings.
    *
-   * @param scrubInterval zero: the files of the store are not checked
-   * @param reserveBytes kept free on the disk, the Raft log's too
+   * @param scrubInterval zero disables scrubbing
+   * @param reserveBytes the space to keep free on the disk, also on the Raft log's
    */
   public record Storage(
       long blockCacheBytes,
@@ -281,8 +280,8 @@ public record StoreConfig(
   /**
    * How much history is kept.
    *
-   * @param keepAge zero: age is no reason to give any up
-   * @param keepRevisions 0: their number is none
+   * @param keepAge zero: no age limit
+   * @param keepRevisions 0: no limit on the number of revisions
    * @param keepBytes 0: no size limit
    */
   public record Compaction(Duration keepAge, int keepRevisions, long keepBytes) {
@@ -299,11 +298,11 @@ public record StoreConfig(
   }
 
   /**
-   * What members say of themselves, and how often it is written.
+   * Limits on how often members' reports are written.
    *
-   * @param reportThresholdPercent of a written capacity
-   * @param reportInterval between two writes of one member
-   * @param reportWritesPerSecond of all members
+   * @param reportThresholdPercent the minimum change, relative to the stored capacity
+   * @param reportInterval the minimum time between two writes for one member
+   * @param reportWritesPerSecond the rate limit for all members together
    */
   public record Members(
       int reportThresholdPercent, Duration reportInterval, int reportWritesPerSecond) {
@@ -317,9 +316,9 @@ public record StoreConfig(
   }
 
   /**
-   * Permissions.
+   * Authorization settings.
    *
-   * @param staleAccess how long a node without a leader goes by the permissions that it knows
+   * @param staleAccess how long a node without a leader keeps using its last known permissions
    */
   public record Auth(Duration staleAccess) {
     static final Auth USUAL = new Auth(Settings.AUTH_STALE_ACCESS.defaultValue());
