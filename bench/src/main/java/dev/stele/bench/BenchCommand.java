@@ -35,8 +35,9 @@ import picocli.CommandLine.Option;
     name = "bench",
     header = "Put a cluster under load and measure it.",
     description =
-        "Puts and gets are a closed loop: each client has one operation under way and starts the"
-            + " next when it completes; with --rate it starts when the next is due.",
+        "Puts and gets run in a closed loop: each client has one operation in flight, and"
+            + " starts the next when it completes. With --rate, it starts each on a fixed"
+            + " schedule.",
     synopsisSubcommandLabel = "COMMAND")
 public final class BenchCommand {
   private BenchCommand() {}
@@ -65,22 +66,22 @@ public final class BenchCommand {
     @Option(
         names = "--connections",
         paramLabel = "N",
-        description = "Connections that are shared (default: 1; watches: 10).")
+        description = "The number of shared connections (default: 1; watches: 10).")
     private @Nullable Integer connections;
 
     @Option(
         names = {"--duration", "--for"},
         paramLabel = "DURATION",
         defaultValue = "10s",
-        description = "Measured time (default: 10s).")
+        description = "The measurement time (default: 10s).")
     private Duration duration = Duration.ofSeconds(10);
 
     @Option(
         names = "--prefix",
         paramLabel = "PREFIX",
         description =
-            "What the names begin with (default: config/bench/, where puts, gets and watches must stay"
-                + " below config/; leases and members: bench/).")
+            "The key prefix (default: config/bench/; for leases and members, bench/). Puts,"
+                + " gets and watches must stay under config/.")
     private @Nullable String prefix;
 
     public final Duration duration() {
@@ -91,7 +92,8 @@ public final class BenchCommand {
     public final int connections(int otherwise, int max) {
       int asked = connections == null ? otherwise : connections;
       if (asked < 1 || asked > max) {
-        throw CliException.badInput("--connections", asked + " is not between 1 and " + max);
+        throw CliException.badInput(
+            "--connections", "must be between 1 and " + max + ", but is " + asked);
       }
       return asked;
     }
@@ -110,20 +112,20 @@ public final class BenchCommand {
         names = "--warmup",
         paramLabel = "DURATION",
         defaultValue = "3s",
-        description = "Time before, not measured (default: 3s).")
+        description = "The warm-up time, which is not measured (default: 3s).")
     private Duration warmup = Duration.ofSeconds(3);
 
     @Option(
         names = "--value-bytes",
         paramLabel = "N",
         defaultValue = "128",
-        description = "Bytes of each document, from 16 (watches: from 8; default: 128).")
+        description = "The document size in bytes, at least 16 (watches: 8; default: 128).")
     private int valueBytes = 128;
 
     @Option(
         names = "--keys",
         paramLabel = "N",
-        description = "Keys, up to 100000; at least one a client (default: 1000).")
+        description = "The number of keys, up to 100000; at least one per client (default: 1000).")
     private @Nullable Integer keys;
 
     public final Duration warmup() {
@@ -141,7 +143,8 @@ public final class BenchCommand {
     public final String prefix() {
       String prefix = prefix(DEFAULT_PREFIX);
       if (!prefix.startsWith(KIND)) {
-        throw CliException.badInput("--prefix", "'" + prefix + "' does not begin with " + KIND);
+        throw CliException.badInput(
+            "--prefix", "must start with " + KIND + ", but is '" + prefix + "'");
       }
       return prefix;
     }
@@ -158,7 +161,7 @@ public final class BenchCommand {
         names = "--clients",
         paramLabel = "N",
         defaultValue = "64",
-        description = "Clients, each with one operation under way (default: 64).")
+        description = "The number of clients, each with one operation in flight (default: 64).")
     private int clients = 64;
 
     @Option(
@@ -166,15 +169,15 @@ public final class BenchCommand {
         paramLabel = "N",
         defaultValue = "0",
         description = {
-          "Operations a second of all clients together, up to 100000 (default: as fast as they"
-              + " complete). Latencies then count from when an operation was due, of all that were"
-              + " due: the run goes on for up to 10 s to begin them."
+          "The total operations per second, up to 100000 (default: unlimited). Latency then"
+              + " counts from each operation's scheduled time, and the run continues for up to 10"
+              + " s to start those that are overdue."
         })
     private int rate;
 
     @Option(
         names = "--keep",
-        description = "Leave the facts there at the end, which else deletes those that it wrote.")
+        description = "Keep the written facts, instead of deleting them at the end.")
     private boolean keep;
 
     public boolean keep() {
@@ -214,14 +217,15 @@ public final class BenchCommand {
     @Option(
         names = "--out",
         paramLabel = "DIR",
-        description = "Where the results go, and data meanwhile (default: bench-results/<time>).")
+        description =
+            "The directory for results and temporary data (default: bench-results/<time>).")
     private @Nullable Path out;
 
     @Option(
         names = "--port",
         paramLabel = "PORT",
         defaultValue = "21000",
-        description = "The first port to look for free ones from (default: 21000).")
+        description = "The first port to try (default: 21000).")
     private int port = 21_000;
 
     /** The folder, which need not exist; fails if it is a file. */
@@ -230,7 +234,7 @@ public final class BenchCommand {
           terminal.resolve(
               out == null ? Path.of("bench-results", NAME.format(Instant.now())) : out);
       if (Files.exists(directory) && !Files.isDirectory(directory)) {
-        throw CliException.badInput("--out", directory + " is no directory");
+        throw CliException.badInput("--out", directory + " is not a directory");
       }
       return directory;
     }

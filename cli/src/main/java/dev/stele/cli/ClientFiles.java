@@ -37,10 +37,12 @@ public record ClientFiles(
       return Optional.empty();
     }
     if (ca == null) {
-      throw CliException.badInput(names[0], names[0] + " is missing: the cluster's authority");
+      throw CliException.badInput(
+          names[0], names[0] + " is required: the cluster's CA certificate");
     }
     if (cert == null && key != null) {
-      throw CliException.badInput(names[1], names[1] + " is missing: the certificate of the key");
+      throw CliException.badInput(
+          names[1], names[1] + " is required: the certificate that belongs to the key");
     }
     Path certificate = cert == null ? null : FileArguments.resolveInput(terminal, Path.of(cert));
     Path ownKey =
@@ -105,7 +107,8 @@ public record ClientFiles(
             file,
             pipe -> FileArguments.readable(terminal, option, pipe, FileArguments.SMALL_BYTES));
     if (copy.toFile().length() == 0) {
-      throw CliException.badInput(option, file + " is empty, or another argument has read it");
+      throw CliException.badInput(
+          option, file + " is empty, or was already read for another argument");
     }
     return copy;
   }

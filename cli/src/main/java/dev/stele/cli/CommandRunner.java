@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import dev.stele.cli.CliException.ErrorReport;
 import dev.stele.cli.Converters.Durations;
 import dev.stele.client.error.Reason;
 import java.io.PrintWriter;
@@ -42,7 +41,7 @@ public final class CommandRunner {
         "  1  rejected (compare failed, fenced, not found, full); nothing changed",
         "  2  invalid usage or input; nothing changed",
         "  3  not served in time; nothing changed",
-        "  4  it may have happened",
+        "  4  the write may have happened",
         "",
         "First steps:",
         "  stele dev --detach",
@@ -136,7 +135,7 @@ public final class CommandRunner {
         command.getCommand() instanceof Callable || command.getCommand() instanceof Runnable;
     if (!asksForHelp && !runs) {
       command.usage(terminal.err());
-      throw new ParameterException(command, "which command?");
+      throw new ParameterException(command, "a subcommand is required");
     }
     return new CommandLine.RunLast().execute(parsed);
   }

@@ -69,7 +69,7 @@ public final class Contexts {
   public static synchronized void change(Terminal terminal, Consumer<Contexts> change) {
     Path file = file(terminal.environment());
     if (file == null) {
-      throw CliException.badInput("HOME", "HOME is not set, so there is no place for contexts");
+      throw CliException.badInput("HOME", "HOME is not set, so contexts cannot be stored");
     }
     try {
       Files.createDirectories(file.getParent(), PosixFilePermissions.asFileAttribute(OWNER_ONLY));
@@ -115,7 +115,7 @@ public final class Contexts {
     try (InputStream in = Files.newInputStream(file)) {
       byte[] bytes = in.readNBytes(MAX_BYTES + 1);
       if (bytes.length > MAX_BYTES) {
-        throw broken("is longer than " + MAX_BYTES + " bytes");
+        throw broken("is larger than " + MAX_BYTES + " bytes");
       }
       text = new String(bytes, StandardCharsets.UTF_8);
     } catch (NoSuchFileException none) {
@@ -145,8 +145,8 @@ public final class Contexts {
         file
             + ": "
             + problem
-            + "; correct it, or delete the file and add the contexts again"
-            + " (--endpoints works without it)");
+            + "; fix it, or delete the file and add the contexts again (--endpoints works"
+            + " without it)");
   }
 
   /** The file, whether it exists or not. */
@@ -184,13 +184,13 @@ public final class Contexts {
         names().isEmpty() ? "there are none yet" : "known: " + String.join(", ", names());
     throw CliException.badInput(
         field,
-        "no context is called '"
+        "unknown context '"
             + name
             + "' ("
             + known
-            + "); 'stele context add "
+            + "); add it with 'stele context add "
             + (NAME.matcher(name).matches() ? name : "NAME")
-            + " --endpoints HOST:PORT,…' adds one");
+            + " --endpoints HOST:PORT,…'");
   }
 
   /** The files with which a context uses TLS; empty when it uses none. */
@@ -219,7 +219,7 @@ public final class Contexts {
   public void put(String name, String endpoints, Optional<ClientFiles> tls) {
     if (!NAME.matcher(name).matches()) {
       throw CliException.badInput(
-          "NAME", "'" + name + "' is no name: up to 63 letters, digits, - and _ are");
+          "NAME", "invalid context name '" + name + "': use up to 63 letters, digits, - and _");
     }
     settings.put(name + ENDPOINTS, endpoints);
     set(name + CA, tls.map(ClientFiles::authorities).orElse(null));
@@ -292,7 +292,7 @@ public final class Contexts {
     private static Target of(
         Terminal terminal, @Nullable String endpoints, @Nullable String context) {
       if (endpoints != null && context != null) {
-        throw CliException.badInput("--context", "goes without --endpoints");
+        throw CliException.badInput("--context", "cannot be combined with --endpoints");
       }
       if (endpoints != null) {
         return new Target(endpoints, null, "--endpoints", Optional.empty());

@@ -57,7 +57,7 @@ public final class Converters {
       int slash = name.lastIndexOf('/');
       if (slash < 1 || slash == name.length() - 1) {
         throw new TypeConversionException(
-            "'" + text + "' is no claim: write POOL/ITEM, as in shards/7");
+            "'" + text + "' is not a claim: expected POOL/ITEM, as in shards/7");
       }
       return Keys.claim(name);
     }
@@ -88,7 +88,7 @@ public final class Converters {
       Matcher form = FORM.matcher(text);
       if (!form.matches()) {
         throw new IllegalArgumentException(
-            "'" + text + "' is not a duration: write 500ms, 10s, 5m, 1h or 30d");
+            "'" + text + "' is not a duration: expected a value such as 500ms, 10s, 5m, 1h or 30d");
       }
       return UNITS.get(form.group(2)).multipliedBy(Long.parseLong(form.group(1)));
     }
@@ -105,9 +105,11 @@ public final class Converters {
       return millis < 7_200_000 ? number(millis / 6e4) + " min" : number(millis / 3.6e6) + " h";
     }
 
-    /** How long ago: {@code 250 ms ago}; nodes say a hundred years when they don't know. */
-    public static String ago(Duration age) {
-      return age.toDays() < 36_500 ? show(age) + " ago" : "at a time that nobody knows";
+    /** A node's staleness, as a predicate. A node reports a hundred years if it is unknown. */
+    public static String staleness(Duration age) {
+      return age.toDays() < 36_500
+          ? "was up to date " + show(age) + " ago"
+          : "has not reached a leader since it started";
     }
 
     private static String number(double value) {

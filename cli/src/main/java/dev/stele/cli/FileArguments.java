@@ -81,7 +81,7 @@ public final class FileArguments {
         return isPiped(terminal, given) && !path.equals(NOTHING) ? copy(in, field, maxBytes) : path;
       }
     } catch (IOException unreadable) {
-      throw CliException.badInput(field, "can't read " + FileProblem.of(path, unreadable));
+      throw CliException.badInput(field, "cannot read " + FileProblem.of(path, unreadable));
     }
   }
 
@@ -115,7 +115,8 @@ public final class FileArguments {
   private static CliException noCopy(String field, IOException failure) {
     return CliException.badInput(
         field,
-        "cannot buffer the pipe in %s (%s); name a file, or set TMPDIR to another directory"
+        ("cannot buffer the pipe in %s (%s); specify a file, or set TMPDIR to another"
+                + " directory")
             .formatted(System.getProperty("java.io.tmpdir"), FileProblem.of(failure)));
   }
 
@@ -164,7 +165,7 @@ public final class FileArguments {
         && terminal.interactive()
         && target(DESCRIPTORS.resolve("1")).matches("/dev/(pts/|tty).*")) {
       throw CliException.badInput(
-          field, "standard output is a terminal; redirect it, or name a file");
+          field, "standard output is a terminal; redirect it, or specify a file");
     }
   }
 

@@ -34,19 +34,19 @@ public final class FileProblem {
       return reason;
     }
     if (failure instanceof NoSuchFileException) {
-      return "there is no such file or folder";
+      return "no such file or directory";
     }
     if (failure instanceof AccessDeniedException) {
       return "permission denied";
     }
     if (failure instanceof FileAlreadyExistsException) {
-      return "it is there already";
+      return "already exists";
     }
     if (failure instanceof NotDirectoryException) {
-      return "it is no folder";
+      return "not a directory";
     }
     return failure instanceof DirectoryNotEmptyException
-        ? "the folder is not empty"
+        ? "directory not empty"
         : failure.getClass().getSimpleName();
   }
 }

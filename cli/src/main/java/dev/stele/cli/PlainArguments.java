@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import dev.stele.cli.CliException.ErrorReport;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;

@@ -2,7 +2,6 @@
 package dev.stele.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stele.cli.CliException.ErrorReport;
 import dev.stele.cli.ClientFiles.TlsOptions;
 import dev.stele.cli.Contexts.Target;
 import dev.stele.cli.Converters.Durations;
@@ -108,8 +107,8 @@ public abstract class StoreCommand implements Callable<Integer> {
         names = "--endpoints",
         paramLabel = "HOST:PORT,…",
         description =
-            "Nodes to talk to (default: the variable STELE_ENDPOINTS, else the context in use, else"
-                + " "
+            "The nodes to connect to (default: STELE_ENDPOINTS, then the current context,"
+                + " then "
                 + DEFAULT_ENDPOINTS
                 + ").")
     private @Nullable String endpoints;
@@ -118,9 +117,7 @@ public abstract class StoreCommand implements Callable<Integer> {
         names = "--context",
         paramLabel = "NAME",
         description =
-            "The cluster of this name to talk to; see 'stele context' (default: the variable "
-                + Contexts.VARIABLE
-                + ").")
+            "The context to connect to; see 'stele context' (default: " + Contexts.VARIABLE + ").")
     private @Nullable String context;
 
     @Mixin private TlsOptions tls = new TlsOptions();
@@ -129,7 +126,7 @@ public abstract class StoreCommand implements Callable<Integer> {
         names = "--timeout",
         paramLabel = "DURATION",
         defaultValue = "5s",
-        description = "How long a request may take, up to 60s (default: 5s).")
+        description = "The request timeout, including retries; up to 60s (default: 5s).")
     private Duration timeout = Duration.ofSeconds(5);
 
     private void take(PlainArguments given) {

@@ -114,7 +114,7 @@ public record Terminal(
       worker.interrupt();
       try {
         if (!done.await(BOUND_SECONDS, TimeUnit.SECONDS)) {
-          System.err.println("stele: not everything has stopped after " + BOUND_SECONDS + " s");
+          System.err.println("stele: shutdown did not finish within " + BOUND_SECONDS + " s");
         }
       } catch (InterruptedException hurried) {
         Thread.currentThread().interrupt();

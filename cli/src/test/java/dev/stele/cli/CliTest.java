@@ -3,9 +3,7 @@ package dev.stele.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.cli.CliException.ErrorReport;
 import dev.stele.cli.CliRun.Result;
-import dev.stele.cli.ExitCode.Advice;
 import dev.stele.cli.output.OutputOption.OutputFormat;
 import dev.stele.cli.output.Results;
 import dev.stele.cli.released.Commands;
@@ -71,7 +69,7 @@ final class CliTest {
 
   @Test
   void theHelpOfTheWholeNamesTheExitCodes() {
-    assertThat(cli.run("--help").out()).contains("4  it may have happened");
+    assertThat(cli.run("--help").out()).contains("4  the write may have happened");
     assertThat(cli.run("help", "get").out()).contains("Usage: stele get");
     assertThat(cli.run("--version").out()).startsWith("stele ");
   }
@@ -80,7 +78,7 @@ final class CliTest {
   void withoutACommandTheUsageIsShownAndTheCodeIsTwo() {
     Result result = cli.run();
     assertThat(result.code()).isEqualTo(2);
-    assertThat(result.err()).contains("Commands:").contains("which command?");
+    assertThat(result.err()).contains("Commands:").contains("a subcommand is required");
   }
 
   @Test
@@ -101,7 +99,7 @@ final class CliTest {
     assertThat(result.code()).isEqualTo(2);
     assertThat(result.err()).contains("did you mean node.id?").contains("http.listen");
     assertThat(cli.run("server", "--config", "/nonexistent").code()).isEqualTo(2);
-    assertThat(cli.run("server").err()).contains("--config: is missing");
+    assertThat(cli.run("server").err()).contains("--config: is required");
   }
 
   @Test
@@ -139,7 +137,7 @@ final class CliTest {
     // Nothing is prepared, so the scripted store throws something that no command expects.
     Result result = cli.run("get", "desired/a");
     assertThat(result.code()).isEqualTo(4);
-    assertThat(result.err()).contains("a fault of this program");
+    assertThat(result.err()).contains("internal error");
   }
 
   @Test
@@ -151,12 +149,13 @@ final class CliTest {
       Result result = cli.run(command);
       assertThat(result.code()).as("%s", List.of(command)).isEqualTo(4);
       assertThat(result.err())
-          .startsWith("stele: OUTPUT_LOST: can't write standard output: No space left on device\n");
+          .startsWith(
+              "stele: OUTPUT_LOST: cannot write to standard output: No space left on device\n");
     }
     assertThat(cli.run("config", "print", "-o", "json").err())
         .isEqualTo(
-            "{\"reason\":\"OUTPUT_LOST\",\"message\":\"can't write standard output: No space left"
-                + " on device\",\"mayHaveHappened\":true}\n");
+            "{\"reason\":\"OUTPUT_LOST\",\"message\":\"cannot write to standard output: No"
+                + " space left on device\",\"mayHaveHappened\":true}\n");
   }
 
   @Test
@@ -169,7 +168,7 @@ final class CliTest {
     Files.writeString(folder.resolve("words"), "--help");
     cli.store.answer(new Got<>(Optional.empty(), INFO));
     String word = "@" + folder.resolve("words");
-    assertThat(cli.run("get", word).err()).contains("there is no " + word);
+    assertThat(cli.run("get", word).err()).contains(word + " does not exist");
     ParseResult parsed =
         Cli.commands(Terminal.system())
             .parseArgs("lease", "hold", "l", "--ttl", "9s", "--", "curl", "-d", word, "-o", "json");
@@ -181,18 +180,6 @@ final class CliTest {
   void whatStandsBehindTwoDashesAsksForNothing() {
     assertThat(OutputFormat.askedBy(List.of("lease", "hold", "l", "--", "ls", "-o", "json")))
         .isEqualTo(OutputFormat.TABLE);
-  }
-
-  @Test
-  void noAdviceIsToRunWhatHasJustFailed() {
-    String advice = Advice.on(Reason.NO_QUORUM);
-    assertThat(advice).contains("'stele cluster status'", "'stele get --local'");
-    assertThat(Advice.after(List.of("get", "a/b"), advice)).isEqualTo(advice);
-    for (List<String> failed : List.of(List.of("cluster", "status"), List.of("get", "--local"))) {
-      assertThat(Advice.after(failed, advice))
-          .contains("No node answers", "STELE_ENDPOINTS")
-          .doesNotContain("'stele");
-    }
   }
 
   @Test
@@ -217,6 +204,27 @@ final class CliTest {
           .first()
           .isEqualTo("stele: FILE_FAILED: " + folder.resolve("x") + ": No space left on device");
     }
+  }
+
+  @Test
+  void aMissingProgramIsNotReportedAsInvalidInput(@TempDir Path folder) {
+    ByteArrayOutputStream err = new ByteArrayOutputStream();
+    PrintStream stream = new PrintStream(err, true, StandardCharsets.UTF_8);
+    Terminal terminal =
+        new Terminal(
+            stream,
+            stream,
+            InputStream.nullInputStream(),
+            cli.environment,
+            folder,
+            false,
+            cli.store::open);
+    CliException missing = CliException.prerequisiteMissing("missing: tc");
+    assertThat(new ErrorReport(terminal, List.of("jepsen", "run")).report(missing)).isEqualTo(2);
+    assertThat(err.toString(StandardCharsets.UTF_8))
+        .startsWith("stele: PREREQUISITE_MISSING: missing: tc")
+        .contains("Install")
+        .doesNotContain("--help");
   }
 
   private static List<List<String>> commands(CommandLine parent) {

@@ -138,11 +138,11 @@ final class RolloutTest {
       assertThat(one.get()).isEqualTo(81);
       assertThatThrownBy(() -> Calls.await(store.rollouts().begin("a", port(82), plan)))
           .isInstanceOf(AlreadyExistsException.class)
-          .hasMessageContaining("the rollout a goes on");
+          .hasMessageContaining("the rollout a is still in progress");
       assertThatThrownBy(
               () -> Calls.await(store.rollouts().begin("a2", port(82), Plan.first(all, 1))))
           .isInstanceOf(AlreadyExistsException.class)
-          .hasMessageContaining("config/a/all belongs to the rollout a");
+          .hasMessageContaining("config/a/all is in use by the rollout a");
       await().until(() -> rollout("a").orElseThrow().target().equals("config/a/all"));
       assertThat(rollout("a").orElseThrow().phase()).isEqualTo(Phase.PROGRESSING);
       assertThat(rollout("a").orElseThrow().percent()).isEqualTo(33);
@@ -251,7 +251,7 @@ final class RolloutTest {
     assertThat(awaitEnd("c", Phase.PAUSED).reason()).contains("only 0 of 1 watchers");
     Calls.await(store.facts().put(first, port(70)));
     Calls.await(store.rollouts().resume("c"));
-    await().until(() -> rollout("c").orElseThrow().reason().contains("somebody else has written"));
+    await().until(() -> rollout("c").orElseThrow().reason().contains("another writer changed"));
     assertThat(text(first)).contains("70");
     stele("put", "rollout/c", "--json", "{\"phase\":\"FAILED\",\"reason\":\"not today\"}");
     assertThat(awaitEnd("c", Phase.ROLLED_BACK).reason()).isEqualTo("not today");

@@ -104,7 +104,7 @@ public final class JepsenAgingCommand implements Callable<Integer> {
     try {
       builder = Sandbox.best().around(command);
     } catch (SandboxException missing) {
-      throw CliException.badInput("this machine", String.valueOf(missing.getMessage()));
+      throw CliException.prerequisiteMissing(String.valueOf(missing.getMessage()));
     }
     builder.environment().put("STELE_NO_BUILD", "1");
     // The load is too light for the optimizing compiler to pay off.

@@ -34,15 +34,15 @@ import picocli.CommandLine.Parameters;
     name = "check",
     header = "Check recorded histories.",
     description = {
-      "Each history is checked against every promise that it has operations for. Reads Stele's own"
+      "Runs every checker that applies to a history's operations. Reads Stele's own"
           + " histories, and those that Jepsen, Knossos, Elle and Porcupine are tested with."
     },
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
-      "0:every history keeps what was promised",
+      "0:every history is valid",
       "1:there are anomalies",
-      "2:a file is no history, or was cut short; the others were checked",
-      "3:there is no anomaly, but not everything could be checked: no pass"
+      "2:a file is not a history, or is truncated; the others were checked",
+      "3:inconclusive: no anomaly, but not everything could be checked"
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -62,7 +62,7 @@ public final class JepsenCheckCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "FILE",
       arity = "1..*",
-      description = "The histories, or folders of them.")
+      description = "History files, or directories of them.")
   private List<Path> files = List.of();
 
   @Option(
@@ -74,7 +74,7 @@ public final class JepsenCheckCommand implements Callable<Integer> {
   @Option(
       names = "--time",
       paramLabel = "DURATION",
-      description = "How long each checker may take for a history; 5m by default.")
+      description = "The timeout per checker and history (default: 5m).")
   private Duration time = Limits.defaults().time();
 
   /** For this terminal. */
@@ -92,7 +92,7 @@ public final class JepsenCheckCommand implements Callable<Integer> {
     List<String> unusable = new ArrayList<>();
     ProgressLine progress = new ProgressLine(terminal.err(), terminal.interactive());
     for (Path file : histories(unusable)) {
-      progress.show("judging " + Printable.of(file.toString()));
+      progress.show("checking " + Printable.of(file.toString()));
       try {
         CheckResult result = check(terminal.resolve(file), limits);
         progress.end();
@@ -135,7 +135,7 @@ public final class JepsenCheckCommand implements Callable<Integer> {
 
   private CheckResult check(Path file, Limits limits) throws IOException, HistoryException {
     if (!Files.isRegularFile(file)) {
-      throw new HistoryException("is no file");
+      throw new HistoryException("is not a file");
     }
     return Checkers.check(file, model, limits);
   }
@@ -152,7 +152,7 @@ public final class JepsenCheckCommand implements Callable<Integer> {
         .out()
         .printf(
             Locale.ROOT,
-            "%s: %s; %,d operations, judged by %s%n",
+            "%s: %s; %,d operations, checked by %s%n",
             Printable.of(checked.file().toString()),
             word(checked.verdict()),
             checked.result().operations(),

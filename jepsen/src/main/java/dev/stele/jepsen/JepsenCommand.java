@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
 /** {@code stele jepsen}: a program of its own, which an installed Stele does not have. */
 @Command(
     name = "jepsen",
-    header = "Inject faults into a cluster, and check what its clients were told.",
+    header = "Inject faults into a cluster, and check the clients' histories.",
     synopsisSubcommandLabel = "COMMAND")
 public final class JepsenCommand {
   private JepsenCommand() {}
@@ -59,7 +59,7 @@ public final class JepsenCommand {
   /** {@code stele jepsen list}. */
   @Command(
       name = "list",
-      header = "Name the workloads, faults and mutants that there are.",
+      header = "List the workloads, faults and mutants.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele jepsen list", "  stele jepsen list -o json"})
   public static final class JepsenListCommand implements Callable<Integer> {
@@ -99,7 +99,7 @@ public final class JepsenCommand {
       for (Faults each : Faults.values()) {
         faults.row(each.id(), each.about());
       }
-      Table mutants = new Table("MUTANT", "WHAT IS WRONG");
+      Table mutants = new Table("MUTANT", "INJECTED BUG");
       for (Mutant each : Mutant.values()) {
         mutants.row(each.id(), each.about());
       }
@@ -112,22 +112,26 @@ public final class JepsenCommand {
   @Command(
       name = "inside",
       hidden = true,
-      header = "Run cells in this process's sandbox; 'stele jepsen run' calls it.",
+      header = "Run tests in this process's sandbox; used by 'stele jepsen run'.",
       footerHeading = "%nExample:%n",
       footer = "  stele jepsen inside target/report register/kill/10/1")
   public static final class JepsenInsideCommand implements Callable<Integer> {
     private final Terminal terminal;
 
-    @Parameters(index = "0", paramLabel = "FOLDER", description = "Where everything is kept.")
+    @Parameters(index = "0", paramLabel = "FOLDER", description = "The output directory.")
     private Path folder = Path.of("");
 
-    @Parameters(index = "1..*", paramLabel = "CELL", arity = "1..*", description = "The cells.")
+    @Parameters(
+        index = "1..*",
+        paramLabel = "CELL",
+        arity = "1..*",
+        description = "The test runs (cells).")
     private List<String> cells = List.of();
 
     @Option(
         names = "--mutant",
         paramLabel = "NAME",
-        description = "A bug to plant into the servers.")
+        description = "A bug to inject into the servers.")
     private @Nullable String mutant;
 
     /** For this terminal. */
@@ -138,7 +142,7 @@ public final class JepsenCommand {
     @Override
     public Integer call() throws IOException, InterruptedException {
       if (!Sandbox.isInside(terminal.environment())) {
-        throw CliException.badInput("inside", "it runs in a sandbox only: use 'stele jepsen run'");
+        throw CliException.badInput("inside", "runs only in a sandbox: use 'stele jepsen run'");
       }
       endWithInput(terminal);
       Path kept = terminal.resolve(folder);

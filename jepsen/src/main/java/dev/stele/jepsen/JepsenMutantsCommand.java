@@ -30,20 +30,20 @@ import picocli.CommandLine.Option;
 /** {@code stele jepsen mutants}. */
 @Command(
     name = "mutants",
-    header = "Plant bugs into servers, and see whether the checkers find them.",
+    header = "Inject bugs into servers, and verify that the checkers detect them.",
     description = {
-      "Starts a cluster with each bug, and runs the workload and the fault on it that should find"
-          + " it; then the same on clusters without bugs, where no checker may find anything. Needs what"
-          + " 'stele jepsen run' needs, and gcc.",
+      "Starts a cluster with each mutant, and runs the workload and fault that should"
+          + " expose it. Then repeats them on unmodified clusters, which must show no"
+          + " anomaly. Has the requirements of 'stele jepsen run', and needs gcc.",
       "",
-      "Writes to --out: mutants.html, and a folder for each mutant."
+      "Writes mutants.html, and a directory for each mutant, to --out."
     },
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
-      "0:every bug was found, and nothing else",
-      "1:there are anomalies without a planted bug",
-      "2:bad input, or this machine lacks something; nothing was done",
-      "3:a bug was not found, or had no effect"
+      "0:every mutant was detected, with no false positive",
+      "1:an unmodified cluster has anomalies",
+      "2:invalid input, or a prerequisite is missing; nothing was done",
+      "3:a mutant was not detected, or had no effect"
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -60,24 +60,24 @@ public final class JepsenMutantsCommand implements Callable<Integer> {
   @Option(
       names = "--only",
       paramLabel = "NAME,…",
-      description = "These; all by default. See 'stele jepsen list'.")
+      description = "The mutants to run (default: all). See 'stele jepsen list'.")
   private @Nullable String only;
 
   @Option(
       names = "--seeds",
       paramLabel = "N",
       defaultValue = "3",
-      description = "How often to look for each, 1 to 100 (default: 3).")
+      description = "The number of seeds per mutant, 1 to 100 (default: 3).")
   private int seeds = 3;
 
   @Option(
       names = "--out",
       paramLabel = "FOLDER",
       defaultValue = "jepsen-mutants",
-      description = "Where everything is written (default: jepsen-mutants).")
+      description = "The output directory (default: jepsen-mutants).")
   private Path out = Path.of("jepsen-mutants");
 
-  @Option(names = "--resume", description = "What --out has of this build is not run again.")
+  @Option(names = "--resume", description = "Skip the runs that --out already has for this build.")
   private boolean resume;
 
   /** For this terminal. */
@@ -88,7 +88,7 @@ public final class JepsenMutantsCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     if (seeds < 1 || seeds > 100) {
-      throw CliException.badInput("--seeds", "is " + seeds + ", 1 to 100 are allowed");
+      throw CliException.badInput("--seeds", "must be between 1 and 100, but is " + seeds);
     }
     List<Mutant> mutants = mutants();
     Path folder = terminal.resolve(out);
@@ -119,11 +119,11 @@ public final class JepsenMutantsCommand implements Callable<Integer> {
         results.add(run.run(mutant, all));
         write(run.folder(mutant), results.get(results.size() - 1).cells(), about);
       }
-      JepsenRunCommand.say(terminal, "the same without any bug");
+      JepsenRunCommand.say(terminal, "repeating the runs without mutants");
       unmutated = run.runUnmutated(mutants, all);
       write(run.unmutated(), unmutated, about);
     } catch (SandboxException missing) {
-      throw CliException.badInput("this machine", String.valueOf(missing.getMessage()));
+      throw CliException.prerequisiteMissing(String.valueOf(missing.getMessage()));
     }
     Path report = folder.resolve("mutants.html");
     Files.writeString(report, MutantReport.of(results, unmutated, about));

@@ -30,27 +30,28 @@ import picocli.CommandLine.Option;
 /** {@code stele jepsen run}. */
 @Command(
     name = "run",
-    header = "Inject faults into a cluster, and check what its clients were told.",
+    header = "Inject faults into a cluster, and check the clients' histories.",
     description = {
-      "Starts a cluster in its own namespaces: no address, mount or process of this machine is"
-          + " touched, and nothing is left, however it ends. Clients record what they are told"
-          + " while faults are injected; then the histories are checked. Linux only; some faults"
-          + " need root, and some at least user namespaces.",
+      "Starts a cluster in its own namespaces, so it touches no address, mount or"
+          + " process of this machine, and leaves nothing behind even if it is killed."
+          + " Clients record their operations while faults are injected, and then the"
+          + " histories are checked. Linux only; some faults need root, and some need user"
+          + " namespaces.",
       "",
       "Writes to --out: report.html, histories/ (for 'stele jepsen check'), cells/, logs/."
     },
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
-      "0:every promise was kept",
+      "0:all guarantees held",
       "1:there are anomalies",
-      "2:bad input, or this machine lacks something; nothing was done",
-      "3:no anomaly, but not every cell is valid: no pass"
+      "2:invalid input, or a prerequisite is missing; nothing was done",
+      "3:inconclusive: no anomaly, but not every test run is valid"
     },
     footerHeading = "%nExamples:%n",
     footer = {
       "  stele jepsen run --smoke",
       "  stele jepsen run --workload register --fault kill --duration 30s --seed 7",
-      "  stele jepsen run --long --out campaign    # again after a break: goes on"
+      "  stele jepsen run --long --out campaign    # resumes after an interruption"
     })
 public final class JepsenRunCommand implements Callable<Integer> {
   private static final int VALID = 0;
@@ -61,45 +62,48 @@ public final class JepsenRunCommand implements Callable<Integer> {
 
   private final Terminal terminal;
 
-  @Option(names = "--smoke", description = "A round of all faults that a check has time for.")
+  @Option(names = "--smoke", description = "One short round of the faults, for CI.")
   private boolean smoke;
 
   @Option(
       names = "--long",
       description =
-          "All faults for three seeds, 20 minutes each, the last of them with five nodes; what"
-              + " --out has of this build is not run again. The report grows cell by cell.")
+          "All faults with three seeds, 20 minutes each, the last with five nodes. Skips"
+              + " the runs that --out already has for this build, and updates the report after"
+              + " each run.")
   private boolean all;
 
   @Option(
       names = "--loopback",
       description =
-          "Without namespaces, with a proxy for each link: what is used anyway if this user may"
-              + " create none.")
+          "Use a proxy for each link instead of namespaces. The default if this user cannot"
+              + " create namespaces.")
   private boolean loopback;
 
   @Option(
       names = "--nodes",
       paramLabel = "N",
-      description = "Of each cluster, 3 to 8; 3 by default.")
+      description = "The number of nodes, 3 to 8 (default: 3).")
   private @Nullable Integer nodes;
 
   @Option(
       names = "--workload",
       paramLabel = "NAME,…",
-      description = "These at the same time; all but 'rights' by default. See 'stele jepsen list'.")
+      description =
+          "The workloads to run concurrently (default: all but 'rights'). See 'stele jepsen"
+              + " list'.")
   private @Nullable String workloads;
 
   @Option(
       names = "--fault",
       paramLabel = "NAME,…",
-      description = "These one after the other; none by default. See 'stele jepsen list'.")
+      description =
+          "The faults to inject, one after another (default: none). See 'stele jepsen" + " list'.")
   private @Nullable String faults;
 
   @Option(
       names = "--secure",
-      description =
-          "Clusters take TLS only and enforce permissions; the workload 'rights' runs as well.")
+      description = "Require TLS and enforce authorization, and also run the workload 'rights'.")
   private boolean secure;
 
   @Option(
@@ -109,20 +113,23 @@ public final class JepsenRunCommand implements Callable<Integer> {
               + " node.")
   private boolean oneFollower;
 
-  @Option(names = "--duration", paramLabel = "DURATION", description = "Of each cell's load.")
+  @Option(
+      names = "--duration",
+      paramLabel = "DURATION",
+      description = "The duration of each test run's load.")
   private @Nullable Duration duration;
 
   @Option(
       names = "--seed",
       paramLabel = "N",
-      description = "Repeats a schedule: which nodes faults hit, and when. Random by default.")
+      description = "Reproduce a schedule: which nodes the faults hit, and when (default: random).")
   private @Nullable Long seed;
 
   @Option(
       names = "--out",
       paramLabel = "FOLDER",
       defaultValue = "jepsen-report",
-      description = "Where everything is written (default: jepsen-report).")
+      description = "The output directory (default: jepsen-report).")
   private Path out = Path.of("jepsen-report");
 
   /** For this terminal. */
@@ -152,7 +159,7 @@ public final class JepsenRunCommand implements Callable<Integer> {
               ? campaign.resume(cells, soFar -> Files.writeString(report, Report.of(soFar, about)))
               : campaign.run(cells);
     } catch (SandboxException missing) {
-      throw CliException.badInput("this machine", String.valueOf(missing.getMessage()));
+      throw CliException.prerequisiteMissing(String.valueOf(missing.getMessage()));
     }
     Files.writeString(report, Report.of(results, about));
     say(terminal, "written to " + report);
@@ -163,7 +170,7 @@ public final class JepsenRunCommand implements Callable<Integer> {
     if (sandbox == Sandbox.LOOPBACK) {
       say(
           terminal,
-          (loopback ? "" : "this user may create no namespaces: ")
+          (loopback ? "" : "this user cannot create namespaces: ")
               + "nodes run on loopback, with proxies between them");
     }
     List<String> missing =
@@ -172,7 +179,7 @@ public final class JepsenRunCommand implements Callable<Integer> {
             .map(Faults::id)
             .toList();
     if (faults == null && (smoke || all) && !missing.isEmpty()) {
-      say(terminal, "left out, because they need more rights: " + String.join(", ", missing));
+      say(terminal, "skipped, because they need more privileges: " + String.join(", ", missing));
     }
   }
 
@@ -222,7 +229,7 @@ public final class JepsenRunCommand implements Callable<Integer> {
 
   private List<CellPlan> cells(Sandbox sandbox) {
     if (smoke && all) {
-      throw CliException.badInput("--smoke", "is not for --long");
+      throw CliException.badInput("--smoke", "cannot be combined with --long");
     }
     // A long run that is resumed has to find its cells again.
     long drawn = all ? 1 : ThreadLocalRandom.current().nextInt(SEEDS);
@@ -249,7 +256,7 @@ public final class JepsenRunCommand implements Callable<Integer> {
     String launcher = terminal.environment().get("STELE_LAUNCHER");
     if (launcher == null) {
       throw CliException.badInput(
-          "STELE_LAUNCHER", "is not set: clusters are started through the script 'stele'");
+          "STELE_LAUNCHER", "is not set: run this command through the 'stele' launcher script");
     }
     return Path.of(launcher);
   }

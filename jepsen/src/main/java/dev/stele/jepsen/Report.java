@@ -39,9 +39,9 @@ public final class Report {
                 "<p><span class='soft'>%s:</span> <code>%s</code></p>",
                 Html.text(name), Html.text(value)));
     report.add(
-        "<p class='soft'>A seed repeats which nodes faults hit and when, not how operations interleave."
-            + " Histories are in histories/; <code>stele jepsen check</code> checks them again."
-            + "</p>");
+        "<p class='soft'>A seed reproduces which nodes faults hit and when, not how"
+            + " operations interleave. Histories are in histories/; <code>stele jepsen"
+            + " check</code> checks them again.</p>");
     for (int i = 0; i < cells.size(); i++) {
       report.cell(i, cells.get(i));
     }
@@ -58,9 +58,10 @@ public final class Report {
     html.append(Html.head("Fault tests of Stele"));
     String says =
         switch (worst) {
-          case VALID -> "every promise was kept";
-          case ANOMALIES -> "a promise was broken";
-          case UNKNOWN, INVALID -> "no promise was seen broken, but not everything is proven";
+          case VALID -> "all guarantees held";
+          case ANOMALIES -> "a guarantee was violated";
+          case UNKNOWN, INVALID ->
+              "inconclusive: no violation was found, but not everything was checked";
         };
     add("<h1>Fault tests of Stele: <span class='%s'>%s</span></h1>", style(worst), says);
     long ok =
@@ -184,10 +185,10 @@ public final class Report {
         List<MutantResult> results, List<CellResult> unmutated, Map<String, String> about)
         throws IOException {
       MutantReport report = new MutantReport();
-      report.html.append(Html.head("Planted bugs"));
+      report.html.append(Html.head("Mutants"));
       long caught = results.stream().filter(MutantResult::isCaught).count();
       report.add(
-          "<h1>Planted bugs: <span class='%s'>%d of %d found</span></h1>",
+          "<h1>Mutants: <span class='%s'>%d of %d found</span></h1>",
           caught == results.size() ? "valid" : "anomalies", caught, results.size());
       report.unmutated(unmutated);
       about.forEach(
@@ -320,7 +321,8 @@ public final class Report {
       for (int part = 0; part <= 2; part++) {
         grid(TOP + HEIGHT - HEIGHT * part / 2, count(most * part / 2));
       }
-      title(TOP, "requests a second", List.of("ok", "not-ok"), List.of("answered", "not answered"));
+      title(
+          TOP, "requests per second", List.of("ok", "not-ok"), List.of("answered", "not answered"));
       line("ok", figures.ok(), value -> TOP + HEIGHT - HEIGHT * value / most);
       line("not-ok", figures.notOk(), value -> TOP + HEIGHT - HEIGHT * Math.min(1, value / most));
 
@@ -332,7 +334,7 @@ public final class Report {
         String text = millis >= 1000 ? count(millis / 1000) + " s" : count(millis) + " ms";
         grid(second + HEIGHT - HEIGHT * decade / decades, text);
       }
-      title(second, "answered after", List.of("p50", "p99"), List.of("half of them", "99 of 100"));
+      title(second, "latency", List.of("p50", "p99"), List.of("median", "99 of 100"));
       Scale log =
           value -> {
             double decade = Math.log10(Math.max(value, LEAST_MILLIS) / LEAST_MILLIS);

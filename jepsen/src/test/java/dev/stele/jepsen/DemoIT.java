@@ -34,7 +34,7 @@ final class DemoIT {
   void itTellsItAllAndEveryPromiseIsKept() throws Exception {
     Finished demo = launcher().run(LONGEST, "demo");
     assertThat(demo.exitCode()).as("%s", demo).isZero();
-    assertThat(demo.output()).contains("FENCED", "Every promise was kept");
+    assertThat(demo.output()).contains("FENCED", "All guarantees held");
     assertThat(demo.errors()).isEmpty();
     assertNothingIsLeft();
   }
@@ -44,7 +44,7 @@ final class DemoIT {
     Running demo = launcher().start("demo");
     await()
         .atMost(LONGEST)
-        .until(() -> Files.readString(demo.output()).contains("is stopped") || !isAlive(demo));
+        .until(() -> Files.readString(demo.output()).contains("is suspended") || !isAlive(demo));
     assertThat(processes()).hasSizeGreaterThanOrEqualTo(5);
     demo.process().destroyForcibly();
     await().atMost(PATIENCE).untilAsserted(this::assertNothingIsLeft);

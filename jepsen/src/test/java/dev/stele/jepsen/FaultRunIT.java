@@ -79,7 +79,7 @@ final class FaultRunIT {
         .allSatisfy(strike -> assertThat(strike.get("bit").asBoolean()).isTrue());
     Finished refused = run(out, "--loopback", "--fault", "power");
     assertThat(refused.exitCode()).isEqualTo(2);
-    assertThat(refused.errors()).contains("power takes namespaces");
+    assertThat(refused.errors()).contains("power needs namespaces");
   }
 
   @Test

@@ -23,7 +23,7 @@ final class JepsenCheckCommandTest {
   void aGoodHistoryEndsWithZero() {
     Result result = cli.run("jepsen", "check", "register-good.jsonl");
     assertThat(result.out())
-        .isEqualTo("register-good.jsonl: valid; 7 operations, judged by register, revision\n");
+        .isEqualTo("register-good.jsonl: valid; 7 operations, checked by register, revision\n");
     assertThat(result.code()).isZero();
   }
 
@@ -33,11 +33,11 @@ final class JepsenCheckCommandTest {
     assertThat(result.out())
         .startsWith(
             """
-            append-g2.jsonl: anomalies; 2 operations, judged by append
+            append-g2.jsonl: anomalies; 2 operations, checked by append
               G2-item: T1 did not see 1 in x, which T2 appended; T2 did not see 1 in y, which T1 appended
                 1. process 1 at n1 [0.000-9.000 ms] read x: [], append 1 to y
                 2. process 2 at n1 [0.000-9.000 ms] read y: [], append 1 to x
-            set-unread.jsonl: unknown; 3 operations, judged by set
+            set-unread.jsonl: unknown; 3 operations, checked by set
             """);
     assertThat(result.code()).isEqualTo(1);
   }
@@ -79,8 +79,8 @@ final class JepsenCheckCommandTest {
       Result result = new CliRun(JepsenCommand::commands).in(folder).run("jepsen", "check", named);
       assertThat(result.out().lines())
           .containsExactly(
-              "report/histories/hash-good.jsonl: valid; 3 operations, judged by hash",
-              "report/histories/register-good.jsonl: valid; 7 operations, judged by register,"
+              "report/histories/hash-good.jsonl: valid; 3 operations, checked by hash",
+              "report/histories/register-good.jsonl: valid; 7 operations, checked by register,"
                   + " revision");
       assertThat(result.code()).isZero();
     }
@@ -94,17 +94,18 @@ final class JepsenCheckCommandTest {
     Result result =
         cli.run("jepsen", "check", cut.toString(), other.toString(), "none", "hash-good.jsonl");
     assertThat(result.code()).isEqualTo(2);
-    assertThat(result.out()).isEqualTo("hash-good.jsonl: valid; 3 operations, judged by hash\n");
+    assertThat(result.out()).isEqualTo("hash-good.jsonl: valid; 3 operations, checked by hash\n");
     assertThat(result.err())
-        .contains("cut.jsonl: the history is cut short after line 4")
-        .contains("other.txt: neither a history of Stele nor one of Jepsen")
-        .contains("none: is no file");
+        .contains("cut.jsonl: the history is truncated after line 4")
+        .contains("other.txt: not a Stele history or a supported Jepsen history")
+        .contains("none: is not a file");
   }
 
   @Test
   void anUnknownModelIsAnsweredWithThoseThatThereAre() {
     Result result = cli.run("jepsen", "check", "hash-good.jsonl", "--model", "regster");
     assertThat(result.code()).isEqualTo(2);
-    assertThat(result.err()).contains("'regster'; there are register, append, set, counter, watch");
+    assertThat(result.err())
+        .contains("'regster'; the checkers are register, append, set, counter, watch");
   }
 }

@@ -24,7 +24,10 @@ public record FileAccess(int mode, int uid, int gid) {
   private static final int GROUP_READS = 0040;
   private static final int OTHERS_READ = 0004;
 
-  /** Reads the access of a regular file; empty if it does not exist, or if its file system has no modes. */
+  /**
+   * Reads the access of a regular file; empty if it does not exist, or if its file system has no
+   * modes.
+   */
   public static Optional<FileAccess> of(Path file) throws IOException {
     if (!isSupported(file) || !Files.isRegularFile(file)) {
       return Optional.empty();
@@ -46,8 +49,8 @@ public record FileAccess(int mode, int uid, int gid) {
   }
 
   /**
-   * Applies the mode, owner and group to {@code replacement}. Only root can change a file's owner. Any other user
-   * becomes the owner, provided that the readers of the file can still read it.
+   * Applies the mode, owner and group to {@code replacement}. Only root can change a file's owner.
+   * Any other user becomes the owner, provided that the readers of the file can still read it.
    *
    * @param replaced is named in the exception
    * @throws FileSystemException if the replacement would lock out the readers of the file

@@ -9,8 +9,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /**
- * Describes a file failure with both the path and the cause. The system's message for a failed write has no path ("No
- * space left on device"), and some exceptions have only the path.
+ * Describes a file failure with both the path and the cause. The system's message for a failed
+ * write has no path ("No space left on device"), and some exceptions have only the path.
  */
 public final class FileFailure {
   private FileFailure() {}

@@ -166,7 +166,8 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
             offset,
             String.format(
                 Locale.ROOT,
-                "the file has format %d, but this release supports formats up to %d: use" + " the release that wrote it",
+                "the file has format %d, but this release supports formats up to %d: use"
+                    + " the release that wrote it",
                 format,
                 SnapshotWriter.FORMAT));
       }
@@ -223,7 +224,9 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
     private static SnapshotException cannotUnpack(Frame frame, @Nullable Throwable cause) {
       SnapshotException wrong =
           new SnapshotException(
-              Problem.DAMAGED, frame.offset(), "block " + frame.number() + " cannot be decompressed");
+              Problem.DAMAGED,
+              frame.offset(),
+              "block " + frame.number() + " cannot be decompressed");
       wrong.initCause(cause);
       return wrong;
     }

@@ -9,12 +9,13 @@ import java.util.Objects;
  * Identifies the state in a snapshot.
  *
  * @param clusterId the cluster that the facts are from
- * @param epoch the cluster epoch, incremented by a restore. Revisions of different epochs are not comparable
+ * @param epoch the cluster epoch, incremented by a restore. Revisions of different epochs are not
+ *     comparable
  * @param revision the revision of all facts
  * @param storeTimeMillis store time at that revision
  * @param featureLevel the store's feature level; 0 if unknown
- * @param takenAt when the snapshot was taken, by its producer's wall clock, with millisecond precision; used for
- *     display and to compute its age
+ * @param takenAt when the snapshot was taken, by its producer's wall clock, with millisecond
+ *     precision; used for display and to compute its age
  * @param kinds the included kinds, sorted; empty: all kinds, so that the snapshot can be restored
  * @param producer the program that wrote it, human-readable
  * @param format the file format: 1, which every release reads, or 2, which adds authors

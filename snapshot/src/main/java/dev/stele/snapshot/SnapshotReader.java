@@ -12,9 +12,9 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Reads a snapshot in one pass, holding one block in memory. Do not rely on any fact before {@link #next} has returned
- * empty: only then is it certain that the file is complete and undamaged. Not thread-safe. It blocks when the stream
- * does.
+ * Reads a snapshot in one pass, holding one block in memory. Do not rely on any fact before {@link
+ * #next} has returned empty: only then is it certain that the file is complete and undamaged. Not
+ * thread-safe. It blocks when the stream does.
  *
  * <pre>{@code
  * try (SnapshotReader reader = SnapshotReader.open(file)) {
@@ -133,7 +133,8 @@ public final class SnapshotReader implements AutoCloseable {
           Problem.MIXED, end.offset(), "the contents do not match the trailer");
     }
     if (!in.isAtEnd()) {
-      throw new SnapshotException(Problem.DAMAGED, in.offset(), "unexpected data after the trailer");
+      throw new SnapshotException(
+          Problem.DAMAGED, in.offset(), "unexpected data after the trailer");
     }
     return new SnapshotSummary(count, blocks, in.offset(), sha256);
   }

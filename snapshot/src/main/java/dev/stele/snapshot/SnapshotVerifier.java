@@ -46,7 +46,8 @@ public final class SnapshotVerifier {
    * Checks {@code file}. Blocks until all of it was read.
    *
    * @param progress called periodically with the number of bytes that were read
-   * @throws IOException if the file cannot be read. Damage is reported in the result, not as an exception
+   * @throws IOException if the file cannot be read. Damage is reported in the result, not as an
+   *     exception
    */
   public static Verification verify(Path file, LongConsumer progress) throws IOException {
     SnapshotVerifier verifier = new SnapshotVerifier(file, progress);
@@ -70,7 +71,11 @@ public final class SnapshotVerifier {
       from = resume(from);
     }
     if (!ended && damages.isEmpty()) {
-      found(new SnapshotException(Problem.TRUNCATED, Files.size(file), "the file is truncated: its trailer is missing"));
+      found(
+          new SnapshotException(
+              Problem.TRUNCATED,
+              Files.size(file),
+              "the file is truncated: its trailer is missing"));
     }
   }
 
@@ -116,7 +121,8 @@ public final class SnapshotVerifier {
     expected = frame.number() + 1;
     if (frame.snapshot() != snapshot) {
       expected = number + 1;
-      throw new SnapshotException(Problem.MIXED, frame.offset(), "a block belongs to another snapshot");
+      throw new SnapshotException(
+          Problem.MIXED, frame.offset(), "a block belongs to another snapshot");
     }
     boolean inPlace = frame.number() == number || torn;
     torn = false;
@@ -148,7 +154,8 @@ public final class SnapshotVerifier {
           Problem.MIXED, end.offset(), "the contents do not match the trailer");
     }
     if (!in.isAtEnd()) {
-      throw new SnapshotException(Problem.DAMAGED, in.offset(), "unexpected data after the trailer");
+      throw new SnapshotException(
+          Problem.DAMAGED, in.offset(), "unexpected data after the trailer");
     }
   }
 

@@ -12,8 +12,9 @@ import java.util.Arrays;
 import java.util.HexFormat;
 
 /**
- * Writes a snapshot to a stream, in one pass, holding one block in memory. Before {@link #finish} the result is not a
- * snapshot, and readers reject it. Not thread-safe. It blocks when the stream does, and does not close it.
+ * Writes a snapshot to a stream, in one pass, holding one block in memory. Before {@link #finish}
+ * the result is not a snapshot, and readers reject it. Not thread-safe. It blocks when the stream
+ * does, and does not close it.
  *
  * <pre>{@code
  * try (SnapshotWriter writer = new SnapshotWriter(out, header)) {

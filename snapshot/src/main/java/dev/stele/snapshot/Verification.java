@@ -11,7 +11,8 @@ import java.util.Optional;
  * @param header the snapshot's header; empty if it cannot be read
  * @param facts the number of readable facts
  * @param bytes the file's size
- * @param sha256 the checksum that the file's trailer records, as in {@link SnapshotSummary}; empty if there is none
+ * @param sha256 the checksum that the file's trailer records, as in {@link SnapshotSummary}; empty
+ *     if there is none
  * @param damages the problems, in file order; the first {@link #MAX_DAMAGES}
  */
 public record Verification(

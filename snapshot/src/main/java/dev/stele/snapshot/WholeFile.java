@@ -17,11 +17,11 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Optional;
 
 /**
- * Writes files atomically, even if the process or the machine crashes. It writes and syncs a temporary file next to the
- * target, and then renames it.
+ * Writes files atomically, even if the process or the machine crashes. It writes and syncs a
+ * temporary file next to the target, and then renames it.
  *
- * <p>A replaced file keeps its mode, owner and group. Symbolic links are followed and preserved. A pipe or a device
- * cannot be replaced, so it is written directly.
+ * <p>A replaced file keeps its mode, owner and group. Symbolic links are followed and preserved. A
+ * pipe or a device cannot be replaced, so it is written directly.
  */
 public final class WholeFile {
   /** The suffix of an unfinished file. One that was left behind is safe to delete. */
@@ -50,7 +50,10 @@ public final class WholeFile {
     return write(target, Optional.empty(), content);
   }
 
-  /** Like {@link #write(Path, Content)}, but a new file gets {@code ifNew} instead of the default mode. */
+  /**
+   * Like {@link #write(Path, Content)}, but a new file gets {@code ifNew} instead of the default
+   * mode.
+   */
   public static <T> T write(Path target, Optional<FileAccess> ifNew, Content<T> content)
       throws IOException {
     if (isStream(target)) {

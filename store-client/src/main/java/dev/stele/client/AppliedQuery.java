@@ -48,7 +48,8 @@ public record AppliedQuery(
   }
 
   /**
-   * Counts these watchers, at most 10,000. A watcher that the cluster does not know counts as having applied nothing.
+   * Counts these watchers, at most 10,000. A watcher that the cluster does not know counts as
+   * having applied nothing.
    */
   public AppliedQuery expecting(String... names) {
     return new AppliedQuery(revision, Arrays.asList(names), need, selector, timeout);

@@ -52,11 +52,12 @@ public record AppliedReport(
    * @param node the id of the node that it last connected to; empty if it has never connected
    * @param incarnation increases with each of its connections; 0 if it has never connected
    * @param applied it has applied every change up to this revision; 0 if it has not reported
-   * @param refused the earliest revision that it refused and has not applied since; 0 if there is none
+   * @param refused the earliest revision that it refused and has not applied since; 0 if there is
+   *     none
    * @param refusal why it refused that revision
    * @param connected whether it is connected now
-   * @param lastRefused the latest revision that it refused and has not applied since; 0 if there is none. Nodes of
-   *     earlier releases report only {@code refused}
+   * @param lastRefused the latest revision that it refused and has not applied since; 0 if there is
+   *     none. Nodes of earlier releases report only {@code refused}
    * @param lastRefusal why it refused that revision
    */
   public record Watcher(

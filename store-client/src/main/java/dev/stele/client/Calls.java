@@ -11,8 +11,9 @@ public final class Calls {
   private Calls() {}
 
   /**
-   * Waits for a result. On failure, throws the {@link dev.stele.client.error.SteleException} itself, whereas {@code
-   * join()} wraps it in a {@link CompletionException}. You can therefore catch it by type:
+   * Waits for a result. On failure, throws the {@link dev.stele.client.error.SteleException}
+   * itself, whereas {@code join()} wraps it in a {@link CompletionException}. You can therefore
+   * catch it by type:
    *
    * <pre>{@code
    * try {
@@ -22,8 +23,8 @@ public final class Calls {
    * }
    * }</pre>
    *
-   * <p>The failure is created on another thread, so the caller's stack trace is attached as a suppressed exception. An
-   * interrupt ends the wait but does not cancel the request.
+   * <p>The failure is created on another thread, so the caller's stack trace is attached as a
+   * suppressed exception. An interrupt ends the wait but does not cancel the request.
    *
    * @throws InterruptedException if this thread is interrupted
    * @throws CancellationException if the future was cancelled

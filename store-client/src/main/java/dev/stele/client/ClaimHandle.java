@@ -5,15 +5,16 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A claim that this process owns. The client watches the claim, so it learns when the claim is drained or lost.
- * Thread-safe; no method blocks.
+ * A claim that this process owns. The client watches the claim, so it learns when the claim is
+ * drained or lost. Thread-safe; no method blocks.
  *
- * <p>The claim becomes LOST when the store reports another owner or none, and immediately when its lease is lost
- * locally. The notification can be delayed. Guard effects that must not happen twice with {@link #stillOwned} in a
- * transaction, or pass the claim epoch to a system that rejects older ones.
+ * <p>The claim becomes LOST when the store reports another owner or none, and immediately when its
+ * lease is lost locally. The notification can be delayed. Guard effects that must not happen twice
+ * with {@link #stillOwned} in a transaction, or pass the claim epoch to a system that rejects older
+ * ones.
  *
- * <p>Futures complete on the threads that run watch or lease listeners. A callback that blocks there delays
- * notifications for the pool's other claims.
+ * <p>Futures complete on the threads that run watch or lease listeners. A callback that blocks
+ * there delays notifications for the pool's other claims.
  */
 public interface ClaimHandle extends AutoCloseable {
   /** The claim, its owner and its epoch. */
@@ -28,15 +29,15 @@ public interface ClaimHandle extends AutoCloseable {
   }
 
   /**
-   * A {@link Txn} condition that holds while this process owns the claim and the claim is not draining. The store
-   * evaluates it, so it does not depend on this handle's state.
+   * A {@link Txn} condition that holds while this process owns the claim and the claim is not
+   * draining. The store evaluates it, so it does not depend on this handle's state.
    */
   Compare stillOwned();
 
   /**
-   * Completes when the claim starts draining, with the time left to release it, counted from when this client was
-   * notified. Completes with zero if the claim is lost without draining, or if the drain started while the client was
-   * disconnected.
+   * Completes when the claim starts draining, with the time left to release it, counted from when
+   * this client was notified. Completes with zero if the claim is lost without draining, or if the
+   * drain started while the client was disconnected.
    */
   CompletableFuture<Duration> draining();
 
@@ -44,8 +45,9 @@ public interface ClaimHandle extends AutoCloseable {
   CompletableFuture<Void> lost();
 
   /**
-   * Releases the claim, so that others can take it. The handle becomes LOST immediately, so stop acting first. If the
-   * request fails, the claim is released when its lease ends. Later calls return the same result.
+   * Releases the claim, so that others can take it. The handle becomes LOST immediately, so stop
+   * acting first. If the request fails, the claim is released when its lease ends. Later calls
+   * return the same result.
    *
    * @return the revision of the change
    */
@@ -64,7 +66,9 @@ public interface ClaimHandle extends AutoCloseable {
   /** The state of a claim. */
   enum State {
     OWNED,
-    /** The owner must release the claim within the time that {@link ClaimHandle#draining} reports. */
+    /**
+     * The owner must release the claim within the time that {@link ClaimHandle#draining} reports.
+     */
     DRAINING,
     LOST
   }

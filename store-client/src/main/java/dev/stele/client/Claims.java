@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Exclusive ownership of a pool's items, such as ports, shards or addresses. A claim is the fact {@code
- * claim/<pool>/<item>}. It is owned under a lease, and the lease's holder is the owner.
+ * Exclusive ownership of a pool's items, such as ports, shards or addresses. A claim is the fact
+ * {@code claim/<pool>/<item>}. It is owned under a lease, and the lease's holder is the owner.
  *
  * <pre>{@code
  * claims.define("ports", new Pool(Pool.Loss.IDLE, 0, 0, new Pool.Numbers(7000, 7999))).join();
@@ -21,16 +21,18 @@ import java.util.concurrent.CompletableFuture;
  */
 public interface Claims {
   /**
-   * Creates a pool, or changes its rules. Fails with {@link dev.stele.client.error.InvalidRequestException} if the
-   * rules are invalid, or would change the range of a pool that has claims.
+   * Creates a pool, or changes its rules. Fails with {@link
+   * dev.stele.client.error.InvalidRequestException} if the rules are invalid, or would change the
+   * range of a pool that has claims.
    *
    * @param pool its name, without the kind
    */
   CompletableFuture<Written> define(String pool, Pool rules);
 
   /**
-   * Adds items to a pool of listed items. New items are idle, and existing ones are unchanged. A large collection is
-   * added in several transactions. If one fails, the earlier ones remain, and it is safe to call this again.
+   * Adds items to a pool of listed items. New items are idle, and existing ones are unchanged. A
+   * large collection is added in several transactions. If one fails, the earlier ones remain, and
+   * it is safe to call this again.
    *
    * @param items without the pool's name; not empty and without a slash
    * @return the number of new items
@@ -43,31 +45,31 @@ public interface Claims {
    *
    * <ul>
    *   <li>{@link dev.stele.client.error.PoolExhaustedException} if no claim is idle,
-   *   <li>{@link dev.stele.client.error.LimitExceededException} if the pool's limits do not allow another owned claim,
-   *       or if the owner is a draining member,
+   *   <li>{@link dev.stele.client.error.LimitExceededException} if the pool's limits do not allow
+   *       another owned claim, or if the owner is a draining member,
    *   <li>{@link dev.stele.client.error.FencedException} if the lease is not held,
    *   <li>{@link dev.stele.client.error.NotFoundException} if there is no such pool.
    * </ul>
    *
-   * <p>If you cancel the future, the client releases any claim that it still receives. A request that fails with {@link
-   * dev.stele.client.error.OutcomeUnknownException} may have taken a claim: check with {@link #list}. It is released
-   * when the lease ends.
+   * <p>If you cancel the future, the client releases any claim that it still receives. A request
+   * that fails with {@link dev.stele.client.error.OutcomeUnknownException} may have taken a claim:
+   * check with {@link #list}. It is released when the lease ends.
    *
    * @param lease its holder becomes the owner; this process must keep renewing the lease
    */
   CompletableFuture<ClaimHandle> next(String pool, LeaseHandle lease);
 
   /**
-   * Like {@link #next(String, LeaseHandle)}, but does not watch the claim. If the future was cancelled, the client
-   * releases the claim.
+   * Like {@link #next(String, LeaseHandle)}, but does not watch the claim. If the future was
+   * cancelled, the client releases the claim.
    */
   CompletableFuture<ClaimGrant> next(String pool, LeaseRef lease);
 
   /**
-   * Takes a specific claim and watches it, if it is idle and still at {@code epoch}. Fails with {@link
-   * dev.stele.client.error.LeaseHeldException} while its owner's lease is held, and with {@link
-   * dev.stele.client.error.CompareFailedException} if it is at another epoch or retired. The pool's limits apply as for
-   * {@link #next(String, LeaseHandle)}.
+   * Takes a specific claim and watches it, if it is idle and still at {@code epoch}. Fails with
+   * {@link dev.stele.client.error.LeaseHeldException} while its owner's lease is held, and with
+   * {@link dev.stele.client.error.CompareFailedException} if it is at another epoch or retired. The
+   * pool's limits apply as for {@link #next(String, LeaseHandle)}.
    */
   CompletableFuture<ClaimHandle> takeover(FactKey<Claim> claim, long epoch, LeaseHandle lease);
 
@@ -75,10 +77,12 @@ public interface Claims {
   CompletableFuture<ClaimGrant> takeover(FactKey<Claim> claim, long epoch, LeaseRef lease);
 
   /**
-   * Asks the current owner to release a claim within {@code deadline}. After that, the owner is treated as lost. Fails
-   * with {@link dev.stele.client.error.CompareFailedException} if the claim has no owner.
+   * Asks the current owner to release a claim within {@code deadline}. After that, the owner is
+   * treated as lost. Fails with {@link dev.stele.client.error.CompareFailedException} if the claim
+   * has no owner.
    *
-   * @param deadline 1 ms to 24 h, in whole milliseconds. The leader tracks it, and it restarts when the leader changes
+   * @param deadline 1 ms to 24 h, in whole milliseconds. The leader tracks it, and it restarts when
+   *     the leader changes
    * @return the revision of the change
    */
   CompletableFuture<Long> drain(FactKey<Claim> claim, Duration deadline);
@@ -90,8 +94,9 @@ public interface Claims {
   CompletableFuture<Long> drain(FactKey<Claim> claim, long epoch, Duration deadline);
 
   /**
-   * Releases a claim. Fails with {@link dev.stele.client.error.FencedException} if the claim is not owned under this
-   * lease, and with {@link dev.stele.client.error.CompareFailedException} at another epoch.
+   * Releases a claim. Fails with {@link dev.stele.client.error.FencedException} if the claim is not
+   * owned under this lease, and with {@link dev.stele.client.error.CompareFailedException} at
+   * another epoch.
    *
    * @param retire whether to retire the claim, so that it can never be taken again
    * @return the revision of the change

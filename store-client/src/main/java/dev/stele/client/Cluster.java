@@ -3,7 +3,10 @@ package dev.stele.client;
 
 import java.util.concurrent.CompletableFuture;
 
-/** Cluster administration: status, membership, compaction and upgrades. Thread-safe; no method blocks. */
+/**
+ * Cluster administration: status, membership, compaction and upgrades. Thread-safe; no method
+ * blocks.
+ */
 public interface Cluster {
   /** Returns the cluster's status as one node sees it. Works without a quorum. */
   CompletableFuture<ClusterStatus> status();
@@ -12,9 +15,10 @@ public interface Cluster {
   CompletableFuture<CallerName> whoAmI();
 
   /**
-   * Records that a full backup has just been stored, which resets the metric {@code stele_backup_age_seconds}. {@code
-   * stele snapshot save} and {@code publish} do this themselves. Needs the role {@code backup} or {@code admin}. Nodes
-   * of earlier releases reject it with {@link dev.stele.client.error.InvalidRequestException}.
+   * Records that a full backup has just been stored, which resets the metric {@code
+   * stele_backup_age_seconds}. {@code stele snapshot save} and {@code publish} do this themselves.
+   * Needs the role {@code backup} or {@code admin}. Nodes of earlier releases reject it with {@link
+   * dev.stele.client.error.InvalidRequestException}.
    */
   default CompletableFuture<Void> reportBackup() {
     return CompletableFuture.failedFuture(new UnsupportedOperationException("reportBackup"));
@@ -24,12 +28,14 @@ public interface Cluster {
   CompletableFuture<StateComparison> compareStates();
 
   /**
-   * Adds a node that was started with {@code cluster.join}. It starts as a learner, which replicates the log but does
-   * not vote. It becomes a voter once it has caught up, unless {@code node} is marked as a learner.
+   * Adds a node that was started with {@code cluster.join}. It starts as a learner, which
+   * replicates the log but does not vote. It becomes a voter once it has caught up, unless {@code
+   * node} is marked as a learner.
    *
-   * <p>This and the next three methods make as much progress as the request timeout allows. If the result is not {@link
-   * NodeChange#done}, call the same method again. The calls are idempotent, and the change resumes even after a leader
-   * change. Only one change runs at a time; others are rejected meanwhile.
+   * <p>This and the next three methods make as much progress as the request timeout allows. If the
+   * result is not {@link NodeChange#done}, call the same method again. The calls are idempotent,
+   * and the change resumes even after a leader change. Only one change runs at a time; others are
+   * rejected meanwhile.
    */
   CompletableFuture<NodeChange> addNode(ClusterNode node);
 
@@ -46,9 +52,10 @@ public interface Cluster {
   CompletableFuture<NodeChange> transferLeadership(String id);
 
   /**
-   * Discards old history: {@code revision} becomes the compaction revision (floor), the oldest one that can be read.
-   * Reads of earlier revisions, and watches that start there, are then rejected. The nodes free the space in the
-   * background. The compaction revision never decreases, so the call is idempotent.
+   * Discards old history: {@code revision} becomes the compaction revision (floor), the oldest one
+   * that can be read. Reads of earlier revisions, and watches that start there, are then rejected.
+   * The nodes free the space in the background. The compaction revision never decreases, so the
+   * call is idempotent.
    *
    * @param revision from 1 to the current revision; a higher one fails with {@link
    *     dev.stele.client.error.InvalidRequestException}
@@ -58,12 +65,12 @@ public interface Cluster {
   CompletableFuture<Long> compact(long revision);
 
   /**
-   * Permanently enables the next feature level. Nodes of a release that does not support it can no longer serve.
-   * Idempotent.
+   * Permanently enables the next feature level. Nodes of a release that does not support it can no
+   * longer serve. Idempotent.
    *
-   * <p>Fails with {@link dev.stele.client.error.CompareFailedException} unless every node responds and supports the
-   * level, and with {@link dev.stele.client.error.InvalidRequestException} for any level other than the current or the
-   * next one.
+   * <p>Fails with {@link dev.stele.client.error.CompareFailedException} unless every node responds
+   * and supports the level, and with {@link dev.stele.client.error.InvalidRequestException} for any
+   * level other than the current or the next one.
    *
    * @param to the next level: one more than {@link ClusterStatus#featureLevel}
    * @return the resulting level
@@ -72,9 +79,10 @@ public interface Cluster {
   CompletableFuture<Integer> raiseFeatureLevel(int to);
 
   /**
-   * Waits until enough named watchers have applied a revision. Also completes when so many have refused it that the
-   * requirement cannot be met, or when the query times out. The report shows each watcher's progress. A refusal ends
-   * the wait early; to wait for the lagging watchers, query again without those that refused.
+   * Waits until enough named watchers have applied a revision. Also completes when so many have
+   * refused it that the requirement cannot be met, or when the query times out. The report shows
+   * each watcher's progress. A refusal ends the wait early; to wait for the lagging watchers, query
+   * again without those that refused.
    */
   CompletableFuture<AppliedReport> awaitApplied(AppliedQuery query);
 }

@@ -9,8 +9,8 @@ import java.util.List;
  * @param floor the compaction revision: the oldest revision that can be read
  * @param featureLevel the current feature level, from 1; 0 while the cluster is forming
  * @param nodes one for each configured node
- * @param permissions whether the store has facts of kind {@code stele-auth}: permissions, or records such as the denial
- *     of a removed node
+ * @param permissions whether the store has facts of kind {@code stele-auth}: permissions, or
+ *     records such as the denial of a removed node
  * @param info the node that responded, with cluster id, epoch, leader, term and revision
  */
 public record ClusterStatus(

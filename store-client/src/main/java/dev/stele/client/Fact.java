@@ -13,8 +13,8 @@ import java.util.Optional;
  * @param modRevision the revision of its last put
  * @param version 1 when it is created, incremented by each later put
  * @param lease the lease that the fact is bound to, if any
- * @param by the author of the last put, such as {@code spiffe://prod/client/alice}; {@code store} for the store itself;
- *     empty if unknown
+ * @param by the author of the last put, such as {@code spiffe://prod/client/alice}; {@code store}
+ *     for the store itself; empty if unknown
  * @param <T> the type of the body
  */
 public record Fact<T>(

@@ -8,8 +8,10 @@ import java.util.Optional;
  *
  * @param revision the revision of the change
  * @param fact the fact after the change; empty if the change deleted it
- * @param previousRevision revision of the key's previous change; 0 if there is none, or if it was compacted
- * @param by the author of the change; {@code store} if it results from the end of a lease or a drain; empty if unknown
+ * @param previousRevision revision of the key's previous change; 0 if there is none, or if it was
+ *     compacted
+ * @param by the author of the change; {@code store} if it results from the end of a lease or a
+ *     drain; empty if unknown
  * @param <T> the type of the body
  */
 public record FactChange<T>(

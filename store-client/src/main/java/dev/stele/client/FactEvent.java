@@ -5,8 +5,8 @@ import dev.stele.client.kind.FactKind;
 import java.util.Optional;
 
 /**
- * A change of one fact, decoded for its kind. Bodies are decoded on demand, so an undecodable body does not affect
- * other events.
+ * A change of one fact, decoded for its kind. Bodies are decoded on demand, so an undecodable body
+ * does not affect other events.
  *
  * @param kind the kind of the fact
  * @param raw the event with the bodies as they are stored
@@ -43,8 +43,8 @@ public record FactEvent<T>(FactKind<T> kind, WatchEvent raw) {
   }
 
   /**
-   * The fact before the change; empty if there was none, or if the watch was not started with {@link
-   * WatchBuilder#withPrevious}.
+   * The fact before the change; empty if there was none, or if the watch was not started with
+   * {@link WatchBuilder#withPrevious}.
    *
    * @throws IllegalArgumentException if the key is of another kind or the body cannot be decoded
    */

@@ -5,8 +5,9 @@ import dev.stele.client.kind.FactKind;
 import java.util.Objects;
 
 /**
- * The key of a fact, {@code kind/name}, with the type of its body. The server checks the syntax. Immutable; two keys
- * are equal if their texts are. Reuse keys that you use often: each caches its encoded bytes.
+ * The key of a fact, {@code kind/name}, with the type of its body. The server checks the syntax.
+ * Immutable; two keys are equal if their texts are. Reuse keys that you use often: each caches its
+ * encoded bytes.
  *
  * @param <T> the type of the body
  */

@@ -17,25 +17,28 @@ import java.util.function.Function;
  * facts.put(web.key(), DesiredState.replicas(5), Expect.unchanged(web)).join();
  * }</pre>
  *
- * <p><b>Failures.</b> A future fails with a {@link dev.stele.client.error.SteleException}. Its type shows what to do
- * next, and whether a write may have happened. Before failing, the client retries at other endpoints, as far as the
- * request timeout and the {@link RetryBudget} allow. It retries reads, writes that never reached the log, and writes
- * whose response was lost.
+ * <p><b>Failures.</b> A future fails with a {@link dev.stele.client.error.SteleException}. Its type
+ * shows what to do next, and whether a write may have happened. Before failing, the client retries
+ * at other endpoints, as far as the request timeout and the {@link RetryBudget} allow. It retries
+ * reads, writes that never reached the log, and writes whose response was lost.
  *
- * <p><b>Exactly once.</b> A put, delete or transaction takes effect at most once, however often the client retries it,
- * across leader changes and restarts. If its future succeeds, it took effect exactly once. If the outcome is still
- * unknown at the timeout, the future fails with {@link dev.stele.client.error.OutcomeUnknownException}; a longer {@link
- * StoreClientBuilder#requestTimeout} makes that rarer. Calling the method again is a new write, and is not
- * deduplicated. The guarantee holds for one client object and ends with the process.
+ * <p><b>Exactly once.</b> A put, delete or transaction takes effect at most once, however often the
+ * client retries it, across leader changes and restarts. If its future succeeds, it took effect
+ * exactly once. If the outcome is still unknown at the timeout, the future fails with {@link
+ * dev.stele.client.error.OutcomeUnknownException}; a longer {@link
+ * StoreClientBuilder#requestTimeout} makes that rarer. Calling the method again is a new write, and
+ * is not deduplicated. The guarantee holds for one client object and ends with the process.
  *
- * <p><b>Limits.</b> A client can have 4,096 writes in flight. Up to 8,192 more are queued, within their timeout.
- * Further writes are rejected with {@link dev.stele.client.error.Reason#WINDOW_FULL}, and change nothing. A transaction
- * that both reads and writes can return at most 4 KiB; a larger one is rejected with {@link
- * dev.stele.client.error.Reason#REPLY_TOO_LARGE}, and changes nothing. Read-only transactions do not have this limit.
+ * <p><b>Limits.</b> A client can have 4,096 writes in flight. Up to 8,192 more are queued, within
+ * their timeout. Further writes are rejected with {@link
+ * dev.stele.client.error.Reason#WINDOW_FULL}, and change nothing. A transaction that both reads and
+ * writes can return at most 4 KiB; a larger one is rejected with {@link
+ * dev.stele.client.error.Reason#REPLY_TOO_LARGE}, and changes nothing. Read-only transactions do
+ * not have this limit.
  *
  * <p><b>Threads.</b> Futures complete on the client's own threads, unless you set a {@link
- * StoreClientBuilder#callbackExecutor}. Callbacks may block, and may wait for other requests: the client starts more
- * threads when all are busy.
+ * StoreClientBuilder#callbackExecutor}. Callbacks may block, and may wait for other requests: the
+ * client starts more threads when all are busy.
  *
  * <p><b>Durability.</b> A successful write is on the disks of a quorum.
  */
@@ -56,7 +59,10 @@ public interface Facts {
   /** Writes a fact, and completes with the fact as written. */
   <T> CompletableFuture<Fact<T>> put(FactKey<T> key, T body, PutOptions options);
 
-  /** Reads a fact. The read is linearizable: it reflects every write that succeeded before this call. */
+  /**
+   * Reads a fact. The read is linearizable: it reflects every write that succeeded before this
+   * call.
+   */
   default <T> CompletableFuture<Got<T>> get(FactKey<T> key) {
     return get(key, ReadMode.linearizable());
   }
@@ -65,16 +71,19 @@ public interface Facts {
   <T> CompletableFuture<Got<T>> get(FactKey<T> key, ReadMode mode);
 
   /**
-   * Reads one page of the facts of {@code kind} whose names begin with {@code namePrefix}, in key order.
+   * Reads one page of the facts of {@code kind} whose names begin with {@code namePrefix}, in key
+   * order.
    *
-   * @throws IllegalArgumentException if the options omit the bodies; use {@link RawFacts#list} for that
+   * @throws IllegalArgumentException if the options omit the bodies; use {@link RawFacts#list} for
+   *     that
    */
   <T> CompletableFuture<Page<T>> list(FactKind<T> kind, String namePrefix, ListOptions options);
 
   /**
-   * Reads all facts of {@code kind} whose names begin with {@code namePrefix}, at one revision, and passes each to
-   * {@code visitor}. Only one page is in memory at a time. The visitor runs on the threads that complete futures; an
-   * exception that it throws ends the iteration and fails the future.
+   * Reads all facts of {@code kind} whose names begin with {@code namePrefix}, at one revision, and
+   * passes each to {@code visitor}. Only one page is in memory at a time. The visitor runs on the
+   * threads that complete futures; an exception that it throws ends the iteration and fails the
+   * future.
    */
   <T> CompletableFuture<Walked> forEach(
       FactKind<T> kind, String namePrefix, ListOptions options, Consumer<? super Fact<T>> visitor);
@@ -83,9 +92,10 @@ public interface Facts {
   <T> CompletableFuture<HistoryPage<T>> history(FactKey<T> key, HistoryOptions options);
 
   /**
-   * Performs a read-modify-write: reads the fact, applies {@code change} to its body, and writes the result if the fact
-   * has not changed meanwhile. On a conflict it starts over, for at most {@link #MAX_UPDATE_TRIES} attempts, and then
-   * fails with the last error. An unchanged body is not written.
+   * Performs a read-modify-write: reads the fact, applies {@code change} to its body, and writes
+   * the result if the fact has not changed meanwhile. On a conflict it starts over, for at most
+   * {@link #MAX_UPDATE_TRIES} attempts, and then fails with the last error. An unchanged body is
+   * not written.
    *
    * <pre>{@code
    * facts.update(key, old -> DesiredState.replicas(old.map(DesiredState::replicas).orElse(0L) + 1));
@@ -93,8 +103,8 @@ public interface Facts {
    *
    * <p>A write with an unknown outcome is not repeated, because it may have taken effect.
    *
-   * @param change receives the body, or empty if the fact does not exist. It may be called several times, on the
-   *     threads that complete futures. An exception fails the future
+   * @param change receives the body, or empty if the fact does not exist. It may be called several
+   *     times, on the threads that complete futures. An exception fails the future
    * @return the resulting fact
    */
   default <T> CompletableFuture<Fact<T>> update(
@@ -115,15 +125,15 @@ public interface Facts {
   Txn txn();
 
   /**
-   * Returns a view that is guarded by leases: a write fails with {@link dev.stele.client.error.FencedException} unless
-   * all these leases are held.
+   * Returns a view that is guarded by leases: a write fails with {@link
+   * dev.stele.client.error.FencedException} unless all these leases are held.
    */
   Facts guardedBy(LeaseRef... guards);
 
   /**
    * Returns a view that is guarded by a lease of this process: a write fails with {@link
-   * dev.stele.client.error.FencedException} unless the lease is held. Once the handle is lost, the client rejects
-   * writes without sending them.
+   * dev.stele.client.error.FencedException} unless the lease is held. Once the handle is lost, the
+   * client rejects writes without sending them.
    */
   Facts guardedBy(LeaseHandle lease);
 

@@ -12,7 +12,10 @@ import dev.stele.client.kind.Member;
 import dev.stele.client.kind.Pool;
 import dev.stele.client.kind.Rollout;
 
-/** Key factories. Those for built-in kinds take the name without the kind; the others take the full key. */
+/**
+ * Key factories. Those for built-in kinds take the name without the kind; the others take the full
+ * key.
+ */
 public final class Keys {
   private Keys() {}
 
@@ -62,21 +65,24 @@ public final class Keys {
   }
 
   /**
-   * Creates a key of a user-defined kind with JSON bodies. {@code text} is the full key, {@code kind/name}. The body is
-   * the JSON text.
+   * Creates a key of a user-defined kind with JSON bodies. {@code text} is the full key, {@code
+   * kind/name}. The body is the JSON text.
    */
   public static FactKey<String> json(String text) {
     return FactKey.parse(Kinds.json(kindOf(text)), text);
   }
 
-  /** Creates a key of a user-defined kind with BYTES bodies. {@code text} is the full key, {@code kind/name}. */
+  /**
+   * Creates a key of a user-defined kind with BYTES bodies. {@code text} is the full key, {@code
+   * kind/name}.
+   */
   public static FactKey<byte[]> bytes(String text) {
     return raw(text);
   }
 
   /**
-   * Creates a key of any kind from its full text, {@code kind/name}, with the body as stored bytes. The server
-   * validates the syntax.
+   * Creates a key of any kind from its full text, {@code kind/name}, with the body as stored bytes.
+   * The server validates the syntax.
    */
   public static FactKey<byte[]> raw(String text) {
     return FactKey.parse(Kinds.raw(kindOf(text)), text);

@@ -6,8 +6,8 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Options for acquiring a lease. Immutable. The server validates the lengths and the TTL (500 ms to 24 h), and names
- * the invalid field.
+ * Options for acquiring a lease. Immutable. The server validates the lengths and the TTL (500 ms to
+ * 24 h), and names the invalid field.
  */
 public final class LeaseOptions {
   /** The maximum duration, chosen so that every duration fits in nanoseconds. */
@@ -26,8 +26,9 @@ public final class LeaseOptions {
   }
 
   /**
-   * Creates options with this TTL, in whole milliseconds. The holder is named after this client (host, process id and a
-   * random number). There is no metadata, and the acquisition does not wait.
+   * Creates options with this TTL, in whole milliseconds. The holder is named after this client
+   * (host, process id and a random number). There is no metadata, and the acquisition does not
+   * wait.
    *
    * @throws IllegalArgumentException if the TTL is negative or longer than {@link #MAX_DURATION}
    */
@@ -36,8 +37,8 @@ public final class LeaseOptions {
   }
 
   /**
-   * Returns a copy with this holder name, 1 to 256 bytes, which is used for display and for handovers. Two processes
-   * may use the same name, but only one of them gets the lease.
+   * Returns a copy with this holder name, 1 to 256 bytes, which is used for display and for
+   * handovers. Two processes may use the same name, but only one of them gets the lease.
    *
    * @throws IllegalArgumentException if the name is not well-formed Unicode
    */
@@ -52,7 +53,8 @@ public final class LeaseOptions {
   }
 
   /**
-   * Returns a copy that waits up to this long if the lease is held. Waiters are served in order of arrival.
+   * Returns a copy that waits up to this long if the lease is held. Waiters are served in order of
+   * arrival.
    *
    * @throws IllegalArgumentException if the time is negative or longer than {@link #MAX_DURATION}
    */

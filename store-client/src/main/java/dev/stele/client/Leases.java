@@ -6,37 +6,44 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Leases: named locks that expire unless they are renewed. Each holder gets a fencing token that is greater than all
- * earlier ones, so that writes from a former holder can be rejected.
+ * Leases: named locks that expire unless they are renewed. Each holder gets a fencing token that is
+ * greater than all earlier ones, so that writes from a former holder can be rejected.
  *
  * <pre>{@code
  * LeaseHandle lease = leases.acquire("controllers/scheduler", LeaseOptions.ttl(Duration.ofSeconds(10))).join();
  * client.facts().guardedBy(lease).put(key, body).join(); // rejected once the lease changes hands
  * }</pre>
  *
- * <p>An acquisition takes effect at most once, however often the client retries it. If it fails with {@link
- * dev.stele.client.error.OutcomeUnknownException}, the lease may be held without being renewed; it then expires after
- * its TTL.
+ * <p>An acquisition takes effect at most once, however often the client retries it. If it fails
+ * with {@link dev.stele.client.error.OutcomeUnknownException}, the lease may be held without being
+ * renewed; it then expires after its TTL.
  *
  * <p>Thread-safe; no method blocks. {@link Facts} describes failures, retries and threads.
  */
 public interface Leases {
-  /** The maximum number of leases that one client renews. Further ones are rejected with LIMIT_REACHED. */
+  /**
+   * The maximum number of leases that one client renews. Further ones are rejected with
+   * LIMIT_REACHED.
+   */
   int MAX_HELD = 100_000;
 
   /**
-   * Acquires a lease and renews it until it is released. If the lease is held, the request is queued for up to {@link
-   * LeaseOptions#waitingUpTo}, in order of arrival and across leader changes. After that, or immediately if no wait is
-   * set, it fails with {@link dev.stele.client.error.LeaseHeldException}.
+   * Acquires a lease and renews it until it is released. If the lease is held, the request is
+   * queued for up to {@link LeaseOptions#waitingUpTo}, in order of arrival and across leader
+   * changes. After that, or immediately if no wait is set, it fails with {@link
+   * dev.stele.client.error.LeaseHeldException}.
    *
-   * <p>If you cancel the future or it times out, the request leaves the queue. If the lease was granted anyway, the
-   * client releases it immediately.
+   * <p>If you cancel the future or it times out, the request leaves the queue. If the lease was
+   * granted anyway, the client releases it immediately.
    *
    * @param name without the kind, such as {@code controllers/scheduler}
    */
   CompletableFuture<LeaseHandle> acquire(String name, LeaseOptions options);
 
-  /** Acquires a lease with a name that the store generates. Use it when only the process's liveness matters. */
+  /**
+   * Acquires a lease with a name that the store generates. Use it when only the process's liveness
+   * matters.
+   */
   CompletableFuture<LeaseHandle> acquireAnonymous(LeaseOptions options);
 
   /**
@@ -46,7 +53,10 @@ public interface Leases {
    */
   CompletableFuture<LeaseHandle> adopt(LeaseRef lease);
 
-  /** Acquires a lease like {@link #acquire}, but does not renew it. The recipient of the token must do that. */
+  /**
+   * Acquires a lease like {@link #acquire}, but does not renew it. The recipient of the token must
+   * do that.
+   */
   CompletableFuture<LeaseGrant> grant(String name, LeaseOptions options);
 
   /**

@@ -6,8 +6,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A registered member that this process keeps alive. Thread-safe; no method blocks. When its {@link #lease} is lost,
- * the registration has ended: stop acting, and register again to continue.
+ * A registered member that this process keeps alive. Thread-safe; no method blocks. When its {@link
+ * #lease} is lost, the registration has ended: stop acting, and register again to continue.
  */
 public interface MemberHandle extends AutoCloseable {
   /** The member's name, without the kind. */

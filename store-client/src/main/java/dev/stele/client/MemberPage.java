@@ -9,7 +9,8 @@ import java.util.List;
  * @param revision the revision of all pages
  * @param members the members on this page
  * @param more whether more members follow
- * @param last pass it to {@link MemberQuery#behind} for the next page; empty if {@code more} is false
+ * @param last pass it to {@link MemberQuery#behind} for the next page; empty if {@code more} is
+ *     false
  */
 public record MemberPage(long revision, List<MemberInfo> members, boolean more, String last) {
   public MemberPage {

@@ -11,7 +11,8 @@ import java.util.TreeMap;
  * Selects members. Immutable.
  *
  * @param prefix a name prefix; empty: all
- * @param labels labels that must all match, at most 16; an empty value matches any value of that label
+ * @param labels labels that must all match, at most 16; an empty value matches any value of that
+ *     label
  * @param health members must have one of these; empty: any health
  * @param limit the maximum number of members per page; 0: a full page (1,000)
  * @param after only names after this one; empty: from the start

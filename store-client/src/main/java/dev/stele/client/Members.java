@@ -8,8 +8,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /**
- * Members: the processes or machines that a control plane manages. A member registers, keeps its registration alive
- * with a lease, and reports its health.
+ * Members: the processes or machines that a control plane manages. A member registers, keeps its
+ * registration alive with a lease, and reports its health.
  *
  * <pre>{@code
  * MemberHandle self = members.register(Registration.of("rack1/node7", "10.0.1.7:8080")).join();
@@ -20,18 +20,19 @@ import java.util.function.Predicate;
  */
 public interface Members {
   /**
-   * Registers a member and renews its lease. Each registration is a new incarnation of the member; the previous
-   * incarnation is cleaned up in the same revision. Fails with
+   * Registers a member and renews its lease. Each registration is a new incarnation of the member;
+   * the previous incarnation is cleaned up in the same revision. Fails with
    *
    * <ul>
-   *   <li>{@link dev.stele.client.error.FencedException} if the incarnation is lower than the last one, or is the same
-   *       and its lease is still held,
-   *   <li>{@link dev.stele.client.error.AlreadyExistsException} if another owner has the key of one of its endpoints.
+   *   <li>{@link dev.stele.client.error.FencedException} if the incarnation is lower than the last
+   *       one, or is the same and its lease is still held,
+   *   <li>{@link dev.stele.client.error.AlreadyExistsException} if another owner has the key of one
+   *       of its endpoints.
    * </ul>
    *
-   * <p>If you cancel the future, the client deregisters the member if it was registered anyway. A request that fails
-   * with {@link dev.stele.client.error.OutcomeUnknownException} may have registered the member without its lease being
-   * renewed; it then expires after its TTL.
+   * <p>If you cancel the future, the client deregisters the member if it was registered anyway. A
+   * request that fails with {@link dev.stele.client.error.OutcomeUnknownException} may have
+   * registered the member without its lease being renewed; it then expires after its TTL.
    */
   CompletableFuture<MemberHandle> register(Registration registration);
 
@@ -43,7 +44,10 @@ public interface Members {
    */
   CompletableFuture<List<ReportOutcome>> report(List<MemberReport> reports);
 
-  /** Deregisters a member. It is deleted, and facts that are bound to its lease follow their kind's policy. */
+  /**
+   * Deregisters a member. It is deleted, and facts that are bound to its lease follow their kind's
+   * policy.
+   */
   CompletableFuture<LeaseChange> deregister(LeaseRef lease);
 
   /** Reads one page of the matching members, in name order. The read is linearizable. */
@@ -53,10 +57,11 @@ public interface Members {
   CompletableFuture<List<MemberInfo>> listAll(MemberQuery query);
 
   /**
-   * Waits until the members that match {@code query} satisfy {@code enough}, and completes with them. The client
-   * watches the store; it does not poll. Fails with {@link java.util.concurrent.TimeoutException} after {@code
-   * timeout}, and with any exception that {@code enough} throws. Cancel the future to stop waiting. It completes on the
-   * threads that run watch listeners.
+   * Waits until the members that match {@code query} satisfy {@code enough}, and completes with
+   * them. The client watches the store; it does not poll. Fails with {@link
+   * java.util.concurrent.TimeoutException} after {@code timeout}, and with any exception that
+   * {@code enough} throws. Cancel the future to stop waiting. It completes on the threads that run
+   * watch listeners.
    *
    * @param query selects the members; its limit and start are ignored
    * @param enough receives all matching members, in name order, at one revision

@@ -4,8 +4,8 @@ package dev.stele.client;
 import java.util.List;
 
 /**
- * The status of one node. If the node did not respond, only its id and addresses are known, and {@code detail} has the
- * cause.
+ * The status of one node. If the node did not respond, only its id and addresses are known, and
+ * {@code detail} has the cause.
  *
  * @param id the node's id
  * @param client its API address, {@code host:port}
@@ -23,7 +23,8 @@ import java.util.List;
  * @param maxFeatureLevel the highest feature level that it supports
  * @param detail why it is unhealthy, human-readable; empty if it is healthy
  * @param alarms active alarms; unmodifiable
- * @param observedCalls requests served since startup that no role allows, because permissions are not enforced
+ * @param observedCalls requests served since startup that no role allows, because permissions are
+ *     not enforced
  */
 public record NodeStatus(
     String id,
@@ -88,7 +89,8 @@ public record NodeStatus(
   /**
    * A problem that needs an operator; see {@code docs/operations/monitor.md}.
    *
-   * @param name such as {@code CORRUPT}, {@code DISPUTED} or {@code DISK_LOW}; newer nodes may report others
+   * @param name such as {@code CORRUPT}, {@code DISPUTED} or {@code DISK_LOW}; newer nodes may
+   *     report others
    * @param detail the cause, human-readable
    */
   public record Alarm(String name, String detail) {}

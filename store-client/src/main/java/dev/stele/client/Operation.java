@@ -4,7 +4,10 @@ package dev.stele.client;
 import java.util.Objects;
 import java.util.Optional;
 
-/** One operation of a transaction. Operations run in order, and each sees the effects of earlier ones. */
+/**
+ * One operation of a transaction. Operations run in order, and each sees the effects of earlier
+ * ones.
+ */
 public sealed interface Operation {
   /** Writes a fact. */
   static <T> Operation put(FactKey<T> key, T body) {

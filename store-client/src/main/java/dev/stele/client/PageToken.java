@@ -3,7 +3,10 @@ package dev.stele.client;
 
 import java.util.Arrays;
 
-/** The position of the next page. It is valid only for the same query, and pins the revision of the first page. */
+/**
+ * The position of the next page. It is valid only for the same query, and pins the revision of the
+ * first page.
+ */
 public final class PageToken {
   private final byte[] bytes;
   private final long revision;

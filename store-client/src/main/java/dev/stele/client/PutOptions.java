@@ -35,7 +35,10 @@ public record PutOptions(Expect expect, Optional<LeaseRef> lease, List<LeaseRef>
     return new PutOptions(condition, lease, guards);
   }
 
-  /** Returns a copy that binds the fact to this lease. When the lease ends, the fact follows its kind's policy. */
+  /**
+   * Returns a copy that binds the fact to this lease. When the lease ends, the fact follows its
+   * kind's policy.
+   */
   public PutOptions boundTo(LeaseRef held) {
     return new PutOptions(expect, Optional.of(held), guards);
   }

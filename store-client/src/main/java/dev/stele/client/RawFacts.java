@@ -19,9 +19,9 @@ public interface RawFacts {
   CompletableFuture<Page<byte[]>> list(Selector selector, ListOptions options);
 
   /**
-   * Reads all selected facts at one revision and passes each to {@code visitor}. Only one page is in memory at a time.
-   * The visitor runs on the threads that complete futures; an exception that it throws ends the iteration and fails the
-   * future.
+   * Reads all selected facts at one revision and passes each to {@code visitor}. Only one page is
+   * in memory at a time. The visitor runs on the threads that complete futures; an exception that
+   * it throws ends the iteration and fails the future.
    */
   CompletableFuture<Walked> forEach(
       Selector selector, ListOptions options, Consumer<? super Fact<byte[]>> visitor);

@@ -9,13 +9,14 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * A member's registration request. Immutable. The server validates names, addresses and ranges, and names the invalid
- * field.
+ * A member's registration request. Immutable. The server validates names, addresses and ranges, and
+ * names the invalid field.
  *
  * @param name without the kind, for example {@code rack1/node7}
- * @param member its address, health, capacity and labels; with incarnation 0 the store chooses one that is greater than
- *     all that it assigned before
- * @param ttl how long the registration lives without a renewal; 500 ms to 24 h, in whole milliseconds
+ * @param member its address, health, capacity and labels; with incarnation 0 the store chooses one
+ *     that is greater than all that it assigned before
+ * @param ttl how long the registration lives without a renewal; 500 ms to 24 h, in whole
+ *     milliseconds
  * @param endpoints the addresses of its services, at most 64
  */
 public record Registration(

@@ -2,8 +2,8 @@
 package dev.stele.client;
 
 /**
- * Selects keys. Keys are ordered by their UTF-8 bytes. Text that is not well-formed Unicode is rejected with an
- * IllegalArgumentException.
+ * Selects keys. Keys are ordered by their UTF-8 bytes. Text that is not well-formed Unicode is
+ * rejected with an IllegalArgumentException.
  */
 public sealed interface Selector {
   /** All facts. Not for deletes, which must stay within one kind. */

@@ -5,8 +5,8 @@ import dev.stele.client.kind.Endpoint;
 import java.util.Map;
 
 /**
- * Receives the endpoints of a service. Calls are made one at a time and in order, on the threads that run watch
- * listeners. An exception from the listener ends the watch.
+ * Receives the endpoints of a service. Calls are made one at a time and in order, on the threads
+ * that run watch listeners. An exception from the listener ends the watch.
  */
 @FunctionalInterface
 public interface ServiceListener {
@@ -18,12 +18,15 @@ public interface ServiceListener {
    */
   void onEndpoints(Map<String, Endpoint> endpoints, long revision);
 
-  /** Called when the store is temporarily unavailable, with the cause. The watch reconnects automatically. */
+  /**
+   * Called when the store is temporarily unavailable, with the cause. The watch reconnects
+   * automatically.
+   */
   default void onTrouble(String message) {}
 
   /**
-   * Called when the watch ends: the client was closed, the watch was rejected, or this listener threw an exception. Not
-   * called after {@link ServiceWatch#close}.
+   * Called when the watch ends: the client was closed, the watch was rejected, or this listener
+   * threw an exception. Not called after {@link ServiceWatch#close}.
    *
    * @param cause a {@link dev.stele.client.error.SteleException}, or what the listener threw
    */

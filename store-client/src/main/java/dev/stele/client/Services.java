@@ -8,24 +8,29 @@ import java.util.concurrent.CompletableFuture;
 /**
  * Service discovery. Thread-safe; no method blocks.
  *
- * <p><b>gRPC clients</b> do not need this interface. With this library on the class path, a gRPC channel for the target
- * {@code stele:///host:port,host:port/service} (the store's endpoints, then the service) follows the endpoints of the
- * service automatically. Channels in one process with the same list of store endpoints share one client.
+ * <p><b>gRPC clients</b> do not need this interface. With this library on the class path, a gRPC
+ * channel for the target {@code stele:///host:port,host:port/service} (the store's endpoints, then
+ * the service) follows the endpoints of the service automatically. Channels in one process with the
+ * same list of store endpoints share one client.
  *
  * <ul>
- *   <li>While the service has no endpoint, calls fail as UNAVAILABLE; calls with {@code waitForReady} wait.
+ *   <li>While the service has no endpoint, calls fail as UNAVAILABLE; calls with {@code
+ *       waitForReady} wait.
  *   <li>While the store is unavailable, the channel keeps its last known endpoints.
- *   <li>Endpoints of weight 0 get no calls. Other weights are ignored: the channel's load balancing decides ({@code
- *       round_robin} uses all endpoints, gRPC's default only the first).
+ *   <li>Endpoints of weight 0 get no calls. Other weights are ignored: the channel's load balancing
+ *       decides ({@code round_robin} uses all endpoints, gRPC's default only the first).
  * </ul>
  */
 public interface Services {
-  /** Returns the current endpoints of {@code service}, by instance name. The read is linearizable. */
+  /**
+   * Returns the current endpoints of {@code service}, by instance name. The read is linearizable.
+   */
   CompletableFuture<Map<String, Endpoint>> resolve(String service);
 
   /**
-   * Watches the endpoints of {@code service}. The listener receives the current endpoints and then each change, in
-   * order and one at a time. While the store is unavailable, the last endpoints remain in effect.
+   * Watches the endpoints of {@code service}. The listener receives the current endpoints and then
+   * each change, in order and one at a time. While the store is unavailable, the last endpoints
+   * remain in effect.
    */
   ServiceWatch watch(String service, ServiceListener listener);
 }

@@ -13,9 +13,9 @@ import dev.stele.client.rollout.Rollouts;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A client of one Stele cluster. Create one, share it among threads, and keep it for the life of your program. It holds
- * a connection to each node that it uses, sends writes and linearizable reads to the leader, and follows leader changes
- * automatically.
+ * A client of one Stele cluster. Create one, share it among threads, and keep it for the life of
+ * your program. It holds a connection to each node that it uses, sends writes and linearizable
+ * reads to the leader, and follows leader changes automatically.
  *
  * <pre>{@code
  * try (StoreClient client = StoreClient.connect("10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400")) {
@@ -23,8 +23,9 @@ import java.util.concurrent.CompletableFuture;
  * }
  * }</pre>
  *
- * <p>The client remembers the cluster id and epoch from the first response, and sends them with each request. It
- * therefore detects when it reaches a different cluster, or when the cluster has been restored.
+ * <p>The client remembers the cluster id and epoch from the first response, and sends them with
+ * each request. It therefore detects when it reaches a different cluster, or when the cluster has
+ * been restored.
  */
 public interface StoreClient extends AutoCloseable {
   /**
@@ -46,28 +47,29 @@ public interface StoreClient extends AutoCloseable {
   Facts facts();
 
   /**
-   * Prepares a watch, which delivers each change to a listener, in order. A client's watches share one connection,
-   * separate from that of its requests.
+   * Prepares a watch, which delivers each change to a listener, in order. A client's watches share
+   * one connection, separate from that of its requests.
    */
   WatchBuilder watch(Selector selector);
 
   /**
-   * Prepares a replica: an in-memory copy of facts that can start from a file and stays readable during an outage. Each
-   * replica has its own connection, and recovers automatically when the store is restored.
+   * Prepares a replica: an in-memory copy of facts that can start from a file and stays readable
+   * during an outage. Each replica has its own connection, and recovers automatically when the
+   * store is restored.
    */
   ReplicaBuilder replica(Selector selector);
 
   /**
-   * Prepares an informer: an in-memory cache of facts that follows the store and reports changes. Each informer has its
-   * own connection.
+   * Prepares an informer: an in-memory cache of facts that follows the store and reports changes.
+   * Each informer has its own connection.
    */
   default InformerBuilder informer() {
     throw new UnsupportedOperationException("this client has no informers");
   }
 
   /**
-   * Prepares a live configuration: a document that is parsed into this program's settings and kept at the last valid
-   * version.
+   * Prepares a live configuration: a document that is parsed into this program's settings and kept
+   * at the last valid version.
    *
    * @param parser parses the document; an exception refuses that version
    */
@@ -77,9 +79,11 @@ public interface StoreClient extends AutoCloseable {
   }
 
   /**
-   * Prepares a controller, which calls your reconciler for each key whose facts have changed, in one process at a time.
+   * Prepares a controller, which calls your reconciler for each key whose facts have changed, in
+   * one process at a time.
    *
-   * @param name the controller's name; its processes elect a leader with the lease {@code controllers/NAME}
+   * @param name the controller's name; its processes elect a leader with the lease {@code
+   *     controllers/NAME}
    */
   default ControllerBuilder.Named controller(String name) {
     throw new UnsupportedOperationException("this client has no controllers");
@@ -88,14 +92,16 @@ public interface StoreClient extends AutoCloseable {
   /**
    * Prepares a leader election, which runs your code in one process at a time.
    *
-   * @param lease the name of the election's lease, without the kind, such as {@code controllers/billing}
+   * @param lease the name of the election's lease, without the kind, such as {@code
+   *     controllers/billing}
    */
   default ElectorBuilder elector(String lease) {
     throw new UnsupportedOperationException("this client has no electors");
   }
 
   /**
-   * Prepares workers, which process the items of a pool together with any number of other processes.
+   * Prepares workers, which process the items of a pool together with any number of other
+   * processes.
    *
    * @param pool the pool's name, without the kind
    */
@@ -104,8 +110,8 @@ public interface StoreClient extends AutoCloseable {
   }
 
   /**
-   * Creates an outbox, which queues writes while the store is unavailable. Each call creates a new outbox, which is
-   * closed with this client.
+   * Creates an outbox, which queues writes while the store is unavailable. Each call creates a new
+   * outbox, which is closed with this client.
    */
   default Outbox outbox() {
     throw new UnsupportedOperationException("this client has no outbox");
@@ -117,8 +123,8 @@ public interface StoreClient extends AutoCloseable {
   }
 
   /**
-   * Leases: named locks with a TTL and fencing tokens. Renewals have their own connection and timer, so other requests
-   * cannot delay them.
+   * Leases: named locks with a TTL and fencing tokens. Renewals have their own connection and
+   * timer, so other requests cannot delay them.
    */
   Leases leases();
 
@@ -146,17 +152,18 @@ public interface StoreClient extends AutoCloseable {
   long lastRevision();
 
   /**
-   * Forgets cluster id, epoch and last revision, so that the next response sets them again. Call this after a {@link
-   * dev.stele.client.error.WrongEpochException}, once you have discarded all state derived from earlier responses.
-   * Leases that this client still holds belong to the old epoch: they are lost as {@link LeaseLoss#FENCED}.
+   * Forgets cluster id, epoch and last revision, so that the next response sets them again. Call
+   * this after a {@link dev.stele.client.error.WrongEpochException}, once you have discarded all
+   * state derived from earlier responses. Leases that this client still holds belong to the old
+   * epoch: they are lost as {@link LeaseLoss#FENCED}.
    */
   void forgetEpoch();
 
   /**
-   * Closes the client: ends its requests, watches and connections. The outcome of writes in flight is unknown. Lease
-   * handles become LOST, but the leases are not released: they expire after their TTL. Later requests fail with {@link
-   * dev.stele.client.error.UnavailableException}. This waits up to five seconds for the transport threads, and does not
-   * wait for callbacks.
+   * Closes the client: ends its requests, watches and connections. The outcome of writes in flight
+   * is unknown. Lease handles become LOST, but the leases are not released: they expire after their
+   * TTL. Later requests fail with {@link dev.stele.client.error.UnavailableException}. This waits
+   * up to five seconds for the transport threads, and does not wait for callbacks.
    */
   @Override
   void close();

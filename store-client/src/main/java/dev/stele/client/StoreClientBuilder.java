@@ -45,7 +45,8 @@ public final class StoreClientBuilder {
   StoreClientBuilder() {}
 
   /**
-   * Sets the addresses of the cluster's nodes: {@code host:port}, separated by commas, at least one and at most 64.
+   * Sets the addresses of the cluster's nodes: {@code host:port}, separated by commas, at least one
+   * and at most 64.
    *
    * @throws IllegalArgumentException if an address is invalid
    */
@@ -68,15 +69,19 @@ public final class StoreClientBuilder {
     }
     if (checked.isEmpty() || checked.size() > MAX_ENDPOINTS) {
       throw new IllegalArgumentException(
-          "the number of endpoints must be between 1 and " + MAX_ENDPOINTS + ", but is " + checked.size());
+          "the number of endpoints must be between 1 and "
+              + MAX_ENDPOINTS
+              + ", but is "
+              + checked.size());
     }
     endpoints = new ArrayList<>(checked);
     return this;
   }
 
   /**
-   * Sets the timeout of a request, including its retries: above zero, at most 60 s; 5 s by default. Make it longer than
-   * an election, so that the client can resolve the outcome of a write whose response was lost.
+   * Sets the timeout of a request, including its retries: above zero, at most 60 s; 5 s by default.
+   * Make it longer than an election, so that the client can resolve the outcome of a write whose
+   * response was lost.
    */
   public StoreClientBuilder requestTimeout(Duration timeout) {
     requestTimeout = checkTimeout("requestTimeout", timeout);
@@ -104,13 +109,13 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Sets whether writes use a client session; true by default. A session makes writes idempotent, so the client can
-   * retry a write whose response was lost, until {@link #requestTimeout}.
+   * Sets whether writes use a client session; true by default. A session makes writes idempotent,
+   * so the client can retry a write whose response was lost, until {@link #requestTimeout}.
    *
-   * <p>Without sessions, the first write needs no preceding request, and the store keeps no responses for this client.
-   * However, a write whose response is lost fails immediately with {@link
-   * dev.stele.client.error.OutcomeUnknownException} and is never retried, and a write to an unresponsive node waits
-   * until its timeout.
+   * <p>Without sessions, the first write needs no preceding request, and the store keeps no
+   * responses for this client. However, a write whose response is lost fails immediately with
+   * {@link dev.stele.client.error.OutcomeUnknownException} and is never retried, and a write to an
+   * unresponsive node waits until its timeout.
    */
   public StoreClientBuilder sessions(boolean on) {
     sessions = on;
@@ -118,10 +123,10 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Sets whether the client discovers the leader and other nodes; true by default. Without discovery, the client uses
-   * only the {@link #endpoints}, in order, and a follower forwards requests to the leader, which costs an extra hop.
-   * Disable it if the nodes are reachable only at these addresses (through a forwarded port or a proxy), or to pin the
-   * client to one node.
+   * Sets whether the client discovers the leader and other nodes; true by default. Without
+   * discovery, the client uses only the {@link #endpoints}, in order, and a follower forwards
+   * requests to the leader, which costs an extra hop. Disable it if the nodes are reachable only at
+   * these addresses (through a forwarded port or a proxy), or to pin the client to one node.
    */
   public StoreClientBuilder discovery(boolean on) {
     discovery = on;
@@ -129,9 +134,10 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Optimizes the client for a process that makes a few requests and exits; false by default. Each request then uses
-   * its own thread and a blocking socket. That takes much less CPU time for the first request and more for each further
-   * one, so only the first 64 requests are made this way. Watches and leases are unaffected.
+   * Optimizes the client for a process that makes a few requests and exits; false by default. Each
+   * request then uses its own thread and a blocking socket. That takes much less CPU time for the
+   * first request and more for each further one, so only the first 64 requests are made this way.
+   * Watches and leases are unaffected.
    */
   public StoreClientBuilder shortLived(boolean on) {
     shortLived = on;
@@ -139,11 +145,13 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Sets the executor that completes futures and runs list visitors. By default the client uses its own threads, and
-   * starts more while callbacks block. The client does not shut down your executor.
+   * Sets the executor that completes futures and runs list visitors. By default the client uses its
+   * own threads, and starts more while callbacks block. The client does not shut down your
+   * executor.
    *
-   * <p>With {@code Runnable::run} callbacks run on the transport thread, which saves a thread switch. Callbacks must
-   * then never block, because that would stall the whole client, timeouts included.
+   * <p>With {@code Runnable::run} callbacks run on the transport thread, which saves a thread
+   * switch. Callbacks must then never block, because that would stall the whole client, timeouts
+   * included.
    */
   public StoreClientBuilder callbackExecutor(Executor executor) {
     callbackExecutor = Optional.of(executor);
@@ -151,8 +159,8 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Sets the executor that runs watch listeners. By default the client uses its own threads: one per CPU, and more
-   * while listeners block. The client does not shut down your executor.
+   * Sets the executor that runs watch listeners. By default the client uses its own threads: one
+   * per CPU, and more while listeners block. The client does not shut down your executor.
    */
   public StoreClientBuilder watchExecutor(Executor executor) {
     watchExecutor = Optional.of(executor);
@@ -169,8 +177,8 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Encrypts all connections with TLS. A node's certificate must be valid for the host of its endpoint. The client
-   * reloads the files when they change.
+   * Encrypts all connections with TLS. A node's certificate must be valid for the host of its
+   * endpoint. The client reloads the files when they change.
    *
    * @param authorities a PEM file with the CA certificates to trust
    * @throws IllegalArgumentException if the file is unreadable or invalid
@@ -200,8 +208,8 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Authenticates with an access token or a JWT instead of a certificate. The token is sent only over TLS, and only to
-   * nodes whose certificate was verified.
+   * Authenticates with an access token or a JWT instead of a certificate. The token is sent only
+   * over TLS, and only to nodes whose certificate was verified.
    *
    * @throws IllegalArgumentException if {@code text} is not a well-formed token
    */
@@ -211,8 +219,8 @@ public final class StoreClientBuilder {
   }
 
   /**
-   * Like {@link #token}, but reads the token from a file. The client reloads the file every 10 s, so the token can be
-   * rotated.
+   * Like {@link #token}, but reads the token from a file. The client reloads the file every 10 s,
+   * so the token can be rotated.
    *
    * @param file a file with the token as its only line
    * @throws IllegalArgumentException if the file is unreadable or has no token

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A transaction: if all conditions hold, one list of operations runs, otherwise another. It is atomic: all changes take
- * effect at one revision, or none does.
+ * A transaction: if all conditions hold, one list of operations runs, otherwise another. It is
+ * atomic: all changes take effect at one revision, or none does.
  *
  * <pre>{@code
  * TxnResult result = facts.txn()
@@ -35,11 +35,14 @@ public interface Txn {
   Txn guardedBy(List<LeaseRef> guards);
 
   /**
-   * Adds a lease of this process that must be held. Once the handle is lost, the client rejects the transaction without
-   * sending it.
+   * Adds a lease of this process that must be held. Once the handle is lost, the client rejects the
+   * transaction without sending it.
    */
   Txn guardedBy(LeaseHandle lease);
 
-  /** Sends the transaction. A condition that does not hold is not an error: check {@link TxnResult#succeeded}. */
+  /**
+   * Sends the transaction. A condition that does not hold is not an error: check {@link
+   * TxnResult#succeeded}.
+   */
   CompletableFuture<TxnResult> commit();
 }

@@ -28,7 +28,8 @@ public record TxnResult(
    *
    * @param index the position of the operation in its list, from 0
    * @param key the key that the operation read
-   * @throws IllegalArgumentException if that operation was not a get of {@code key}, or the body cannot be decoded
+   * @throws IllegalArgumentException if that operation was not a get of {@code key}, or the body
+   *     cannot be decoded
    */
   public <T> Optional<Fact<T>> got(int index, FactKey<T> key) {
     if (!(results.get(index) instanceof OperationResult.Get get)) {

@@ -4,11 +4,14 @@ package dev.stele.client;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A running watch. When it loses its node, it resumes at another one. It ends only when you close it, when it fails, or
- * when the changes that it needs next are compacted. Thread-safe; no method blocks.
+ * A running watch. When it loses its node, it resumes at another one. It ends only when you close
+ * it, when it fails, or when the changes that it needs next are compacted. Thread-safe; no method
+ * blocks.
  */
 public interface Watch extends AutoCloseable {
-  /** The current status. The listener receives the same status changes, in order with the events. */
+  /**
+   * The current status. The listener receives the same status changes, in order with the events.
+   */
   WatchStatus status();
 
   /** The state of {@link #status}. */
@@ -17,25 +20,27 @@ public interface Watch extends AutoCloseable {
   }
 
   /**
-   * The revision through which the listener has processed every selected change; 0 until one is known. It never
-   * decreases. To resume from here, start a watch at the next revision.
+   * The revision through which the listener has processed every selected change; 0 until one is
+   * known. It never decreases. To resume from here, start a watch at the next revision.
    */
   long position();
 
   /**
-   * Reports to the store that this watcher has applied every change up to {@code revision}. The client repeats the
-   * report on each new connection. A report below an earlier one changes nothing.
+   * Reports to the store that this watcher has applied every change up to {@code revision}. The
+   * client repeats the report on each new connection. A report below an earlier one changes
+   * nothing.
    *
-   * @param revision at least 1. Inside a listener method, at most the revision being delivered; elsewhere, at most
-   *     {@link #position}
+   * @param revision at least 1. Inside a listener method, at most the revision being delivered;
+   *     elsewhere, at most {@link #position}
    * @throws IllegalArgumentException if the revision is out of that range
    * @throws IllegalStateException if the watch has no name
    */
   void applied(long revision);
 
   /**
-   * Reports to the store that this watcher could not apply {@code revision}, and why. Earlier reports stay valid. A
-   * later call of {@link #applied} for this revision or a higher one withdraws the refusal.
+   * Reports to the store that this watcher could not apply {@code revision}, and why. Earlier
+   * reports stay valid. A later call of {@link #applied} for this revision or a higher one
+   * withdraws the refusal.
    *
    * @param revision as for {@link #applied}
    * @param reason human-readable, 1 to 1,024 characters
@@ -45,9 +50,9 @@ public interface Watch extends AutoCloseable {
   void refused(long revision, String reason);
 
   /**
-   * Requests a progress notification now. {@link WatchListener#onProgress} receives the node's revision, even if no
-   * selected fact has changed. A node can lag behind the leader, so request again if the revision is lower than you
-   * need. Has no effect while the watch is disconnected.
+   * Requests a progress notification now. {@link WatchListener#onProgress} receives the node's
+   * revision, even if no selected fact has changed. A node can lag behind the leader, so request
+   * again if the revision is lower than you need. Has no effect while the watch is disconnected.
    */
   default void requestProgress() {}
 

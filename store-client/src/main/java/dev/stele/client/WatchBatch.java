@@ -8,9 +8,9 @@ import java.util.List;
  *
  * @param revision the revision of all events
  * @param events at least one, except in a batch that only ends a partial one
- * @param partial whether more batches of this revision follow, because its events take more than {@link #MAX_BYTES}. If
- *     the connection breaks within such a revision, a watch with {@link WatchBuilder#latestOnly} starts the revision
- *     again
+ * @param partial whether more batches of this revision follow, because its events take more than
+ *     {@link #MAX_BYTES}. If the connection breaks within such a revision, a watch with {@link
+ *     WatchBuilder#latestOnly} starts the revision again
  * @param node the id of the node that sent the events
  */
 public record WatchBatch(long revision, List<WatchEvent> events, boolean partial, String node) {

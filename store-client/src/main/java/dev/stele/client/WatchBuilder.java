@@ -6,7 +6,8 @@ import java.time.Duration;
 import java.util.function.Consumer;
 
 /**
- * Prepares a watch. By default it starts now, at any node, and delivers puts and deletes. Not thread-safe.
+ * Prepares a watch. By default it starts now, at any node, and delivers puts and deletes. Not
+ * thread-safe.
  *
  * <pre>{@code
  * Watch watch = client.watch(Selector.prefix("desired/"))
@@ -29,15 +30,18 @@ public interface WatchBuilder {
    */
   WatchBuilder from(long revision);
 
-  /** Starts after every write that was acknowledged before the watch first connects. The default. */
+  /**
+   * Starts after every write that was acknowledged before the watch first connects. The default.
+   */
   WatchBuilder fromNow();
 
   /** Starts with all selected facts at one revision, followed by every later change. */
   WatchBuilder fromInitialState();
 
   /**
-   * If the changes that the watch needs next are compacted, restarts from the initial state instead of ending as
-   * COMPACTED. Facts that were deleted meanwhile are absent from that state, and get no delete event.
+   * If the changes that the watch needs next are compacted, restarts from the initial state instead
+   * of ending as COMPACTED. Facts that were deleted meanwhile are absent from that state, and get
+   * no delete event.
    */
   WatchBuilder restartWhenCompacted();
 
@@ -65,20 +69,25 @@ public interface WatchBuilder {
   WatchBuilder latestOnly();
 
   /**
-   * Sets the interval of progress notifications while there are no events: 100 ms to 1 h; 10 s by default. If nothing
-   * arrives for three times as long, the client reconnects, so a short interval detects a dead node sooner.
+   * Sets the interval of progress notifications while there are no events: 100 ms to 1 h; 10 s by
+   * default. If nothing arrives for three times as long, the client reconnects, so a short interval
+   * detects a dead node sooner.
    *
    * @throws IllegalArgumentException if it is out of that range
    */
   WatchBuilder progressEvery(Duration interval);
 
-  /** Stays connected to a node that has lost contact with the leader, instead of moving to another node. */
+  /**
+   * Stays connected to a node that has lost contact with the leader, instead of moving to another
+   * node.
+   */
   WatchBuilder stayWithoutLeader();
 
   /**
-   * Makes this a named watcher, whose {@link Watch#applied} reports the cluster tracks. Only one process at a time can
-   * use a name: a newer one ends the older one's watch with {@link dev.stele.client.error.FencedException}. The newer
-   * one is the one whose client was created later, by the machines' wall clocks.
+   * Makes this a named watcher, whose {@link Watch#applied} reports the cluster tracks. Only one
+   * process at a time can use a name: a newer one ends the older one's watch with {@link
+   * dev.stele.client.error.FencedException}. The newer one is the one whose client was created
+   * later, by the machines' wall clocks.
    *
    * @param name 1 to 120 letters, digits, {@code -}, {@code _}, {@code .} and {@code /}
    * @throws IllegalArgumentException if the name is invalid
@@ -89,14 +98,15 @@ public interface WatchBuilder {
    * Pins the watch to this node, even while the node is unavailable.
    *
    * @param endpoint {@code host:port}
-   * @throws IllegalArgumentException if the address is invalid, or the client already uses too many endpoints beyond
-   *     its configured ones
+   * @throws IllegalArgumentException if the address is invalid, or the client already uses too many
+   *     endpoints beyond its configured ones
    */
   WatchBuilder at(String endpoint);
 
   /**
-   * Starts the watch. The listener receives all events and status changes, including a rejection. A client can have
-   * 10,000 watches; a further one becomes FAILED with {@link dev.stele.client.error.LimitExceededException}.
+   * Starts the watch. The listener receives all events and status changes, including a rejection. A
+   * client can have 10,000 watches; a further one becomes FAILED with {@link
+   * dev.stele.client.error.LimitExceededException}.
    */
   Watch start(WatchListener listener);
 

@@ -11,9 +11,10 @@ import java.util.Optional;
  * @param key the fact's key
  * @param revision the revision of the change
  * @param fact the fact after the change; empty after a delete
- * @param previous the fact before the change; empty if there was none, or if the watch was not started with {@link
- *     WatchBuilder#withPrevious}
- * @param by the author of the change; {@code store} if it results from the end of a lease or a drain; empty if unknown
+ * @param previous the fact before the change; empty if there was none, or if the watch was not
+ *     started with {@link WatchBuilder#withPrevious}
+ * @param by the author of the change; {@code store} if it results from the end of a lease or a
+ *     drain; empty if unknown
  */
 public record WatchEvent(
     Type type,

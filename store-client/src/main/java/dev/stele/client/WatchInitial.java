@@ -8,7 +8,8 @@ import java.util.List;
  *
  * @param revision the revision of all pages
  * @param facts the facts on this page; may be empty
- * @param first whether this is the first page. If a first page arrives again, discard the earlier pages
+ * @param first whether this is the first page. If a first page arrives again, discard the earlier
+ *     pages
  * @param last whether this is the last page; changes follow from the next revision
  * @param node the id of the node that sent the page
  */

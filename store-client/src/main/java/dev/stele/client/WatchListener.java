@@ -4,12 +4,12 @@ package dev.stele.client;
 import dev.stele.client.error.SteleException;
 
 /**
- * Receives a watch's events. Its methods are called one at a time and in order, on the threads of {@link
- * StoreClientBuilder#watchExecutor}. They may block: the watch then buffers up to 4 MiB and applies backpressure, while
- * other watches continue.
+ * Receives a watch's events. Its methods are called one at a time and in order, on the threads of
+ * {@link StoreClientBuilder#watchExecutor}. They may block: the watch then buffers up to 4 MiB and
+ * applies backpressure, while other watches continue.
  *
- * <p>An exception that a method throws ends the watch as FAILED. It is logged and passed to {@link #onStatus} and
- * {@link Watch#closed}.
+ * <p>An exception that a method throws ends the watch as FAILED. It is logged and passed to {@link
+ * #onStatus} and {@link Watch#closed}.
  */
 @FunctionalInterface
 public interface WatchListener {
@@ -20,12 +20,15 @@ public interface WatchListener {
   void onBatch(WatchBatch batch);
 
   /**
-   * Called with a page of the initial state. If the connection breaks before the last page, the pages restart at a
-   * later revision: check {@link WatchInitial#first}.
+   * Called with a page of the initial state. If the connection breaks before the last page, the
+   * pages restart at a later revision: check {@link WatchInitial#first}.
    */
   default void onInitial(WatchInitial page) {}
 
-  /** Called with a progress notification: every selected change through its revision has been delivered. */
+  /**
+   * Called with a progress notification: every selected change through its revision has been
+   * delivered.
+   */
   default void onProgress(WatchProgress mark) {}
 
   /** Called when the watch's status changes. The call with the final status is the last one. */

@@ -9,7 +9,10 @@ public enum WatchState {
   CATCHING_UP,
   /** The watch has caught up with the node, and receives new changes as they happen. */
   LIVE,
-  /** The node is unreachable or has lost its leader. The client tries other nodes until one responds. */
+  /**
+   * The node is unreachable or has lost its leader. The client tries other nodes until one
+   * responds.
+   */
   RECONNECTING,
   /**
    * The changes that the watch needs next are compacted. The watch ends, unless {@link
@@ -18,6 +21,8 @@ public enum WatchState {
   COMPACTED,
   /** You closed the watch. */
   CLOSED,
-  /** The store rejected the watch, a node violated the protocol, or the listener threw an exception. */
+  /**
+   * The store rejected the watch, a node violated the protocol, or the listener threw an exception.
+   */
   FAILED
 }

@@ -7,8 +7,10 @@ import java.util.Optional;
  * The state of a watch and its cause.
  *
  * @param state the watch's state
- * @param endpoint the address of the current or last node, {@code host:port}; empty before the first
- * @param cause for RECONNECTING, COMPACTED and FAILED: a {@link dev.stele.client.error.SteleException} (for COMPACTED,
- *     with the compaction revision), or the listener's exception
+ * @param endpoint the address of the current or last node, {@code host:port}; empty before the
+ *     first
+ * @param cause for RECONNECTING, COMPACTED and FAILED: a {@link
+ *     dev.stele.client.error.SteleException} (for COMPACTED, with the compaction revision), or the
+ *     listener's exception
  */
 public record WatchStatus(WatchState state, String endpoint, Optional<Throwable> cause) {}

@@ -52,16 +52,18 @@ import picocli.CommandLine.Spec;
 /** {@code stele bench compare}. */
 @Command(
     name = "compare",
-    header = "Run Stele, etcd and ZooKeeper side by side, and tell who is ahead.",
+    header = "Compare the performance of Stele, etcd and ZooKeeper.",
     description = {
-      "Starts each as three processes on loopback with its default durability, one system at a time"
-          + " and in turns (A B C A B C), warms it up, and measures the same rows on all. What is"
-          + " not installed is left out, and the table says so. Nothing else should run meanwhile.",
+      "Runs each system as three processes on loopback, with its default durability,"
+          + " one system at a time in alternating rounds (A B C A B C). It warms each up, and"
+          + " runs the same benchmarks (rows) on all. A system that is not installed is"
+          + " skipped, and the table says so. Keep the machine otherwise idle.",
       "",
-      "Writes results.csv, report.md, chart.svg and chart.png to --out. Ctrl-C stops everything,"
-          + " and writes what was measured by then. Takes about 45 minutes, with --quick about 7.",
+      "Writes results.csv, report.md, chart.svg and chart.png to --out. Ctrl-C stops"
+          + " everything, and writes the partial results. Takes about 45 minutes, or 7 with"
+          + " --quick.",
       "",
-      "Exit code 3 when nothing could be measured."
+      "Exits with code 3 if nothing could be measured."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -86,7 +88,8 @@ public final class BenchCompareCommand implements Callable<Integer> {
 
   @Option(
       names = "--quick",
-      description = "A look: one round, short rows, a restart with 20,000 keys, no limits.")
+      description =
+          "A quick run: one round, short rows, a restart with 20,000 keys, and no" + " baselines.")
   private boolean quick;
 
   @Option(
@@ -94,7 +97,8 @@ public final class BenchCompareCommand implements Callable<Integer> {
       split = ",",
       paramLabel = "ROW",
       completionCandidates = RowIds.class,
-      description = "Rows, split by commas: ${COMPLETION-CANDIDATES} (default: all).")
+      description =
+          "The rows to run, separated by commas: ${COMPLETION-CANDIDATES} (default: all).")
   private String[] only = {};
 
   @Option(
@@ -102,24 +106,23 @@ public final class BenchCompareCommand implements Callable<Integer> {
       split = ",",
       paramLabel = "NAME",
       description =
-          "Systems, split by commas, as the table names them or in short: stele,"
-              + " stele-one-rpc-a-call, etcd, zookeeper, … (default: all without TLS). With TLS,"
-              + " and only when named: stele-tls, etcd-tls, and stele-permissions, where each call"
-              + " needs a permission too.")
+          "The systems to run, separated by commas: stele, stele-one-rpc-a-call, etcd,"
+              + " zookeeper, … (default: all without TLS). stele-tls, etcd-tls and"
+              + " stele-permissions, which also authorizes each call, run only if named.")
   private String[] chosen = {};
 
   @Option(
       names = "--rounds",
       paramLabel = "N",
-      description = "Turns of each, up to 20 (default: 3, with --quick 1).")
+      description = "The number of rounds, up to 20 (default: 3, or 1 with --quick).")
   private @Nullable Integer rounds;
 
   @Option(
       names = "--restart-keys",
       paramLabel = "N",
       description =
-          "Keys that a node has when it is started again, up to 1000000 (default: 200000, with"
-              + " --quick 20000).")
+          "The number of keys in the restart benchmark, up to 1000000 (default: 200000, or"
+              + " 20000 with --quick).")
   private @Nullable Integer restartKeys;
 
   /** For this terminal. */
@@ -195,7 +198,7 @@ public final class BenchCompareCommand implements Callable<Integer> {
               .orElseThrow(
                   () ->
                       CliException.badInput(
-                          "--only", "there is no row '" + id + "'; there are " + new RowIds())));
+                          "--only", "unknown row '" + id + "'; the rows are " + new RowIds())));
     }
     // In the order of measuring, not of the option.
     return Arrays.stream(Row.values()).filter(row -> rows.isEmpty() || rows.contains(row)).toList();
@@ -206,9 +209,9 @@ public final class BenchCompareCommand implements Callable<Integer> {
       if (all.stream().noneMatch(contender -> Names.match(contender.name(), name))) {
         throw CliException.badInput(
             "--contenders",
-            "there is no '"
+            "unknown system '"
                 + name
-                + "'; there are "
+                + "'; the systems are "
                 + String.join(", ", all.stream().map(each -> Names.id(each.name())).toList()));
       }
     }
@@ -242,15 +245,15 @@ public final class BenchCompareCommand implements Callable<Integer> {
       List<String> shortfalls = summary.shortfalls();
       text.append('\n');
       if (shortfalls.isEmpty()) {
-        text.append("nothing that was measured falls short\n");
+        text.append("all measured results meet their targets\n");
       } else {
-        text.append("falls short:\n");
+        text.append("below target:\n");
         shortfalls.forEach(each -> text.append("  ").append(each).append('\n'));
       }
       for (Column column : summary.results().columns()) {
         column
             .missing()
-            .ifPresent(why -> text.append(column.name()).append(" was left out: ").append(why));
+            .ifPresent(why -> text.append(column.name()).append(" was skipped: ").append(why));
         text.append(column.missing().isPresent() ? "\n" : "");
       }
       return text.toString();

@@ -56,12 +56,12 @@ final class ClaimRows {
     Sum sum = new Sum();
     while (measured.toNanos() - sum.nanos > REST_NANOS) {
       Driver driver = session.driver();
-      await(driver.fillPool(POOL, ITEMS), "the pool can't be filled");
+      await(driver.fillPool(POOL, ITEMS), "cannot fill the pool");
       List<String> owners = grant(driver, row.clients());
       try {
         new Part(session, row, owners).run(measured.toNanos() - sum.nanos, sum);
       } finally {
-        await(all(owners.stream().map(driver::release).toList()), "leases can't be ended");
+        await(all(owners.stream().map(driver::release).toList()), "cannot release the leases");
       }
     }
     return sum.result();
@@ -72,7 +72,7 @@ final class ClaimRows {
     for (int i = 0; i < count; i++) {
       asked.add(driver.grant("claims-" + leases.getAndIncrement(), LEASE_TTL_MILLIS));
     }
-    await(all(asked), "leases can't be granted");
+    await(all(asked), "cannot grant the leases");
     return asked.stream().map(CompletableFuture::join).toList();
   }
 

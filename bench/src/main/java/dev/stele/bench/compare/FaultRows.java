@@ -51,7 +51,7 @@ final class FaultRows {
     String note =
         String.format(
             Locale.ROOT,
-            "%s kills, the longest time without an acknowledgement %,d ms",
+            "%s kills; writes stalled for at most %,d ms",
             millis.size(),
             gaps.stream().mapToLong(Long::longValue).max().orElse(0));
     return new Measured(

@@ -72,7 +72,7 @@ final class FirstSeconds {
     try {
       String said = new String(client.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
       if (client.waitFor() != 0) {
-        throw new IOException("the new client ended with exit code " + client.exitValue());
+        throw new IOException("the new client exited with code " + client.exitValue());
       }
       cpu.end();
       return new Observed(Line.all(said), cpu.serverSeconds(), cpu.loadSeconds());

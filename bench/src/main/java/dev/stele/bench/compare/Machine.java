@@ -185,7 +185,7 @@ public record Machine(
      */
     public Ports(int first) {
       if (first < 1_024 || first > 30_000) {
-        throw new IllegalArgumentException("port: " + first + " is not between 1024 and 30000");
+        throw new IllegalArgumentException("port must be between 1024 and 30000, but is " + first);
       }
       this.first = first;
       this.next = first;
@@ -204,7 +204,7 @@ public record Machine(
           return candidate;
         }
       }
-      throw new IOException("no " + RANGE + " ports in a row are free from " + first + " on");
+      throw new IOException("no " + RANGE + " consecutive ports are free from " + first);
     }
 
     private static boolean isFree(int from) {

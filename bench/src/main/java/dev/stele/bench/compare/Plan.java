@@ -28,10 +28,10 @@ public record Plan(Plan.Times times, int rounds, List<Row> rows, Path directory)
   public Plan {
     if (rounds < 1 || rounds > ROUNDS_MAX) {
       throw new IllegalArgumentException(
-          "rounds: " + rounds + " is not between 1 and " + ROUNDS_MAX);
+          "rounds must be between 1 and " + ROUNDS_MAX + ", but is " + rounds);
     }
     if (rows.isEmpty()) {
-      throw new IllegalArgumentException("rows: none is chosen");
+      throw new IllegalArgumentException("no row is selected");
     }
     rows = List.copyOf(rows);
   }
@@ -161,7 +161,7 @@ public record Plan(Plan.Times times, int rounds, List<Row> rows, Path directory)
     public Times withRestartKeys(int keys) {
       if (keys < 1 || keys > RESTART_KEYS_MAX) {
         throw new IllegalArgumentException(
-            "restart-keys: " + keys + " is not between 1 and " + RESTART_KEYS_MAX);
+            "restart-keys must be between 1 and " + RESTART_KEYS_MAX + ", but is " + keys);
       }
       return new Times(warmup, jvmWarmup, limitWarmup, row, single, settle, first, kills, keys);
     }

@@ -151,7 +151,7 @@ public final class ReportFiles {
       Results results = summary.results();
       StringBuilder text = new StringBuilder("# Side by side\n\n");
       if (results.cut()) {
-        text.append("**Ended early: what was measured by then.**\n\n");
+        text.append("**Interrupted: these are partial results.**\n\n");
       }
       text.append("`").append(command).append("`\n\n");
       text.append(how(results.plan())).append("\n\n");
@@ -159,14 +159,17 @@ public final class ReportFiles {
       if (chart) {
         text.append("![Ratios of throughput](chart.svg)\n\n");
       }
-      text.append("## Figures\n\nMedians (least–most of the rounds).\n\n");
+      text.append("## Results\n\nMedians (minimum–maximum of the rounds).\n\n");
       text.append(Grid.figures(summary).markdown());
       text.append(
-          "\n## Ratios\n\nStele's median divided by the peer's, and the same of p99, which must be at most"
-              + " 1×. The verdict is the worst of a row.\n\n");
+          "\n## Ratios\n\nStele's median divided by the peer's, and the same ratio for p99"
+              + " latency, which must be at most 1×. A row's verdict is the worst of its"
+              + " ratios.\n\n");
       text.append(Grid.ratios(summary).markdown());
       shortfalls(text, summary);
-      text.append("\n## CPU\n\nMicroseconds an operation, of the nodes and the load together.\n\n");
+      text.append(
+          "\n## CPU\n\nMicroseconds per operation, for the nodes and the load generator"
+              + " together.\n\n");
       text.append(Grid.cpu(summary).markdown());
       contenders(text, results.columns());
       return text.toString();
@@ -176,9 +179,11 @@ public final class ReportFiles {
       Times times = plan.times();
       return String.format(
           Locale.ROOT,
-          "Three nodes of each on loopback and the load on the same machine, one system at a time, in"
-              + " turns (A B C A B C), %d %s; each turn on empty data, warmed up by the loads of all"
-              + " rows (for how long, the settings tell), %d s a row. Values of 256 bytes, 10,000 keys, 4 connections. Restart with %,d keys.",
+          "Three nodes of each system on loopback, with the load generator on the same"
+              + " machine. One system runs at a time (A B C A B C), for %d %s. Each turn starts"
+              + " with empty data, warms up with the loads of all rows (see the settings), and"
+              + " measures %d s per row. Values of 256 bytes, 10,000 keys, 4 connections. Restart"
+              + " with %,d keys.",
           plan.rounds(),
           plan.rounds() == 1 ? "round" : "rounds",
           times.row().toSeconds(),
@@ -187,9 +192,9 @@ public final class ReportFiles {
 
     private static void shortfalls(StringBuilder text, Summary summary) {
       List<String> shortfalls = summary.shortfalls();
-      text.append("\n## What falls short\n\n");
+      text.append("\n## Below target\n\n");
       if (shortfalls.isEmpty()) {
-        text.append("Nothing that was measured.\n");
+        text.append("None of the measured results.\n");
       }
       shortfalls.forEach(each -> text.append("- ").append(each).append('\n'));
     }

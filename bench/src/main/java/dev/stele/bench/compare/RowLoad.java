@@ -72,7 +72,7 @@ public final class RowLoad implements Bench {
     @Nullable IOException failure = null;
     for (WarmUp.Step step : steps) {
       if (clock.getAsLong() - lastStartNanos > 0) {
-        throw new IOException("it took too long, and was not done to its end", failure);
+        throw new IOException("timed out before it finished", failure);
       }
       IOException now = warm(step);
       // The other loads still need their warm-up.
@@ -178,10 +178,10 @@ public final class RowLoad implements Bench {
     long sum =
         cluster.pids().stream().mapToLong(pid -> pid == 0 ? 0 : Processes.residentBytes(pid)).sum();
     if (sum == 0) {
-      throw new IOException("the kernel does not tell how much memory the nodes use");
+      throw new IOException("the kernel does not report the nodes' memory usage");
     }
     return Measured.of(
-        most / MEGABYTE, String.format(Locale.ROOT, "%,.0f MB all together", sum / MEGABYTE));
+        most / MEGABYTE, String.format(Locale.ROOT, "%,.0f MB in total", sum / MEGABYTE));
   }
 
   private Measured leases(Session session, Row row, Duration settle, Duration measured)
@@ -207,7 +207,7 @@ public final class RowLoad implements Bench {
       CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
           .get(GRANT_SECONDS, TimeUnit.SECONDS);
     } catch (TimeoutException | ExecutionException failure) {
-      throw new IOException("leases can't be granted: " + ClosedLoop.reason(failure), failure);
+      throw new IOException("cannot grant the leases: " + ClosedLoop.reason(failure), failure);
     }
     return asked.stream().map(CompletableFuture::join).toList();
   }

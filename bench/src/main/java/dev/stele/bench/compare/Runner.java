@@ -84,7 +84,7 @@ public final class Runner {
         }
       }
     } catch (InterruptedException asked) {
-      progress.accept("interrupted: the figures so far are kept");
+      progress.accept("interrupted: the results so far are kept");
       cut = true;
     }
     Folders.deleteIfEmpty(plan.directory());
@@ -123,7 +123,7 @@ public final class Runner {
               + ": "
               + contender
                   .missing()
-                  .map(why -> "left out: " + why)
+                  .map(why -> "skipped: " + why)
                   .orElseGet(() -> plan.rows(contender).size() + " rows"));
     }
     progress.accept(
@@ -232,7 +232,7 @@ public final class Runner {
           clients.connect(drive);
         } catch (IOException | RuntimeException failure) {
           Runner.stopIfAsked();
-          say(drive.name(), "can't connect: " + text(failure));
+          say(drive.name(), "cannot connect: " + text(failure));
           failRest(drive, text(failure));
           well = false;
         }

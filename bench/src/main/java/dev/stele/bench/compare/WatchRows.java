@@ -136,8 +136,8 @@ final class WatchRows {
       throws IOException {
     if (events == 0) {
       throw errors + missing == 0
-          ? new NothingYetException("no event came")
-          : new IOException("no event came");
+          ? new NothingYetException("no event arrived")
+          : new IOException("no event arrived");
     }
     double seconds = measured.toNanos() / 1e9;
     return new Measured(
@@ -152,7 +152,7 @@ final class WatchRows {
         missing == 0
             ? ""
             : String.format(
-                Locale.ROOT, "%,d events were not there %,d ms later", missing, DRAIN_MILLIS));
+                Locale.ROOT, "%,d events had not arrived after %,d ms", missing, DRAIN_MILLIS));
   }
 
   /**
@@ -234,7 +234,7 @@ final class WatchRows {
         try {
           watch.close();
         } catch (Exception failure) {
-          trouble = new IOException("a watch can't be ended: " + failure.getMessage(), failure);
+          trouble = new IOException("cannot close a watch: " + failure.getMessage(), failure);
         }
       }
       if (trouble != null) {

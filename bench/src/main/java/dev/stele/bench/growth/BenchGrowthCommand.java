@@ -36,14 +36,14 @@ import picocli.CommandLine.Option;
 /** {@code stele bench growth}. */
 @Command(
     name = "growth",
-    header = "Measure clusters that grow: facts, nodes, watchers.",
+    header = "Measure how a cluster scales with facts, nodes and watchers.",
     description = {
-      "Starts its own clusters and stops them. A node's heap is 512 MB unless STELE_SERVER_HEAP is"
-          + " set. Puts, gets and lists come from 64 clients; the delay of watches counts from when a"
-          + " write was due. Each option varies one size; the others are 3 nodes and 10,000 facts."
-          + " Takes about 10 minutes.",
+      "Starts and stops its own clusters. A node's heap is 512 MB unless"
+          + " STELE_SERVER_HEAP is set. Puts, gets and lists come from 64 clients, and watch"
+          + " latency counts from a write's scheduled time. Each option varies one dimension,"
+          + " from a base of 3 nodes and 10,000 facts. Takes about 10 minutes.",
       "",
-      "Writes growth.csv to --out. Exit code 3 when nothing could be measured."
+      "Writes growth.csv to --out. Exits with code 3 if nothing could be measured."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -85,14 +85,14 @@ public final class BenchGrowthCommand implements Callable<Integer> {
       names = "--warmup",
       paramLabel = "DURATION",
       defaultValue = "20s",
-      description = "Load before the first figure of each cluster (default: 20s).")
+      description = "The warm-up time of each cluster (default: 20s).")
   private Duration warmup = Duration.ofSeconds(20);
 
   @Option(
       names = "--duration",
       paramLabel = "DURATION",
       defaultValue = "5s",
-      description = "Measured time of each figure (default: 5s).")
+      description = "The duration of each measurement (default: 5s).")
   private Duration duration = Duration.ofSeconds(5);
 
   /** For this terminal. */
@@ -119,7 +119,7 @@ public final class BenchGrowthCommand implements Callable<Integer> {
     String launcher = terminal.environment().get("STELE_LAUNCHER");
     if (launcher == null) {
       throw CliException.badInput(
-          "STELE_LAUNCHER", "is not set: clusters are started through the script 'stele'");
+          "STELE_LAUNCHER", "is not set: run this command through the 'stele' launcher script");
     }
     Path directory = out.resolve(terminal);
     Files.createDirectories(directory);
@@ -188,7 +188,7 @@ public final class BenchGrowthCommand implements Callable<Integer> {
     try {
       return Stream.of(text.split(",", -1)).map(Integer::valueOf).toList();
     } catch (NumberFormatException wrong) {
-      throw CliException.badInput(option, "'" + text + "' is no list of numbers");
+      throw CliException.badInput(option, "'" + text + "' is not a list of numbers");
     }
   }
 

@@ -380,7 +380,7 @@ public interface GrowthCluster extends AutoCloseable {
               Locale.ROOT,
               "%d writes/s%s",
               rate,
-              report.holds() ? "" : ", NOT EVERY EVENT CAME " + report.errors()));
+              report.holds() ? "" : ", EVENTS ARE MISSING " + report.errors()));
     }
   }
 }

@@ -54,7 +54,7 @@ public final class GrowthRun {
         on(BASE_NODES, this::facts);
       }
     } catch (InterruptedException asked) {
-      progress.accept("interrupted: the figures so far are kept");
+      progress.accept("interrupted: the results so far are kept");
     }
     return List.copyOf(findings);
   }
@@ -72,7 +72,7 @@ public final class GrowthRun {
       steps.run(cluster);
     } catch (IOException | RuntimeException failure) {
       stopIfAsked();
-      progress.accept("a cluster of " + nodes + " nodes was given up: " + failure.getMessage());
+      progress.accept("the cluster of " + nodes + " nodes failed: " + failure.getMessage());
       findings.add(
           new Finding(
               Measure.PUT, nodes, 0, 0, Optional.empty(), String.valueOf(failure.getMessage())));
@@ -184,17 +184,17 @@ public final class GrowthRun {
       nodes.forEach(each -> within("nodes", each, 1, NODES_MAX));
       watchers.forEach(each -> within("watchers", each, 1, WATCHERS_MAX));
       if (measured.isZero() || measured.isNegative() || warmup.isNegative()) {
-        throw new IllegalArgumentException("the duration must be longer than nothing");
+        throw new IllegalArgumentException("the duration must be positive");
       }
       if (facts.isEmpty() && nodes.isEmpty() && watchers.isEmpty()) {
-        throw new IllegalArgumentException("nothing is to be measured");
+        throw new IllegalArgumentException("no measurement is selected");
       }
     }
 
     private static void within(String what, int value, int min, int max) {
       if (value < min || value > max) {
         throw new IllegalArgumentException(
-            what + ": " + value + " is not between " + min + " and " + max);
+            what + " must be between " + min + " and " + max + ", but is " + value);
       }
     }
   }

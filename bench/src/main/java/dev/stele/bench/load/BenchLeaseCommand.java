@@ -34,13 +34,13 @@ import picocli.CommandLine.Option;
 /** {@code stele bench lease}. */
 @Command(
     name = "lease",
-    header = "Hold many leases, or let many clients wait for one.",
+    header = "Measure lease renewals, or contention for one lease.",
     description = {
-      "Holds --leases leases from one process, which renews them; none must be lost (exit code 1"
-          + " otherwise), and renewals must leave the log as it is.",
-      "With --waiters so many wait for one lease instead, each of which releases it as soon as it has"
-          + " it and waits again. The delay counts from before a release was sent until the next"
-          + " waiter knows that it has the lease."
+      "Holds and renews --leases leases in one process. Renewals must write nothing to"
+          + " the log. Exits with code 1 if a lease is lost.",
+      "With --waiters, that many clients contend for one lease instead. Each releases"
+          + " it immediately and queues again. The delay runs from just before a release is"
+          + " sent until the next waiter learns that it holds the lease."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -62,17 +62,20 @@ public final class BenchLeaseCommand implements Callable<Integer> {
       names = "--leases",
       paramLabel = "N",
       defaultValue = "10000",
-      description = "Leases that are held (default: 10000).")
+      description = "The number of leases to hold (default: 10000).")
   private int leases = 10_000;
 
-  @Option(names = "--waiters", paramLabel = "N", description = "Clients that wait for one lease.")
+  @Option(
+      names = "--waiters",
+      paramLabel = "N",
+      description = "The number of clients that contend for one lease.")
   private @Nullable Integer waiters;
 
   @Option(
       names = "--ttl",
       paramLabel = "DURATION",
       defaultValue = "10s",
-      description = "Of each lease (default: 10s).")
+      description = "The TTL of each lease (default: 10s).")
   private Duration ttl = Duration.ofSeconds(10);
 
   /** For this terminal. */
@@ -198,8 +201,8 @@ public final class BenchLeaseCommand implements Callable<Integer> {
           text,
           "  verified     %s",
           report.tokensGrew()
-              ? "each token above the one before"
-              : "NOT AS IT MUST BE: a token fell");
+              ? "fencing tokens increased monotonically"
+              : "FAILED: a fencing token decreased");
       report.failures().stream().limit(5).forEach(why -> line(text, "  failed       %s", why));
       return text.toString();
     }

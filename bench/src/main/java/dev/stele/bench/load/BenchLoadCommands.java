@@ -93,7 +93,7 @@ public final class BenchLoadCommands {
 
     /** Deletes what the load wrote. If that fails, it is a warning and no error. */
     private void cleanUp(LoadRun run) throws InterruptedException {
-      String why = "the store did not answer";
+      String why = "the store did not respond";
       try {
         if (run.cleanUp() == 0) {
           return;
@@ -104,9 +104,9 @@ public final class BenchLoadCommands {
       terminal
           .err()
           .println(
-              "stele: facts that this command wrote below "
+              "stele: facts that this command wrote under "
                   + load.prefix()
-                  + " may be left:  "
+                  + " may remain: "
                   + why);
     }
 
@@ -122,11 +122,11 @@ public final class BenchLoadCommands {
   /** {@code stele bench put}. */
   @Command(
       name = "put",
-      header = "Write as fast as acknowledgements come.",
+      header = "Measure write throughput and latency.",
       description = {
-        "Goes on through failovers, and reports the longest time without an acknowledgement. With"
-            + " --verify the history of every key is read at the end: exit code 1 unless every"
-            + " acknowledged write is in there exactly once, and no refused one."
+        "Continues through failovers, and reports the longest write stall. With --verify,"
+            + " reads every key's history at the end, and exits with code 1 unless it has every"
+            + " acknowledged write exactly once and no rejected write."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -137,7 +137,7 @@ public final class BenchLoadCommands {
   public static final class BenchPutCommand extends LoadCommand {
     @Option(
         names = "--verify",
-        description = "Look for every write in its key's history at the end.")
+        description = "Verify every write against its key's history at the end.")
     private boolean verify;
 
     /** For this terminal. */
@@ -154,7 +154,7 @@ public final class BenchLoadCommands {
   /** {@code stele bench get}. */
   @Command(
       name = "get",
-      header = "Read as fast as answers come.",
+      header = "Measure read throughput and latency.",
       description = "Writes the keys first, then reads them.",
       footerHeading = "%nExamples:%n",
       footer = {
@@ -162,7 +162,7 @@ public final class BenchLoadCommands {
         "  stele bench get --clients 64 --local"
       })
   public static final class BenchGetCommand extends LoadCommand {
-    @Option(names = "--local", description = "Local reads in place of linearizable ones.")
+    @Option(names = "--local", description = "Use local reads instead of linearizable ones.")
     private boolean local;
 
     /** For this terminal. */
@@ -248,7 +248,7 @@ public final class BenchLoadCommands {
           report.seconds());
       line(text, "  operations   %,d, %,.0f/s", report.operations(), report.opsPerSecond());
       if (options.rate() > 0) {
-        line(text, "  asked for    %,d/s; latencies count from when each was due", options.rate());
+        line(text, "  target rate  %,d/s; latency counts from the scheduled time", options.rate());
       }
       line(
           text,
@@ -283,8 +283,8 @@ public final class BenchLoadCommands {
       }
       return String.format(
           Locale.ROOT,
-          "NOT AS IT MUST BE: of %,d keys %d lost, %d twice, %d phantoms, %d went back, %d written by others,"
-              + " %d unread",
+          "FAILED: of %,d keys %d lost, %d twice, %d phantoms, %d went back, %d written by"
+              + " others, %d unread",
           found.keys(),
           found.lost(),
           found.twice(),

@@ -28,11 +28,12 @@ import picocli.CommandLine.Option;
 /** {@code stele bench member}. */
 @Command(
     name = "member",
-    header = "Let many members report their capacity every second.",
+    header = "Measure capacity reports from many members.",
     description = {
-      "Registers --members members from one process. Each reports its capacity every second, with"
-          + " changes below the threshold at which it is written. So no report may enter the log, and"
-          + " no member may be lost (exit code 1 otherwise). No other program should write meanwhile. The members are deregistered at the end."
+      "Registers --members members from one process. Each reports its capacity every"
+          + " second, with changes below the reporting threshold. Exits with code 1 if a"
+          + " report is written to the log or a member is lost. No other program should write"
+          + " meanwhile. The members are deregistered at the end."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -54,14 +55,14 @@ public final class BenchMemberCommand implements Callable<Integer> {
       names = "--members",
       paramLabel = "N",
       defaultValue = "10000",
-      description = "Members that are registered (default: 10000).")
+      description = "The number of members (default: 10000).")
   private int members = 10_000;
 
   @Option(
       names = "--ttl",
       paramLabel = "DURATION",
       defaultValue = "10s",
-      description = "Of each one's lease (default: 10s).")
+      description = "The TTL of each member's lease (default: 10s).")
   private Duration ttl = Duration.ofSeconds(10);
 
   /** For this terminal. */
@@ -137,21 +138,21 @@ public final class BenchMemberCommand implements Callable<Integer> {
       StringBuilder text = new StringBuilder();
       line(
           text,
-          "member: %,d members of %,d ms, each reports each second, %.1f s",
+          "member: %,d members with a TTL of %,d ms, one report per second each, %.1f s",
           report.options().members(),
           report.options().ttl().toMillis(),
           report.seconds());
       line(text, "  registered   in %.1f s", report.registerSeconds());
       line(text, "  reports      %,d, %,.0f/s", report.reports(), report.reportsPerSecond());
       line(text, "  rounds       %,d, %,d of them late", report.rounds(), report.lateRounds());
-      line(text, "  latency      %s a request", spread(report.latency()));
+      line(text, "  latency      %s per request", spread(report.latency()));
       report.outcomes().forEach((name, count) -> line(text, "  %-12s %,d", name, count));
       line(
           text,
           "  the log      %,d entries, %,d revisions meanwhile%s",
           report.entries(),
           report.revisions(),
-          report.entries() == 0 && report.revisions() == 0 ? "" : ": NOT AS IT MUST BE");
+          report.entries() == 0 && report.revisions() == 0 ? "" : ": FAILED");
       line(text, "  lost leases  %,d", report.lost());
       return text.toString();
     }

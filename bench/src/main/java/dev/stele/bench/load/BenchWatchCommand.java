@@ -35,12 +35,13 @@ import picocli.CommandLine.Option;
 /** {@code stele bench watch}. */
 @Command(
     name = "watch",
-    header = "Write at a steady rate, and measure how fast watches deliver the changes.",
+    header = "Measure watch latency under a steady write rate.",
     description = {
-      "Every watch must deliver each acknowledged write once and in order: exit code 1 otherwise. Delays"
-          + " count from when a write was due. The watches use the protocol without the client library,"
-          + " all at one node.",
-      "With --stalled so many more watches read nothing until the writes are over, and then catch up."
+      "Exits with code 1 unless every watch delivers each acknowledged write once and"
+          + " in order. Latency counts from a write's scheduled time. The watches use raw"
+          + " gRPC, all at one node.",
+      "With --stalled, that many additional watches read nothing until the writes end,"
+          + " and then catch up."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -63,37 +64,37 @@ public final class BenchWatchCommand implements Callable<Integer> {
       names = "--watchers",
       paramLabel = "N",
       defaultValue = "100",
-      description = "Watches (default: 100).")
+      description = "The number of watches (default: 100).")
   private int watchers = 100;
 
   @Option(
       names = "--stalled",
       paramLabel = "N",
       defaultValue = "0",
-      description = "Watches besides that stall (default: 0).")
+      description = "The number of additional watches that stall (default: 0).")
   private int stalled;
 
-  @Option(names = "--own-keys", description = "Each watch sees one key, not all of them.")
+  @Option(names = "--own-keys", description = "Give each watch one key, instead of all of them.")
   private boolean ownKeys;
 
   @Option(
       names = "--rate",
       paramLabel = "N",
       defaultValue = "100",
-      description = "Writes a second (default: 100).")
+      description = "Writes per second (default: 100).")
   private int rate = 100;
 
   @Option(
       names = "--from",
       paramLabel = "REVISION",
       defaultValue = "0",
-      description = "One more watch begins there, once the measured time does.")
+      description = "Start one more watch at this revision when the measurement starts.")
   private long fromRevision;
 
   @Option(
       names = "--node",
       paramLabel = "HOST:PORT",
-      description = "The node that is watched (default: the first that follows).")
+      description = "The node to watch (default: the first follower).")
   private @Nullable String node;
 
   /** For this terminal. */
@@ -255,7 +256,7 @@ public final class BenchWatchCommand implements Callable<Integer> {
           ? "every watch saw each acknowledged write, once and in order"
           : String.format(
               Locale.ROOT,
-              "NOT AS IT MUST BE: %,d watches lack events, %,d were out of order, %,d ended",
+              "FAILED: %,d watches lack events, %,d were out of order, %,d ended",
               report.incomplete(),
               report.outOfOrder(),
               report.endings().size());

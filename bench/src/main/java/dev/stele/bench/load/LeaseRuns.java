@@ -167,10 +167,10 @@ public final class LeaseRuns {
       public HoldOptions {
         if (leases < 1 || leases > LEASES_MAX) {
           throw new IllegalArgumentException(
-              "leases: " + leases + " is not between 1 and " + LEASES_MAX);
+              "leases must be between 1 and " + LEASES_MAX + ", but is " + leases);
         }
         if (duration.isZero() || duration.isNegative()) {
-          throw new IllegalArgumentException("the duration must be longer than nothing");
+          throw new IllegalArgumentException("the duration must be positive");
         }
       }
     }
@@ -226,7 +226,8 @@ public final class LeaseRuns {
         return client.cluster().status().get().nodes().stream()
             .filter(node -> node.role() == NodeStatus.Role.LEADER)
             .findFirst()
-            .orElseThrow(() -> new ExecutionException(new IllegalStateException("no node leads")));
+            .orElseThrow(
+                () -> new ExecutionException(new IllegalStateException("there is no leader")));
       }
     }
   }
@@ -296,7 +297,11 @@ public final class LeaseRuns {
       double seconds = (nanoTime.getAsLong() - beganNanos) / 1e9;
       long counted = handOvers();
       if (!open.await(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
-        failures.add(open.getCount() + " waiters had not ended " + TIMEOUT.toSeconds() + " s late");
+        failures.add(
+            open.getCount()
+                + " waiters were still running "
+                + TIMEOUT.toSeconds()
+                + " s after the end");
       }
       synchronized (this) {
         return new WaitReport(

@@ -269,7 +269,7 @@ public final class LoadRun {
       within("value bytes", valueBytes, VALUE_BYTES_MIN, VALUE_BYTES_MAX);
       within("rate", rate, 0, Schedule.RATE_MAX);
       if (duration.isZero() || duration.isNegative() || warmup.isNegative()) {
-        throw new IllegalArgumentException("the duration must be longer than nothing");
+        throw new IllegalArgumentException("the duration must be positive");
       }
       if (verify && operation != Operation.PUT) {
         throw new IllegalArgumentException("only writes can be verified");
@@ -283,7 +283,7 @@ public final class LoadRun {
     private static void within(String what, int value, int min, int max) {
       if (value < min || value > max) {
         throw new IllegalArgumentException(
-            what + ": " + value + " is not between " + min + " and " + max);
+            what + " must be between " + min + " and " + max + ", but is " + value);
       }
     }
   }

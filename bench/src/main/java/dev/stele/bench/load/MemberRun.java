@@ -282,10 +282,10 @@ public final class MemberRun {
     public MemberOptions {
       if (members < 1 || members > MEMBERS_MAX) {
         throw new IllegalArgumentException(
-            "members: " + members + " is not between 1 and " + MEMBERS_MAX);
+            "members must be between 1 and " + MEMBERS_MAX + ", but is " + members);
       }
       if (duration.isZero() || duration.isNegative()) {
-        throw new IllegalArgumentException("the duration must be longer than nothing");
+        throw new IllegalArgumentException("the duration must be positive");
       }
     }
   }

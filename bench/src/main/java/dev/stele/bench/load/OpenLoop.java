@@ -71,7 +71,8 @@ public final class OpenLoop {
     /** Checks the rate. */
     public Schedule {
       if (rate < 1 || rate > RATE_MAX) {
-        throw new IllegalArgumentException("rate: " + rate + " is not between 1 and " + RATE_MAX);
+        throw new IllegalArgumentException(
+            "rate must be between 1 and " + RATE_MAX + ", but is " + rate);
       }
     }
 

@@ -263,10 +263,10 @@ public final class WatchRun {
       within("keys", keys, ownKeys ? watchers : 1, KEYS_MAX);
       within("value bytes", valueBytes, VALUE_BYTES_MIN, VALUE_BYTES_MAX);
       if (duration.isZero() || duration.isNegative() || warmup.isNegative()) {
-        throw new IllegalArgumentException("the duration must be longer than nothing");
+        throw new IllegalArgumentException("the duration must be positive");
       }
       if (fromRevision < 0) {
-        throw new IllegalArgumentException("from: " + fromRevision + " is negative");
+        throw new IllegalArgumentException("from must not be negative, but is " + fromRevision);
       }
     }
 
@@ -282,7 +282,7 @@ public final class WatchRun {
     private static void within(String what, int value, int min, int max) {
       if (value < min || value > max) {
         throw new IllegalArgumentException(
-            what + ": " + value + " is not between " + min + " and " + max);
+            what + " must be between " + min + " and " + max + ", but is " + value);
       }
     }
   }

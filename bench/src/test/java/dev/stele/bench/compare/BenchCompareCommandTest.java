@@ -46,9 +46,9 @@ final class BenchCompareCommandTest {
     Result result = compare("--only", "put-64,put-512", "--out", "here");
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.out())
-        .contains("etcd was left out: no etcd on the PATH")
-        .contains("stele was left out: STELE_LAUNCHER");
-    assertThat(result.err()).contains("stele: etcd: left out: no etcd on the PATH");
+        .contains("etcd was skipped: no etcd on the PATH")
+        .contains("stele was skipped: STELE_LAUNCHER");
+    assertThat(result.err()).contains("stele: etcd: skipped: no etcd on the PATH");
     assertThat(Files.readString(folder.resolve("here/report.md")))
         .startsWith("# Side by side\n\n`stele bench compare --quick --contenders stele,etcd --only")
         .contains("| put, 512 clients | ops/s | missing | missing |");
@@ -62,8 +62,8 @@ final class BenchCompareCommandTest {
         .extracting(Contender::name)
         .containsExactly("stele", "stele (one RPC a call)", "etcd", "zookeeper");
     assertThat(compare("--contenders", "stele-tls,stele-permissions,etcd-tls").out())
-        .contains("stele (TLS) was left out", "stele (permissions) was left out")
-        .contains("etcd (TLS) was left out");
+        .contains("stele (TLS) was skipped", "stele (permissions) was skipped")
+        .contains("etcd (TLS) was skipped");
   }
 
   @Test
@@ -82,13 +82,13 @@ final class BenchCompareCommandTest {
     cli.in(folder);
     Map<String, List<String>> wrong =
         Map.of(
-            "there is no row 'put-7'", List.of("--only", "put-64,put-7"),
-            "there is no 'consul'; there are stele, stele-one-rpc-a-call",
+            "unknown row 'put-7'", List.of("--only", "put-64,put-7"),
+            "unknown system 'consul'; the systems are stele, stele-one-rpc-a-call",
                 List.of("--contenders", "consul"),
-            "rounds: 21 is not between 1 and 20", List.of("--rounds", "21"),
-            "restart-keys: 1000001 is not between 1 and 1000000",
+            "rounds must be between 1 and 20, but is 21", List.of("--rounds", "21"),
+            "restart-keys must be between 1 and 1000000, but is 1000001",
                 List.of("--restart-keys", "1000001"),
-            "port: 80 is not between 1024 and 30000", List.of("--port", "80"));
+            "port must be between 1024 and 30000, but is 80", List.of("--port", "80"));
     wrong.forEach(
         (message, args) -> {
           Result result =

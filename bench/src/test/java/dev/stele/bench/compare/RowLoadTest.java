@@ -217,7 +217,7 @@ final class RowLoadTest {
     Load load = new Load(session, List.of(Row.PUT_64, Row.PUT_1));
     assertThatThrownBy(() -> slow.warmUp(List.of(load), Duration.ofMillis(50)))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("it took too long");
+        .hasMessageContaining("timed out");
     assertThat(cluster.puts).hasValue(Operations.KEYS);
   }
 }

@@ -234,7 +234,7 @@ final class RunnerTest {
     Results results = run(1, List.of(Row.PUT_1), etcd, stele);
     assertThat(results.samples()).extracting(Sample::contender).containsExactly("stele");
     assertThat(results.columns().get(0).missing()).contains("no etcd on the PATH");
-    assertThat(told).contains("etcd: left out: no etcd on the PATH");
+    assertThat(told).contains("etcd: skipped: no etcd on the PATH");
   }
 
   @Test
@@ -342,7 +342,7 @@ final class RunnerTest {
     assertThatThrownBy(() -> new Plan(Times.FULL, 0, rows, folder)).hasMessageContaining("rounds");
     assertThatThrownBy(() -> new Plan(Times.FULL, 21, rows, folder)).hasMessageContaining("rounds");
     assertThatThrownBy(() -> new Plan(Times.FULL, 1, List.of(), folder))
-        .hasMessageContaining("rows");
+        .hasMessageContaining("no row");
     assertThat(new Plan(Times.FULL, 20, rows, folder).rounds()).isEqualTo(20);
   }
 }

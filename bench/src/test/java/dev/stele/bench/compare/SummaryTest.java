@@ -172,7 +172,9 @@ final class SummaryTest {
   void theMarkdownHasTheWholeTable() {
     aRun();
     assertThat(Markdown.of(summary(), "stele bench compare", true))
-        .startsWith("# Side by side\n\n`stele bench compare`\n\nThree nodes of each on loopback")
+        .startsWith(
+            "# Side by side\n\n`stele bench compare`\n\nThree nodes of each system on"
+                + " loopback")
         .contains("Machine: a cpu, 2 cores, 4,096 MiB, Linux 6, Java 17; data on ext4")
         .contains(
             """

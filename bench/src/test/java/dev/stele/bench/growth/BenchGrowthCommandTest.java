@@ -22,7 +22,7 @@ final class BenchGrowthCommandTest {
   private static final List<Finding> FINDINGS =
       List.of(
           new Finding(Measure.PUT, 3, 10_000, 0, Optional.of(new Figure(9_000, 5, 20, "")), ""),
-          new Finding(Measure.WATCH, 3, 10_000, 100, Optional.empty(), "no event came"));
+          new Finding(Measure.WATCH, 3, 10_000, 100, Optional.empty(), "no event arrived"));
 
   @TempDir private Path folder;
   private final CliRun cli = new CliRun(BenchCommand::commands);
@@ -31,17 +31,16 @@ final class BenchGrowthCommandTest {
   void theJsonHasStableFields() {
     assertThat(Json.write(BenchGrowthCommand.json(FINDINGS)))
         .isEqualTo(
-            "{\"findings\":[{\"what\":\"put\",\"nodes\":3,\"facts\":10000,\"watchers\":0,"
-                + "\"unit\":\"ops/s\",\"value\":9000.0,\"p50Millis\":5.0,\"p99Millis\":20.0,"
-                + "\"note\":\"\"},{\"what\":\"watch\",\"nodes\":3,\"facts\":10000,"
-                + "\"watchers\":100,\"unit\":\"events/s\",\"problem\":\"no event came\"}]}");
+            "{\"findings\":[{\"what\":\"put\",\"nodes\":3,\"facts\":10000,\"watchers\":0,\"unit\":\"ops/s\",\"value\":9000.0,\"p50Millis\":5.0,\"p99Millis\":20.0,\"note\":\"\"},{\"what\":\"watch\",\"nodes\":3,\"facts\":10000,\"watchers\":100,\"unit\":\"events/s\",\"problem\":\"no"
+                + " event arrived\"}]}");
   }
 
   @Test
   void peopleReadATable() {
     assertThat(BenchGrowthCommand.table(FINDINGS).lines())
         .anyMatch(line -> line.matches("put +3 +10,000 +– +9,000 +ops/s +5.00 +20.00 +"))
-        .anyMatch(line -> line.matches("watch +3 +10,000 +100 +– +events/s +– +– +no event came"));
+        .anyMatch(
+            line -> line.matches("watch +3 +10,000 +100 +– +events/s +– +– +no event arrived"));
   }
 
   @Test
@@ -60,7 +59,7 @@ final class BenchGrowthCommandTest {
   @Test
   void whatIsOutOfRangeIsBadInput() {
     cli.in(folder);
-    assertThat(cli.run("bench", "growth", "--nodes", "1,x").err()).contains("'1,x' is no list");
+    assertThat(cli.run("bench", "growth", "--nodes", "1,x").err()).contains("'1,x' is not a list");
     assertThat(cli.run("bench", "growth", "--nodes", "10").code()).isEqualTo(2);
     assertThat(cli.run("bench", "growth").err()).contains("STELE_LAUNCHER: is not set");
     assertThat(folder).isEmptyDirectory();

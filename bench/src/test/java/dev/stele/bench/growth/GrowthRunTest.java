@@ -154,11 +154,12 @@ final class GrowthRunTest {
   @Test
   void whatIsOutOfRangeIsNamed() {
     assertThatThrownBy(() -> run(List.of(9_999), List.of(), List.of()))
-        .hasMessage("facts: 9999 is not between 10000 and 1000000");
+        .hasMessage("facts must be between 10000 and 1000000, but is 9999");
     assertThatThrownBy(() -> run(List.of(), List.of(10), List.of()))
-        .hasMessage("nodes: 10 is not between 1 and 9");
+        .hasMessage("nodes must be between 1 and 9, but is 10");
     assertThatThrownBy(() -> run(List.of(), List.of(), List.of(20_001)))
-        .hasMessage("watchers: 20001 is not between 1 and 20000");
-    assertThatThrownBy(() -> run(List.of(), List.of(), List.of())).hasMessageContaining("nothing");
+        .hasMessage("watchers must be between 1 and 20000, but is 20001");
+    assertThatThrownBy(() -> run(List.of(), List.of(), List.of()))
+        .hasMessageContaining("no measurement");
   }
 }

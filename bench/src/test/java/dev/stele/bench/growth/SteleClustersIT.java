@@ -49,7 +49,7 @@ final class SteleClustersIT {
       }
       Figure watched = cluster.watch(10, SHORTLY);
       assertThat(watched.value()).isPositive();
-      assertThat(watched.note()).doesNotContain("NOT EVERY EVENT CAME");
+      assertThat(watched.note()).doesNotContain("EVENTS ARE MISSING");
       assertThat(cluster.diskBytes()).isGreaterThan(256L * GrowthPlan.BASE_FACTS);
       assertThat(cluster.restart().value()).isPositive();
     }

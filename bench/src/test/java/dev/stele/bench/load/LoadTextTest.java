@@ -58,7 +58,7 @@ final class LoadTextTest {
   @Test
   void aLossIsNotToBeOverlooked() {
     assertThat(LoadText.table(report(2)))
-        .contains("NOT AS IT MUST BE: of 1,000 keys 2 lost, 0 twice")
+        .contains("FAILED: of 1,000 keys 2 lost, 0 twice")
         .contains("               config/bench/000001 LOST\n");
   }
 

@@ -34,7 +34,7 @@ final class MemberTextTest {
   @Test
   void peopleSeeWhatWasReportedAndThatTheLogStayedAsItWas() {
     assertThat(MemberText.table(report(0)))
-        .contains("10,000 members of 10,000 ms")
+        .contains("10,000 members with a TTL of 10,000 ms")
         .contains("300,000, 10,000/s")
         .contains("30, 1 of them late")
         .contains("unchanged    299,000")
@@ -43,8 +43,7 @@ final class MemberTextTest {
 
   @Test
   void aLogThatGrewIsPointedOut() {
-    assertThat(MemberText.table(report(7)))
-        .contains("7 entries, 7 revisions meanwhile: NOT AS IT MUST BE");
+    assertThat(MemberText.table(report(7))).contains("7 entries, 7 revisions meanwhile: FAILED");
   }
 
   @Test

@@ -48,7 +48,7 @@ final class ScheduleTest {
     assertThatIllegalArgumentException().isThrownBy(() -> new Schedule(0, 0));
     assertThatIllegalArgumentException()
         .isThrownBy(() -> new Schedule(0, Schedule.RATE_MAX + 1))
-        .withMessage("rate: 100001 is not between 1 and 100000");
+        .withMessage("rate must be between 1 and 100000, but is 100001");
   }
 
   @Test

@@ -83,8 +83,9 @@ final class WatchRunTest {
   void whatIsOutOfRangeIsNamed() {
     assertThatThrownBy(() -> options(0, 0, false, 0))
         .isInstanceOf(IllegalArgumentException.class)
-        .hasMessage("watchers: 0 is not between 1 and 100000");
-    assertThatThrownBy(() -> options(1, 0, false, -1)).hasMessage("from: -1 is negative");
+        .hasMessage("watchers must be between 1 and 100000, but is 0");
+    assertThatThrownBy(() -> options(1, 0, false, -1))
+        .hasMessage("from must not be negative, but is -1");
   }
 
   private WatchReport run(WatchOptions options) throws Exception {

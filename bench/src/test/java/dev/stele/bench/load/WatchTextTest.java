@@ -61,7 +61,7 @@ final class WatchTextTest {
   @Test
   void aLossIsNotToBeOverlooked() {
     assertThat(WatchText.table(report(3)))
-        .contains("NOT AS IT MUST BE: 3 watches lack events, 0 were out of order, 0 ended");
+        .contains("FAILED: 3 watches lack events, 0 were out of order, 0 ended");
   }
 
   @Test
@@ -69,7 +69,7 @@ final class WatchTextTest {
     CliRun.Result result =
         new CliRun(BenchCommand::commands).run("bench", "watch", "--watchers", "0");
     assertThat(result.code()).isEqualTo(2);
-    assertThat(result.err()).contains("watchers: 0 is not between 1 and 100000");
+    assertThat(result.err()).contains("watchers must be between 1 and 100000, but is 0");
   }
 
   private static WatchReport report(int incomplete) {

@@ -32,14 +32,15 @@ import picocli.CommandLine.Option;
 /** {@code stele auth}. */
 @Command(
     name = "auth",
-    header = "Who may do what.",
+    header = "Manage roles, grants and access tokens.",
     description = {
-      "A role has rules: 'read desired/' or 'write desired/prod/'. A grant gives roles to callers,"
-          + " by the names in their certificates or tokens. The role admin may do everything, and"
-          + " only it changes permissions. The role backup may take full backups.",
-      "NAME is a whole name, as spiffe://prod/client/alice or token:ci, or the alice of 'stele cert"
-          + " client alice'. A last * stands for any end, and 'anonymous' for callers without a"
-          + " name."
+      "A role is a set of rules, such as 'read desired/' or 'write desired/prod/'. A"
+          + " grant gives roles to callers, which are identified by their certificates or"
+          + " tokens. The role admin has full access, and only it can change permissions. The"
+          + " role backup can take full backups.",
+      "NAME is a full name, such as spiffe://prod/client/alice or token:ci, or a"
+          + " client's short name, such as alice. A trailing * is a wildcard, and 'anonymous'"
+          + " means callers without credentials."
     },
     synopsisSubcommandLabel = "COMMAND")
 public final class AuthCommand {
@@ -52,8 +53,9 @@ public final class AuthCommand {
         names = NodeTarget.OPTION,
         paramLabel = "FILE",
         description =
-            "Act as the node with this server.yaml, with its certificate and key: for the first"
-                + " grant, and when no admin is left. --endpoints replaces the addresses in it.")
+            "Authenticate as the node with this server.yaml, using its certificate and key."
+                + " Use it for the first grant, or when no admin is left. --endpoints overrides"
+                + " the file's addresses.")
     private @Nullable Path node;
 
     Part(Terminal terminal) {
@@ -88,7 +90,7 @@ public final class AuthCommand {
       } catch (ForbiddenException refused) {
         String message = String.valueOf(refused.getMessage());
         throw message.contains(" may not ")
-            ? new CliException(Reason.FORBIDDEN, message + ": that takes the role admin", null)
+            ? new CliException(Reason.FORBIDDEN, message + ": this requires the role admin", null)
             : refused;
       }
     }
@@ -143,7 +145,7 @@ public final class AuthCommand {
         }
       }
       throw new CliException(
-          Reason.COMPARE_FAILED, "others changed the permissions again and again", null);
+          Reason.COMPARE_FAILED, "the permissions kept changing concurrently", null);
     }
 
     private static boolean write(StoreClient client, AuthFacts facts) throws Exception {
@@ -164,8 +166,8 @@ public final class AuthCommand {
   /** {@code stele auth whoami}. */
   @Command(
       name = "whoami",
-      header = "Tell the name by which the cluster knows you.",
-      description = "Roles are granted to this name.",
+      header = "Show your identity, as the cluster sees it.",
+      description = "Roles are granted to this identity.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele auth whoami", "  stele auth whoami --cert bob.crt --ca ca.crt"})
   public static final class WhoAmICommand extends Part {

@@ -96,7 +96,7 @@ final class AuthFacts {
   void put(String name, List<String> body) {
     for (String line : body) {
       if (line.lines().count() != 1) {
-        throw CliException.badInput("NAME", "has a line break, or nothing, in '" + line + "'");
+        throw CliException.badInput("NAME", "'" + line + "' has an empty value or a line break");
       }
     }
     if (body.isEmpty()) {

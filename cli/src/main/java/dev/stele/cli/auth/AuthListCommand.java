@@ -22,7 +22,7 @@ import picocli.CommandLine.Command;
 /** {@code stele auth list}. */
 @Command(
     name = "list",
-    header = "Show who may do what.",
+    header = "List callers, roles and limits.",
     footerHeading = "%nExamples:%n",
     footer = {"  stele auth list", "  stele auth list -o json"})
 public final class AuthListCommand extends AuthCommand.Part {

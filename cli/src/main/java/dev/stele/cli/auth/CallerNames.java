@@ -31,8 +31,7 @@ final class CallerNames {
   /** The whole name. What could be two callers is refused. */
   String whole(String name) {
     if (Typos.hasToken(name)) {
-      throw CliException.badInput(
-          "NAME", "is an access token: write the name of its caller, token:NAME");
+      throw CliException.badInput("NAME", "is an access token: use its caller's name, token:NAME");
     }
     if (name.contains(":") || name.equals(ANONYMOUS) || name.equals(EVERYBODY)) {
       return name;
@@ -46,12 +45,15 @@ final class CallerNames {
     }
     if (facts.has(AuthFacts.TOKEN + name)) {
       throw CliException.badInput(
-          "NAME", "'" + name + "' may be " + TOKEN + name + " or " + client + ": write which");
+          "NAME", "'" + name + "' is ambiguous: use " + TOKEN + name + " or " + client);
     }
     if (cluster.isEmpty()) {
       throw CliException.badInput(
           "NAME",
-          "'" + name + "' is no whole name, and this cluster has no certificates: write " + client);
+          "'"
+              + name
+              + "' is not a full name, and this cluster does not use certificates: use "
+              + client);
     }
     return name.equals(start) ? client : client + EVERYBODY;
   }

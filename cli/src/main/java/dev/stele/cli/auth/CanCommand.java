@@ -32,8 +32,10 @@ import picocli.CommandLine.Parameters;
 /** {@code stele auth can}. It asks the code with which the store decides. */
 @Command(
     name = "can",
-    header = "Tell whether a caller may do something, and by which role.",
-    description = "Exit code 0 for yes and 1 for no. It tells what holds in mode enforce.",
+    header = "Check whether a caller has a permission, and through which role.",
+    description =
+        "Exits with code 0 for yes and 1 for no. The result is what mode enforce would"
+            + " decide.",
     footerHeading = "%nExamples:%n",
     footer = {
       "  stele auth can alice 'write desired/prod/web'",
@@ -46,7 +48,7 @@ public final class CanCommand extends AuthCommand.Part {
   @Parameters(
       index = "0",
       paramLabel = Subject.LABEL,
-      description = "Such as alice, token:ci, jwt:k8s/bob or bob.crt.")
+      description = "The caller, such as alice, token:ci, jwt:k8s/bob or bob.crt.")
   private String name = "";
 
   @Parameters(
@@ -58,7 +60,7 @@ public final class CanCommand extends AuthCommand.Part {
   @Option(
       names = "--group",
       paramLabel = "GROUP",
-      description = "A group that the caller's JWT names. May be repeated.")
+      description = "A group in the caller's JWT. May be repeated.")
   private List<String> groups = List.of();
 
   /** For this terminal. */
@@ -80,7 +82,7 @@ public final class CanCommand extends AuthCommand.Part {
               .findFirst()
               .ifPresent(
                   denial ->
-                      warn("this does not hold for " + denial.subject() + ", which is denied"));
+                      warn("this does not apply to " + denial.subject() + ", which is denied"));
     }
     if (isJson()) {
       print(
@@ -126,7 +128,7 @@ public final class CanCommand extends AuthCommand.Part {
             && new Grants(facts)
                 .byName().keySet().stream()
                     .anyMatch(to -> to.startsWith(issuerPrefix(caller.name()) + "@"));
-    String hint = mayHaveGroups ? ", unless one of its groups may: name them with --group" : "";
+    String hint = mayHaveGroups ? ", unless one of its groups may: specify them with --group" : "";
     return new Answer(false, none.of(caller).explain(caller.name() + " may not " + rule + hint));
   }
 
@@ -136,7 +138,7 @@ public final class CanCommand extends AuthCommand.Part {
       String issuer = caller.substring(Principal.JWT.length()).split("/", -1)[0];
       return facts.has(Permissions.ISSUER + issuer) && caller.contains("/")
           ? Optional.empty()
-          : Optional.of(caller + " is not jwt:ISSUER/SUBJECT with an issuer that exists");
+          : Optional.of(caller + " is not jwt:ISSUER/SUBJECT with a configured issuer");
     }
     return caller.startsWith(CallerNames.TOKEN) && validHash(facts, caller).isEmpty()
         ? Optional.of(caller + " does not exist or has expired")
@@ -181,7 +183,7 @@ public final class CanCommand extends AuthCommand.Part {
     }
     if (!groups.isEmpty()) {
       throw CliException.badInput(
-          "--group", "is for callers with a JWT, and " + caller + " has none");
+          "--group", "applies only to JWT callers, and " + caller + " is not one");
     }
     if (caller.equals(CallerNames.ANONYMOUS)) {
       return Principal.ANONYMOUS;

@@ -23,7 +23,9 @@ public final class DenialCommands {
   private abstract static class Part extends AuthCommand.Part {
     @Parameters(
         paramLabel = Subject.LABEL,
-        description = "A caller, or a certificate: that means every certificate for its key.")
+        description =
+            "A caller, or a certificate file, which covers every certificate with the same"
+                + " key.")
     private String who = "";
 
     Part(Terminal terminal) {
@@ -42,7 +44,8 @@ public final class DenialCommands {
                     certificate.orElseGet(
                         () -> Subject.named(new CallerNames(facts, caller.cluster()).whole(who)));
                 if (denies() && found.equals(Subject.named(caller.name()))) {
-                  throw CliException.badInput("NAME", found.name() + " is you");
+                  throw CliException.badInput(
+                      "NAME", "cannot deny " + found.name() + ": it is your own identity");
                 }
                 change(facts, found);
                 return found;
@@ -54,9 +57,11 @@ public final class DenialCommands {
       } else {
         String whose =
             subject.isCertificate()
-                ? ": the certificate of " + subject.name() + ", and every other one for its key"
+                ? ": the certificate of "
+                    + subject.name()
+                    + ", and every other certificate with its key"
                 : "";
-        print(Printable.of(line + (denies() ? " is denied" : " is not denied any more") + whose));
+        print(Printable.of(line + (denies() ? " is denied" : " is no longer denied") + whose));
       }
       return ExitCode.OK;
     }
@@ -69,7 +74,7 @@ public final class DenialCommands {
   /** {@code stele auth deny}. */
   @Command(
       name = "deny",
-      header = "Shut a caller out, in every mode and whatever roles it has.",
+      header = "Deny a caller all access, in every mode and regardless of its roles.",
       description =
           "Its streams end and its connections are closed. For a stolen key, install a new certificate first, then deny the old one: its owner reconnects.",
       footerHeading = "%nExamples:%n",
@@ -91,7 +96,7 @@ public final class DenialCommands {
       String name = subject.name();
       if (name.startsWith(CallerNames.TOKEN)
           && !facts.has(AuthFacts.TOKEN + name.substring(CallerNames.TOKEN.length()))) {
-        warn("there is no " + name + "; 'stele auth token list' shows the tokens");
+        warn(name + " does not exist; 'stele auth token list' shows the tokens");
       }
     }
   }
@@ -99,8 +104,8 @@ public final class DenialCommands {
   /** {@code stele auth allow}. */
   @Command(
       name = "allow",
-      header = "Take back 'stele auth deny'.",
-      description = "The caller has the roles that it has been granted.",
+      header = "Undo 'stele auth deny'.",
+      description = "The caller's granted roles apply again.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele auth allow alice", "  stele auth allow found.crt"})
   public static final class AllowCommand extends Part {
@@ -129,9 +134,7 @@ public final class DenialCommands {
               .findFirst()
               .map(
                   denial ->
-                      "another denial of it is lifted by: stele auth allow '"
-                          + denial.subject()
-                          + "'");
+                      "to lift its other denial, run: stele auth allow '" + denial.subject() + "'");
       if (lifted.isEmpty()) {
         throw new CliException(
             Reason.NOT_FOUND,

@@ -28,14 +28,14 @@ public final class GrantCommands {
     @Parameters(
         index = "0",
         paramLabel = "ROLE[,ROLE…]",
-        description = "'stele auth role list' shows them.")
+        description = "The roles; see 'stele auth role list'.")
     private String given = "";
 
     @Parameters(
         index = "1..*",
         paramLabel = "NAME",
         arity = "1..*",
-        description = "Such as alice, spiffe://prod/client/alice or token:ci.")
+        description = "The callers, such as alice, spiffe://prod/client/alice or token:ci.")
     private List<String> names = List.of();
 
     Part(Terminal terminal) {
@@ -96,7 +96,7 @@ public final class GrantCommands {
   /** {@code stele auth grant}. */
   @Command(
       name = "grant",
-      header = "Give roles to callers.",
+      header = "Grant roles to callers.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele auth grant deploy alice token:ci",
@@ -124,11 +124,11 @@ public final class GrantCommands {
         if (!known.contains(role)) {
           throw CliException.badInput(
               "ROLE",
-              "there is no role '"
+              "unknown role '"
                   + role
-                  + "' (there are: "
+                  + "' (existing roles: "
                   + String.join(", ", known)
-                  + "); 'stele auth role set' makes one");
+                  + "); create it with 'stele auth role set'");
         }
       }
     }
@@ -154,10 +154,10 @@ public final class GrantCommands {
   /** {@code stele auth revoke}. */
   @Command(
       name = "revoke",
-      header = "Take roles from callers.",
+      header = "Revoke roles from callers.",
       description =
-          "Holds for every write that is not yet done. To shut somebody out whatever roles there"
-              + " are: 'stele auth deny'.",
+          "Applies to every write that has not completed yet. To block a caller regardless"
+              + " of its roles, use 'stele auth deny'.",
       footerHeading = "%nExample:%n",
       footer = "  stele auth revoke deploy alice")
   public static final class RevokeCommand extends Part {
@@ -172,9 +172,9 @@ public final class GrantCommands {
       Collection<String> wider = grants.wider(role, name);
       String text = name + (had ? " no longer has the role " : " did not have the role ") + role;
       if (!wider.isEmpty()) {
-        text = name + " still has the role " + role + ", as one of " + String.join(", ", wider);
+        text = name + " still has the role " + role + " through " + String.join(", ", wider);
       } else if (role.equals(AuthFacts.ADMIN) && !grants.isGiven(role)) {
-        text += "; nobody has it now, and only --as-node can give it";
+        text += "; no caller has it now, and only --as-node can grant it";
       }
       return new Outcome(role, name, had, text);
     }

@@ -93,8 +93,8 @@ public final class ModeCommand extends AuthCommand.Part {
         .err()
         .printf(
             Locale.ROOT,
-            "stele: since its start %s has served %,d calls that no role allowed then; its log says"
-                + " whose%n",
+            "stele: since startup, %s has served %,d requests that no role allowed at the"
+                + " time; its log names the callers%n",
             node,
             calls);
   }
@@ -107,8 +107,8 @@ public final class ModeCommand extends AuthCommand.Part {
               if (wanted == Mode.ENFORCE && !new Grants(facts).isGiven(AuthFacts.ADMIN)) {
                 throw CliException.badInput(
                     "MODE",
-                    "nobody has the role admin, so you would be locked out; first 'stele auth grant"
-                        + " admin NAME'");
+                    "no caller has the role admin, so you would be locked out; first run"
+                        + " 'stele auth grant admin NAME'");
               }
               Mode old = Mode.of(facts);
               if (old != wanted) {
@@ -120,8 +120,8 @@ public final class ModeCommand extends AuthCommand.Part {
       terminal()
           .err()
           .println(
-              "stele: nothing was observed before, so nobody knows what is refused now; 'stele auth"
-                  + " mode observe' goes back to serving and counting it");
+              "stele: mode observe was not used first, so requests may now be rejected"
+                  + " unexpectedly; 'stele auth mode observe' serves and counts them instead");
     }
     return wanted;
   }

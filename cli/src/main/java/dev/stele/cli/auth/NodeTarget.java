@@ -32,7 +32,7 @@ final class NodeTarget {
     Tls tls = config.tls();
     if (tls.cert().isEmpty()) {
       throw CliException.badInput(
-          OPTION, "the node has no tls.cert, and callers are known by certificates");
+          OPTION, "the node has no tls.cert, so it has no certificate to authenticate with");
     }
     ClientFiles files =
         new ClientFiles(Path.of(tls.ca()), Path.of(tls.cert()), Path.of(tls.key()), null);

@@ -21,10 +21,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /** {@code stele auth role}. */
-@Command(
-    name = "role",
-    header = "The roles, and what each allows.",
-    synopsisSubcommandLabel = "COMMAND")
+@Command(name = "role", header = "Manage roles.", synopsisSubcommandLabel = "COMMAND")
 public final class RoleCommands {
   /** For a cluster that defines a role with the name of the built-in one. */
   static final String OWN_BACKUP =
@@ -37,15 +34,15 @@ public final class RoleCommands {
   /** {@code stele auth role set}. */
   @Command(
       name = "set",
-      header = "Make a role, or change what it allows.",
+      header = "Create a role, or replace its rules.",
       description = {
-        "A RULE is 'read TARGET' or 'write TARGET'; neither includes the other. TARGET is",
+        "A RULE is 'read TARGET' or 'write TARGET'; neither implies the other. TARGET" + " is",
         "  desired/prod/web   one key",
-        "  desired/prod/      all keys below",
-        "  /                  every key; the policies of kinds only to read",
-        "  cluster            the nodes: to read their status, to add and remove them",
-        "  watcher:NAME       what a watcher has applied; a last * stands for any end",
-        "The rules replace those that the role had."
+        "  desired/prod/      every key with this prefix",
+        "  /                  every key; kind policies are read-only",
+        "  cluster            read: status and metrics; write: membership and maintenance",
+        "  watcher:NAME       a named watcher's reports; a trailing * is a wildcard",
+        "The given rules replace the role's existing ones."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -53,7 +50,7 @@ public final class RoleCommands {
         "  stele auth role set deploy 'read desired/' 'write desired/prod/'"
       })
   public static final class RoleSetCommand extends AuthCommand.Part {
-    @Parameters(index = "0", paramLabel = "ROLE", description = "for instance deploy")
+    @Parameters(index = "0", paramLabel = "ROLE", description = "The role's name, such as deploy.")
     private String role = "";
 
     @Parameters(index = "1..*", paramLabel = "RULE", arity = "1..*", description = "See above.")
@@ -83,7 +80,7 @@ public final class RoleCommands {
       if (isJson()) {
         print(json(role, rules));
       } else {
-        print("role " + role + (isNew ? " made" : " changed"));
+        print("role " + role + (isNew ? " created" : " changed"));
       }
       return ExitCode.OK;
     }
@@ -116,11 +113,11 @@ public final class RoleCommands {
   @Command(
       name = "delete",
       header = "Delete a role.",
-      description = "Those who have it keep only what their other roles allow.",
+      description = "Its callers keep only the rights of their other roles.",
       footerHeading = "%nExample:%n",
       footer = "  stele auth role delete deploy")
   public static final class RoleDeleteCommand extends AuthCommand.Part {
-    @Parameters(paramLabel = "ROLE", description = "for instance deploy")
+    @Parameters(paramLabel = "ROLE", description = "The role's name, such as deploy.")
     private String role = "";
 
     /** For this terminal. */
@@ -135,10 +132,12 @@ public final class RoleCommands {
               client,
               facts -> {
                 if (role.equals(AuthFacts.BACKUP) && facts.hasBuiltInBackup()) {
-                  throw CliException.badInput("ROLE", "the role backup is built in");
+                  throw CliException.badInput(
+                      "ROLE", "the role backup is built in and cannot be deleted");
                 }
                 if (!facts.has(AuthFacts.ROLE + role)) {
-                  throw new CliException(Reason.NOT_FOUND, "there is no role " + role, "ROLE");
+                  throw new CliException(
+                      Reason.NOT_FOUND, "the role " + role + " does not exist", "ROLE");
                 }
                 facts.put(AuthFacts.ROLE + role, List.of());
                 // Else a new role of this name would have callers from the start.
@@ -163,7 +162,7 @@ public final class RoleCommands {
   /** {@code stele auth role list}. */
   @Command(
       name = "list",
-      header = "Show all roles with their rules.",
+      header = "List all roles with their rules.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele auth role list", "  stele auth role list -o json"})
   public static final class RoleListCommand extends AuthCommand.Part {

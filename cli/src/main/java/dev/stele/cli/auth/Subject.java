@@ -48,7 +48,7 @@ record Subject(String name, String certificate, String publicKey) {
           LABEL,
           "the first certificate in "
               + argument
-              + " is not that of a caller; to distrust a CA, remove it from tls.ca");
+              + " is not a client or node certificate; to distrust a CA, remove it from tls.ca");
     }
     return Optional.of(
         new Subject(

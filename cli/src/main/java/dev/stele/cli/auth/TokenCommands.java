@@ -31,15 +31,15 @@ import picocli.CommandLine.Parameters;
 /** {@code stele auth token}. */
 @Command(
     name = "token",
-    header = "Tokens, for callers without a certificate.",
+    header = "Manage access tokens, for callers without a certificate.",
     description =
-        "The caller with the token NAME is called token:NAME. The store keeps a token's hash only:"
-            + " a lost one is replaced by 'rotate'.",
+        "The caller with the token NAME has the identity token:NAME. The store keeps only"
+            + " a token's hash, so replace a lost token with 'rotate'.",
     synopsisSubcommandLabel = "COMMAND")
 public final class TokenCommands {
   /** What the commands have in common. */
   private abstract static class Part extends AuthCommand.Part {
-    @Parameters(paramLabel = "NAME", description = "Of the token, for instance ci.")
+    @Parameters(paramLabel = "NAME", description = "The token's name, such as ci.")
     private String given = "";
 
     Part(Terminal terminal) {
@@ -59,7 +59,7 @@ public final class TokenCommands {
 
     final void require(AuthFacts facts) {
       if (!facts.has(AuthFacts.TOKEN + name())) {
-        throw new CliException(Reason.NOT_FOUND, "there is no token " + name(), "NAME");
+        throw new CliException(Reason.NOT_FOUND, "the token " + name() + " does not exist", "NAME");
       }
     }
   }
@@ -69,13 +69,15 @@ public final class TokenCommands {
     @Option(
         names = "--for",
         paramLabel = "DURATION",
-        description = "How long it works, as in 30d (default: until it is deleted).")
+        description = "How long the token is valid, such as 30d (default: until it is deleted).")
     private @Nullable Duration life;
 
     @Option(
         names = "--out",
         paramLabel = "FILE",
-        description = "Write it there, readable by you only, and don't print it.")
+        description =
+            "Write the token to this file instead of printing it. A new file is readable only"
+                + " by you.")
     private @Nullable Path out;
 
     DrawCommand(Terminal terminal) {
@@ -85,7 +87,7 @@ public final class TokenCommands {
     @Override
     protected final void prepare() {
       if (life != null && life.isZero()) {
-        throw CliException.badInput("--for", "is 0, and nobody could use the token");
+        throw CliException.badInput("--for", "must be greater than 0");
       }
     }
 
@@ -109,7 +111,7 @@ public final class TokenCommands {
       if (isJson()) {
         print(json(until).put("file", file.toString()));
       } else {
-        print(caller() + " has the token in " + file + ", " + end(until));
+        print("wrote the token for " + caller() + " to " + file + ", valid " + end(until));
       }
       return ExitCode.OK;
     }
@@ -177,7 +179,11 @@ public final class TokenCommands {
       terminal().out().flush();
       terminal()
           .err()
-          .println("stele: this is shown once; it names " + caller() + ", " + end(until));
+          .println(
+              "stele: this token is shown only once; it identifies "
+                  + caller()
+                  + ", valid "
+                  + end(until));
     }
 
     private ObjectNode json(Optional<Instant> until) {
@@ -194,8 +200,10 @@ public final class TokenCommands {
   /** {@code stele auth token create}. */
   @Command(
       name = "create",
-      header = "Make a token.",
-      description = "Its caller may do nothing yet: 'stele auth grant ROLE token:NAME'.",
+      header = "Create a token.",
+      description =
+          "A new token has no permissions. Grant some with 'stele auth grant ROLE"
+              + " token:NAME'.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele auth token create ci --for 30d",
@@ -212,7 +220,7 @@ public final class TokenCommands {
       if (!before.isEmpty()) {
         throw new CliException(
             Reason.ALREADY_EXISTS,
-            "there is a token " + name() + " already; 'stele auth token rotate' replaces it",
+            "the token " + name() + " already exists; replace it with 'stele auth token rotate'",
             "NAME");
       }
       return before;
@@ -223,7 +231,8 @@ public final class TokenCommands {
   @Command(
       name = "rotate",
       header = "Replace a token with a new one.",
-      description = "The one before works on for a while, so that programs can change over.",
+      description =
+          "The old token stays valid for a grace period, so that programs can switch over.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele auth token rotate ci --for 30d --out ci.token",
@@ -233,7 +242,7 @@ public final class TokenCommands {
     @Option(
         names = "--keep",
         paramLabel = "DURATION",
-        description = "How long the token before works on (default: 1d).")
+        description = "How long the old token stays valid (default: 1d).")
     private Duration keep = Duration.ofDays(1);
 
     /** For this terminal. */
@@ -248,9 +257,9 @@ public final class TokenCommands {
       if (last.untilMillis().isPresent() && !hasEnd()) {
         throw CliException.badInput(
             "--for",
-            "--for is missing: the present token ends at "
+            "--for is required: the current token expires at "
                 + Instant.ofEpochMilli(last.untilMillis().get())
-                + ", and the new one needs an end too");
+                + ", so the new one needs an expiry too");
       }
       Stored ending = last.endingBy(now.plus(keep).toEpochMilli());
       return ending.isValidAt(now.toEpochMilli()) ? List.of(ending) : List.of();
@@ -260,7 +269,7 @@ public final class TokenCommands {
   /** {@code stele auth token delete}. */
   @Command(
       name = "delete",
-      header = "Delete a token, and take its caller's roles.",
+      header = "Delete a token, and revoke its roles.",
       footerHeading = "%nExample:%n",
       footer = "  stele auth token delete ci")
   public static final class TokenDeleteCommand extends Part {

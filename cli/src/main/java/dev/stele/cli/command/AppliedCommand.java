@@ -94,7 +94,7 @@ public final class AppliedCommand extends StoreCommand {
       query = of("--selector", () -> query.selector(Selector.prefix(prefix)));
     }
     if (key != null && selector != null) {
-      throw CliException.badInput("--key", "can't go with --selector");
+      throw CliException.badInput("--key", "cannot be combined with --selector");
     }
     if (key != null) {
       String only = key;
@@ -109,7 +109,8 @@ public final class AppliedCommand extends StoreCommand {
     }
     Matcher part = PART.matcher(need);
     if (!part.matches()) {
-      throw new IllegalArgumentException("'" + need + "' is none of all, 3 and 90%");
+      throw new IllegalArgumentException(
+          "expected all, a number such as 3, or a percentage such as 90%, but got '" + need + "'");
     }
     int number = Integer.parseInt(part.group(1));
     return part.group(2).isEmpty() ? query.count(number) : query.percent(number);
@@ -172,7 +173,7 @@ public final class AppliedCommand extends StoreCommand {
             applied,
             report.watchers().size()));
     if (!report.unheardNodes().isEmpty()) {
-      print("could not ask " + String.join(", ", report.unheardNodes()));
+      print("could not query " + String.join(", ", report.unheardNodes()));
     }
     if (report.watchers().isEmpty()) {
       return;
@@ -193,14 +194,14 @@ public final class AppliedCommand extends StoreCommand {
     return switch (watcher.state()) {
       case APPLIED -> "";
       case REFUSED -> "refused " + watcher.refused() + ": " + watcher.refusal();
-      case AWAY -> watcher.incarnation() == 0 ? "not heard of" : "its stream has ended";
+      case AWAY -> watcher.incarnation() == 0 ? "never connected" : "disconnected";
       case LAGGING -> lag(watcher);
     };
   }
 
   private String lag(Watcher watcher) {
     if (watcher.applied() == 0) {
-      return "has reported nothing";
+      return "has not reported";
     }
     long behind = revision - watcher.applied();
     return behind + (behind == 1 ? " revision" : " revisions") + " behind";

@@ -68,7 +68,7 @@ final class BodyFields {
     }
     if (field.name().equals("text")) {
       if (!StandardCharsets.UTF_8.newEncoder().canEncode(field.text())) {
-        throw field.wrong("has half of a surrogate pair; give such bytes as base64");
+        throw field.wrong("has an unpaired surrogate; use base64 for such bytes");
       }
       return field.text().getBytes(StandardCharsets.UTF_8);
     }

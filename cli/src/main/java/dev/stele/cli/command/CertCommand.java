@@ -79,7 +79,7 @@ public final class CertCommand {
       Path certificateFile = file(name, ".crt");
       try {
         if (!replace && Files.exists(certificateFile)) {
-          throw CliException.badInput("NAME", certificateFile + " is there already");
+          throw CliException.badInput("NAME", certificateFile + " already exists");
         }
         PemFiles.write(keyFile, key, replace);
         PemFiles.write(certificateFile, List.of(certificate), replace);
@@ -152,7 +152,7 @@ public final class CertCommand {
     final void issue(String name, Maker maker) throws CertificateProblem {
       CertificateIssuer authority = authority();
       if (name.equals(AUTHORITY)) {
-        throw new IllegalArgumentException("the files of that name are the authority's");
+        throw new IllegalArgumentException("this name is reserved for the CA's files");
       }
       Issued made = maker.make(authority, authority.cluster().orElseThrow(), life(days));
       write(name, made.certificate(), made.key(), replace);

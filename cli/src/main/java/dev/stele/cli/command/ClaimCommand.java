@@ -148,7 +148,7 @@ public final class ClaimCommand {
     @Override
     protected void prepare() {
       if (deadline.isZero() || deadline.compareTo(MAX) > 0) {
-        throw CliException.badInput("--deadline", "1ms to 24h from now is allowed");
+        throw CliException.badInput("--deadline", "must be between 1ms and 24h");
       }
     }
 
@@ -234,7 +234,7 @@ public final class ClaimCommand {
       if (isJson()) {
         print(Json.object().put("pool", pool).put("added", added).put("present", present));
       } else {
-        print(added + " added" + (present == 0 ? "" : ", " + present + " there already"));
+        print(added + " added" + (present == 0 ? "" : ", " + present + " already present"));
       }
       return ExitCode.OK;
     }
@@ -362,7 +362,7 @@ public final class ClaimCommand {
         print(ClaimView.json(grant));
       } else {
         String epoch = Long.toUnsignedString(grant.epoch());
-        print(grant.key() + " is " + grant.owner() + "'s at epoch " + epoch);
+        print(grant.key() + " is owned by " + grant.owner() + " at epoch " + epoch);
         print("revision " + grant.revision());
       }
       return ExitCode.OK;

@@ -108,7 +108,8 @@ public final class ClaimPoolCommand extends StoreCommand {
     if (onLoss == null && maxOwned == null && maxOwnedPerOwner == null && wanted.isEmpty()) {
       show(
           standing.orElseThrow(
-              () -> new CliException(Reason.NOT_FOUND, "there is no pool/" + name, "pool")));
+              () ->
+                  new CliException(Reason.NOT_FOUND, "pool/" + name + " does not exist", "pool")));
       return ExitCode.OK;
     }
     Pool pool = changed(standing.map(Fact::body).orElseGet(Pool::listed));
@@ -180,7 +181,7 @@ public final class ClaimPoolCommand extends StoreCommand {
     if (range instanceof Pool.Subnets subnets) {
       return "networks of /" + subnets.prefixLength() + " in " + subnets.network();
     }
-    return "those that are listed";
+    return "listed individually";
   }
 
   /** Where the items of a pool come from, when they need not be listed; one of them. */
@@ -228,7 +229,7 @@ public final class ClaimPoolCommand extends StoreCommand {
       try {
         return Long.parseUnsignedLong(digits);
       } catch (NumberFormatException tooLarge) {
-        throw CliException.badInput("--numbers", digits + " has more than 64 bits");
+        throw CliException.badInput("--numbers", digits + " does not fit in 64 bits");
       }
     }
 

@@ -168,14 +168,14 @@ public final class ClusterCommand {
     @Override
     NodeChange change(StoreClient client) throws Exception {
       if (old.equals(id)) {
-        throw CliException.badInput("--with", "the new node needs an id of its own");
+        throw CliException.badInput("--with", "the new node's id must differ from the old one's");
       }
       ClusterStatus status = await(client.cluster().status());
       List<String> ids = status.nodes().stream().map(node -> node.id()).toList();
       if (!ids.contains(old) && !ids.contains(id)) {
         throw new CliException(
             Reason.NOT_FOUND,
-            "%s is no node of the cluster, which has %s"
+            "%s is not a node of the cluster; its nodes are %s"
                 .formatted(old, ids.stream().collect(Collectors.joining(", "))),
             "OLD");
       }
@@ -214,7 +214,7 @@ public final class ClusterCommand {
 
     @Override
     String done() {
-      return id + " leads";
+      return id + " is the leader";
     }
   }
 
@@ -277,14 +277,15 @@ public final class ClusterCommand {
           if (!begun) {
             throw lostSight;
           }
-          waitingFor = "nobody leads at the moment";
+          waitingFor = "there is no leader";
         }
         if (System.nanoTime() - deadlineNanos >= 0) {
           throw new CliException(
-              Reason.OUTCOME_UNKNOWN,
-              "not done after %s: %s. The same command goes on where it stands"
-                  .formatted(Durations.show(wait), waitingFor),
-              null);
+                  Reason.OUTCOME_UNKNOWN,
+                  "the change is not complete after %s: %s"
+                      .formatted(Durations.show(wait), waitingFor),
+                  null)
+              .withAdvice("Run the same command again to resume the change.");
         }
         if (!waitingFor.equals(shown)) {
           shown = waitingFor;

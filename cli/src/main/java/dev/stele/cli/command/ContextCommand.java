@@ -104,7 +104,7 @@ public final class ContextCommand {
     void run(Contexts contexts) {
       if (!replace && contexts.names().contains(name)) {
         throw CliException.badInput(
-            "NAME", "there is a context '" + name + "' already; --replace changes it");
+            "NAME", "the context '" + name + "' already exists; use --replace to change it");
       }
       try {
         // The client says what an endpoint is.
@@ -145,7 +145,7 @@ public final class ContextCommand {
     @Override
     void run(Contexts contexts) {
       if (none == (name != null)) {
-        throw CliException.badInput("NAME", "give the name of a context, or --none");
+        throw CliException.badInput("NAME", "specify a context name, or --none");
       }
       if (name != null) {
         contexts.endpoints(name, "NAME");
@@ -154,7 +154,7 @@ public final class ContextCommand {
       print("commands use " + (name == null ? "no context" : "context " + name));
       String variable = Target.variable(terminal);
       if (variable != null) {
-        print("but " + variable + " is set here, and wins over it");
+        print("but " + variable + " is set, and overrides it");
       }
     }
   }
@@ -277,7 +277,7 @@ public final class ContextCommand {
   }
 
   private static String toThis(Target target) {
-    String context = target.context() == null ? "" : "context " + target.context() + ", by ";
-    return "commands talk to " + target.endpoints() + " (" + context + target.origin() + ")";
+    String context = target.context() == null ? "" : "context " + target.context() + ", from ";
+    return "commands connect to " + target.endpoints() + " (" + context + target.origin() + ")";
   }
 }

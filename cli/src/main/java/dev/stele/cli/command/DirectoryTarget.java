@@ -73,7 +73,10 @@ final class DirectoryTarget implements ReplicaOutput {
       try (Stream<Path> files = Files.list(real)) {
         if (files.anyMatch(file -> !file.endsWith(OutputLock.NAME))) {
           throw CliException.badInput(
-              "--to-dir", folder + " has files that are no replica's: take an empty folder");
+              "--to-dir",
+              folder
+                  + " contains files that 'stele replica run' did not write: use an empty"
+                  + " directory");
         }
       }
       // Before the first fact, so that a run that was cut off can be taken up.
@@ -197,7 +200,7 @@ final class DirectoryTarget implements ReplicaOutput {
       return;
     }
     if (Files.isSymbolicLink(inner)) {
-      throw new IOException(inner + " is a link, which would lead out of " + folder);
+      throw new IOException(inner + " is a symbolic link, which could lead outside " + folder);
     }
     makeFolder(inner.getParent());
     Files.deleteIfExists(inner);

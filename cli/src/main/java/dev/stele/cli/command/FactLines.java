@@ -106,7 +106,7 @@ final class FactLines {
     JsonPath body = fact.exactlyOne(BodyFields.NAMES, OTHER_FIELDS);
     String key = fact.required("key").text();
     if (!StandardCharsets.UTF_8.newEncoder().canEncode(key)) {
-      throw fact.required("key").wrong("has half of a surrogate pair");
+      throw fact.required("key").wrong("has an unpaired surrogate");
     }
     boolean leased = fact.node().hasNonNull("lease") || key.startsWith("lease/");
     return new Line(fact.path(), key, body, leased);

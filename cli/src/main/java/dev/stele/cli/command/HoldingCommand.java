@@ -24,6 +24,12 @@ import java.util.function.Supplier;
 
 /** A command that holds a lease while it runs, and may run a program meanwhile. */
 public abstract class HoldingCommand extends StoreCommand {
+  private static final String EXPIRED_ADVICE =
+      "Work under the lease may be incomplete. Check the credentials with 'stele auth whoami' and"
+          + " the cluster with 'stele cluster status', or use a longer --ttl.";
+  private static final String FENCED_ADVICE =
+      "Work under the lease may be incomplete. 'stele lease list' shows whether it has a new holder.";
+
   /** How long a program that was asked to end may take. */
   private static final Duration GRACE = Duration.ofSeconds(10);
 
@@ -152,7 +158,7 @@ public abstract class HoldingCommand extends StoreCommand {
   }
 
   private static String ended(int exitCode) {
-    return "it was not renewed in time, so COMMAND was ended; its exit code was " + exitCode;
+    return "it was not renewed in time, so COMMAND was stopped; its exit code was " + exitCode;
   }
 
   /**
@@ -179,7 +185,9 @@ public abstract class HoldingCommand extends StoreCommand {
       throw lost(lease, "FENCED", fenced.getMessage());
     } catch (SteleException notReleased) {
       String why = notReleased.reason() + ": " + notReleased.getMessage();
-      terminal().err().println("stele: not released, its TTL will end it: " + why);
+      terminal()
+          .err()
+          .println("stele: cannot release the lease, so it will expire after its TTL: " + why);
     }
     if (!overdue.isEmpty()) {
       throw lost(lease, "EXPIRED", overdue);
@@ -189,7 +197,8 @@ public abstract class HoldingCommand extends StoreCommand {
   private static CliException lost(LeaseHandle lease, String how, String detail) {
     String why = detail.isEmpty() ? "" : ": " + detail;
     String which = "the lease " + lease.name() + " with token " + lease.token();
-    return new CliException(Reason.FENCED, which + " was lost (" + how + ")" + why, null);
+    return new CliException(Reason.FENCED, which + " was lost (" + how + ")" + why, null)
+        .withAdvice(how.equals("EXPIRED") ? EXPIRED_ADVICE : FENCED_ADVICE);
   }
 
   /** On SIGTERM. The lease is renewed until the program has ended, and then given up. */
@@ -198,7 +207,7 @@ public abstract class HoldingCommand extends StoreCommand {
       watchdog.end();
     } catch (IOException e) {
       // The pipe ends with this process, and the program with the pipe.
-      terminal().err().println("stele: can't ask the command to end: " + e);
+      terminal().err().println("stele: cannot signal the command to stop: " + e);
       return;
     }
     awaitDone(done);
@@ -207,10 +216,10 @@ public abstract class HoldingCommand extends StoreCommand {
   private void awaitDone(CountDownLatch done) {
     try {
       if (!done.await(GRACE.plus(timeout()).toMillis(), TimeUnit.MILLISECONDS)) {
-        terminal().err().println("stele: the command did not end, or the lease was not released");
+        terminal().err().println("stele: the command did not exit, or the lease was not released");
       }
     } catch (InterruptedException e) {
-      terminal().err().println("stele: can't wait for the command to end: " + e);
+      terminal().err().println("stele: cannot wait for the command to exit: " + e);
       Thread.currentThread().interrupt();
     }
   }

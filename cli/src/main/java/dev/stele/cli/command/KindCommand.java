@@ -175,10 +175,10 @@ public final class KindCommand {
     @Override
     protected void prepare() {
       if (noBudget && budget != null) {
-        throw CliException.badInput("--no-budget", "goes without --writes-per-second");
+        throw CliException.badInput("--no-budget", "cannot be combined with --writes-per-second");
       }
       if (noSchema && schemaFile != null) {
-        throw CliException.badInput("--no-schema", "goes without --schema");
+        throw CliException.badInput("--no-schema", "cannot be combined with --schema");
       }
       if (schemaFile != null) {
         schema = Optional.of(Inputs.read(terminal(), "--schema", schemaFile));
@@ -206,7 +206,8 @@ public final class KindCommand {
         return KindPolicy.builtIn();
       }
       if (type == null) {
-        throw CliException.badInput("--type", "kind " + name + " is new: is it json or bytes?");
+        throw CliException.badInput(
+            "--type", "is required for the new kind " + name + ": json or bytes");
       }
       return KindPolicy.json();
     }

@@ -34,12 +34,12 @@ import picocli.CommandLine.Parameters;
 /** {@code stele lease}. */
 @Command(
     name = "lease",
-    header = "Named locks that one holder has at a time.",
+    header = "Manage leases: named locks with a TTL.",
     description = {
-      "A lease is held under a token, which grows with each holder. It ends when it is released, or"
-          + " when nobody has renewed it for its TTL. Writes that carry the token (--guard) are refused"
-          + " once somebody else has the lease, and that alone is what safety comes from: a holder"
-          + " that was paused can't know that its time is over."
+      "Each new holder of a lease gets a higher fencing token. A lease ends when it"
+          + " is released, or not renewed within its TTL. A write that carries the token"
+          + " (--guard) is rejected once the lease has changed hands. Always guard"
+          + " writes: a paused holder cannot know that its lease has expired."
     },
     synopsisSubcommandLabel = "COMMAND")
 public final class LeaseCommand {
@@ -47,10 +47,10 @@ public final class LeaseCommand {
   /** {@code stele lease acquire}. */
   @Command(
       name = "acquire",
-      header = "Acquire a lease and print its token.",
+      header = "Acquire a lease and print its fencing token.",
       description =
-          "Nothing renews it afterwards but 'stele lease renew'. To run a command under a lease use"
-              + " 'stele lease hold'. Without a NAME the store chooses one.",
+          "The lease is not renewed automatically: use 'stele lease renew', or run a"
+              + " command with 'stele lease hold'. Without NAME, the store generates one.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele lease acquire controllers/scheduler --holder scheduler-2 --ttl 30s",
@@ -62,7 +62,7 @@ public final class LeaseCommand {
         paramLabel = "NAME",
         arity = "0..1",
         defaultValue = "",
-        description = "The lease, without the kind.")
+        description = "The lease's name, without lease/.")
     private String name = "";
 
     @Mixin private HoldingOptions holding = new HoldingOptions();
@@ -102,8 +102,8 @@ public final class LeaseCommand {
       name = "renew",
       header = "Renew a lease once.",
       description =
-          "The TTL counts from some moment after this command began. Refused as FENCED when the lease"
-              + " is not held with this token: then stop acting.",
+          "Count the new TTL from when you started this command. Fails with FENCED if"
+              + " the lease is not held with this token; stop acting as its holder then.",
       footerHeading = "%nExample:%n",
       footer = "  stele lease renew controllers/scheduler --token 41")
   public static final class LeaseRenewCommand extends StoreCommand {
@@ -142,8 +142,8 @@ public final class LeaseCommand {
       name = "release",
       header = "Release a lease.",
       description =
-          "What is bound to it is deleted, or marked, as the policy of its kind says, in the same"
-              + " revision.",
+          "Facts that are bound to it are deleted or updated in the same revision, as"
+              + " their kinds specify.",
       footerHeading = "%nExample:%n",
       footer = "  stele lease release controllers/scheduler --token 41")
   public static final class LeaseReleaseCommand extends StoreCommand {
@@ -180,10 +180,10 @@ public final class LeaseCommand {
   /** {@code stele lease handover}. */
   @Command(
       name = "handover",
-      header = "Give a lease to another holder, under a new token.",
+      header = "Transfer a lease to another holder, with a new fencing token.",
       description =
-          "Prints the token, for the next holder to renew with, who has the whole TTL for that. What"
-              + " is bound to the lease stays bound. The old token is fenced from then on.",
+          "Prints the new token. The new holder gets a full TTL, bound facts stay"
+              + " bound, and the old token is fenced.",
       footerHeading = "%nExample:%n",
       footer = "  stele lease handover controllers/scheduler --token 41 --to scheduler-3")
   public static final class LeaseHandoverCommand extends StoreCommand {
@@ -228,29 +228,32 @@ public final class LeaseCommand {
   /** {@code stele lease hold}. */
   @Command(
       name = "hold",
-      header = "Run a command while a lease is held.",
+      header = "Run a command while holding a lease.",
       description = {
-        "Acquires the lease, runs COMMAND, renews the lease meanwhile, and releases it when COMMAND"
-            + " has ended. COMMAND finds the lease's name in STELE_LEASE and its token in"
+        "Acquires the lease, runs COMMAND while renewing it, and releases it when COMMAND"
+            + " exits. COMMAND gets the lease's name in STELE_LEASE and its fencing token in"
             + " STELE_TOKEN.",
         "",
-        "COMMAND runs in a process group of its own, which is ended as a whole when the lease can't"
-            + " be renewed: by SIGTERM shortly before its time is over, by SIGKILL then; at once by"
-            + " SIGKILL when this program is killed, and when somebody else has the lease. A watchdog"
-            + " in a session of its own sees to that, even while this program is stopped. What"
-            + " COMMAND leaves behind in its group is ended as well. SIGINT and SIGTERM are passed"
-            + " to COMMAND, which has 10 s to exit; then the lease is released. HUP, QUIT, USR1,"
-            + " USR2, ALRM, WINCH and open file descriptors are passed on too.",
+        "COMMAND runs in its own process group. If the lease cannot be renewed, the group"
+            + " gets SIGTERM shortly before the lease expires, and SIGKILL when it does. It"
+            + " gets SIGKILL immediately if this program is killed or the lease is fenced. A"
+            + " watchdog in a separate session enforces this, even while this program is"
+            + " suspended. Processes that COMMAND leaves in its group are killed too. SIGINT"
+            + " and SIGTERM are passed to COMMAND, which has 10 s to exit; then the lease is"
+            + " released. HUP, QUIT, USR1, USR2, ALRM, WINCH and open file descriptors are"
+            + " passed on too.",
         "",
-        "What COMMAND runs by sudo is ended by 'sudo -n kill'. Where that is not allowed it is asked"
-            + " to end, but can't be forced to, and this says so: let 'sudo stele lease hold' run all"
-            + " of it. What runs elsewhere (in containers, over ssh, as a service) is not ended.",
+        "Processes that COMMAND starts with sudo are killed with 'sudo -n kill'. If that"
+            + " is not allowed, they can be asked to stop but not forced to, and a warning is"
+            + " printed; use 'sudo stele lease hold' instead. Work that runs elsewhere (in a"
+            + " container, over ssh, as a service) is not stopped.",
         "",
-        "A machine that is paused as a whole can still wake a moment too late: let COMMAND write"
-            + " under --guard $STELE_LEASE:$STELE_TOKEN what must not be written twice.",
+        "A paused machine can still resume after the lease has expired. Guard writes that"
+            + " must not happen twice with --guard $STELE_LEASE:$STELE_TOKEN.",
         "",
-        "Exit code: COMMAND's (128 and the signal that ended it); 1 when the lease is held by"
-            + " somebody else or was lost, also when COMMAND was only asked to end because of that."
+        "Exits with COMMAND's code (128 plus the signal number if it was killed), or with"
+            + " 1 if the lease is held by another holder or was lost, even if COMMAND then"
+            + " exited on request."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -259,14 +262,14 @@ public final class LeaseCommand {
             + " --guard $STELE_LEASE:$STELE_TOKEN'"
       })
   public static final class LeaseHoldCommand extends HoldingCommand {
-    @Parameters(index = "0", paramLabel = "NAME", description = "The lease, without the kind.")
+    @Parameters(index = "0", paramLabel = "NAME", description = "The lease's name, without lease/.")
     private String name = "";
 
     @Parameters(
         index = "1..*",
         arity = "1..*",
         paramLabel = "COMMAND",
-        description = "What to run, behind --.")
+        description = "The command to run, after --.")
     private List<String> command = new ArrayList<>();
 
     @Mixin private HoldingOptions holding = new HoldingOptions();
@@ -294,8 +297,7 @@ public final class LeaseCommand {
   @Command(
       name = "list",
       header = "List the leases that are held.",
-      description =
-          "In the order of their names. All pages are read unless --limit says otherwise.",
+      description = "Lists in name order, up to --limit.",
       footerHeading = "%nExamples:%n",
       footer = {"  stele lease list", "  stele lease list controllers/ -o json"})
   public static final class LeaseListCommand extends StoreCommand {
@@ -305,14 +307,14 @@ public final class LeaseCommand {
         paramLabel = "PREFIX",
         arity = "0..1",
         defaultValue = "",
-        description = "What their names begin with (default: all).")
+        description = "A prefix of the lease names (default: all).")
     private String prefix = "";
 
     @Option(
         names = "--limit",
         paramLabel = "N",
         defaultValue = "100000",
-        description = "At most so many (default: 100000).")
+        description = "The maximum number to list (default: 100000).")
     private int limit = 100_000;
 
     /** For this terminal. */
@@ -323,7 +325,7 @@ public final class LeaseCommand {
     @Override
     protected void prepare() {
       if (limit < 1) {
-        throw CliException.badInput("--limit", limit + " is less than 1");
+        throw CliException.badInput("--limit", "must be at least 1, but is " + limit);
       }
     }
 
@@ -370,14 +372,14 @@ public final class LeaseCommand {
   @Command(
       name = "show",
       header = "Show who holds a lease.",
-      description = "Exit code 1 when nobody does.",
+      description = "Exits with code 1 if the lease is not held.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele lease show controllers/scheduler",
         "  stele lease show controllers/scheduler -o json"
       })
   public static final class LeaseShowCommand extends StoreCommand {
-    @Parameters(paramLabel = "NAME", description = "The lease, without the kind.")
+    @Parameters(paramLabel = "NAME", description = "The lease's name, without lease/.")
     private String name = "";
 
     /** For this terminal. */
@@ -390,7 +392,8 @@ public final class LeaseCommand {
       LeaseInfo lease =
           await(client.leases().get(name))
               .orElseThrow(
-                  () -> new CliException(Reason.NOT_FOUND, "nobody holds lease/" + name, "name"));
+                  () ->
+                      new CliException(Reason.NOT_FOUND, "lease/" + name + " is not held", "name"));
       if (isJson()) {
         print(LeaseJson.of(lease));
         return ExitCode.OK;
@@ -432,39 +435,36 @@ public final class LeaseCommand {
         names = "--ttl",
         paramLabel = "DURATION",
         required = true,
-        description = "How long it lives without a renewal, 500ms to 24h.")
+        description = "How long the lease lasts without a renewal, 500ms to 24h.")
     private Duration ttl = Duration.ZERO;
 
     @Option(
         names = "--holder",
         paramLabel = "NAME",
-        description =
-            "Who holds it, for people and for hand-overs (default: host, process and a random"
-                + " number).")
+        description = "The holder's name (default: host, process id and a random number).")
     private @Nullable String holder;
 
     @Option(
         names = "--wait",
         paramLabel = "DURATION",
         defaultValue = "0s",
-        description =
-            "How long to wait while somebody else has it, in order (default: not at all).")
+        description = "How long to queue for the lease if it is held (default: do not wait).")
     private Duration wait = Duration.ZERO;
 
     @Option(
         names = "--metadata",
         paramLabel = "TEXT",
         defaultValue = "",
-        description = "Up to 1 KiB for whoever reads the lease.")
+        description = "Up to 1 KiB of data to store with the lease.")
     private String metadata = "";
 
     LeaseOptions options() {
       if (wait.compareTo(LeaseOptions.MAX_DURATION) > 0) {
         throw CliException.badInput(
-            "--wait", "longer than " + LeaseOptions.MAX_DURATION.toDays() + " days");
+            "--wait", "must be at most " + LeaseOptions.MAX_DURATION.toDays() + " days");
       }
       if (ttl.compareTo(LeaseOptions.MAX_DURATION) > 0) {
-        throw CliException.badInput("--ttl", "500ms to 24h is allowed");
+        throw CliException.badInput("--ttl", "must be between 500ms and 24h");
       }
       LeaseOptions options =
           LeaseOptions.ttl(ttl)
@@ -476,19 +476,20 @@ public final class LeaseCommand {
 
   /** A lease at one holding of it. */
   static final class TokenOption {
-    @Parameters(paramLabel = "NAME", description = "The lease, without the kind.")
+    @Parameters(paramLabel = "NAME", description = "The lease's name, without lease/.")
     private String name = "";
 
     @Option(
         names = "--token",
         paramLabel = "T",
         required = true,
-        description = "The token that it is held under.")
+        description = "The lease's fencing token.")
     private long token;
 
     LeaseRef lease() {
       if (token < 1) {
-        throw CliException.badInput("--token", token + " is none: tokens begin at 1");
+        throw CliException.badInput(
+            "--token", "a fencing token must be at least 1, but is " + token);
       }
       return new LeaseRef(name, token);
     }

@@ -75,17 +75,17 @@ public final class MemberAwaitCommand extends StoreCommand {
   @Override
   protected void prepare() {
     if (name == null && count == null && !filter.hasLabels()) {
-      throw CliException.badInput("NAME", "wait for whom? Give a NAME, a --label or a --count");
+      throw CliException.badInput("NAME", "specify a NAME, --label or --count");
     }
     if (name != null && (count != null || filter.hasLabels())) {
-      throw CliException.badInput("NAME", "goes without --label and --count");
+      throw CliException.badInput("NAME", "cannot be combined with --label or --count");
     }
     if (count != null && count < 1) {
-      throw CliException.badInput("--count", count + " is less than 1");
+      throw CliException.badInput("--count", "must be at least 1, but is " + count);
     }
     if (wait != null && wait.compareTo(LeaseOptions.MAX_DURATION) > 0) {
       throw CliException.badInput(
-          "--wait", "longer than " + LeaseOptions.MAX_DURATION.toDays() + " days");
+          "--wait", "must be at most " + LeaseOptions.MAX_DURATION.toDays() + " days");
     }
     Set<Health> health = filter.health();
     query =

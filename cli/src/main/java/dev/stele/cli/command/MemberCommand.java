@@ -84,7 +84,8 @@ public final class MemberCommand {
       MemberReport report =
           new MemberReport(life.lease(), said.health(), said.capacity(), said.labels());
       if (report.health().isEmpty() && report.capacity().isEmpty() && report.labels().isEmpty()) {
-        throw CliException.badInput("--health", "say something: --health, --capacity or --label");
+        throw CliException.badInput(
+            "--health", "specify at least one of --health, --capacity and --label");
       }
       return report;
     }
@@ -170,7 +171,7 @@ public final class MemberCommand {
         paramLabel = "PREFIX",
         arity = "0..1",
         defaultValue = "",
-        description = "A prefix of the lease names (default: all).")
+        description = "A prefix of the member names (default: all).")
     private String prefix = "";
 
     @Mixin private MemberFilter filter = new MemberFilter();
@@ -192,7 +193,7 @@ public final class MemberCommand {
     @Override
     protected void prepare() {
       if (limit < 1) {
-        throw CliException.badInput("--limit", limit + " is less than 1");
+        throw CliException.badInput("--limit", "must be at least 1, but is " + limit);
       }
       query = filter.query(prefix, filter.health());
     }
@@ -249,7 +250,9 @@ public final class MemberCommand {
           await(client.facts().get(Keys.member(name)))
               .fact()
               .orElseThrow(
-                  () -> new CliException(Reason.NOT_FOUND, "there is no member/" + name, "name"));
+                  () ->
+                      new CliException(
+                          Reason.NOT_FOUND, "member/" + name + " does not exist", "name"));
       if (isJson()) {
         print(MemberView.json(new MemberInfo(name, fact.body(), fact.modRevision(), fact.lease())));
         return ExitCode.OK;
@@ -296,7 +299,7 @@ public final class MemberCommand {
       if (outcome instanceof ReportOutcome.Written written) {
         show("WRITTEN", written.revision(), "revision " + written.revision());
       } else if (outcome instanceof ReportOutcome.Unchanged) {
-        show("UNCHANGED", 0, "unchanged: too near to what is written to be worth a write");
+        show("UNCHANGED", 0, "unchanged: the change is below the reporting threshold");
       } else {
         throw failure(outcome);
       }
@@ -316,7 +319,7 @@ public final class MemberCommand {
       if (outcome instanceof ReportOutcome.Deferred deferred) {
         String after = Durations.show(deferred.after());
         return new CliException(
-            Reason.OVER_BUDGET, "too many reports are written: say it again after " + after, null);
+            Reason.OVER_BUDGET, "the report was rate limited: retry after " + after, null);
       }
       if (outcome instanceof ReportOutcome.Lost lost) {
         return new CliException(Reason.FENCED, lost.message(), null);
@@ -442,7 +445,7 @@ public final class MemberCommand {
         }
       }
       if (wanted.size() > MAX_LABELS) {
-        throw CliException.badInput("--label", "more than " + MAX_LABELS);
+        throw CliException.badInput("--label", "at most " + MAX_LABELS + " labels are allowed");
       }
       return new MemberQuery(prefix, wanted, fare, 0, "");
     }
@@ -509,7 +512,7 @@ public final class MemberCommand {
     Health said() {
       if (this == LOST) {
         throw CliException.badInput(
-            "--health", "lost is nobody's to report: the store finds it out");
+            "--health", "lost cannot be reported: the store sets it when the lease ends");
       }
       return health;
     }
@@ -540,7 +543,8 @@ public final class MemberCommand {
 
     LeaseRef lease() {
       if (token < 1) {
-        throw CliException.badInput("--token", token + " is none: tokens begin at 1");
+        throw CliException.badInput(
+            "--token", "a fencing token must be at least 1, but is " + token);
       }
       return new LeaseRef(LEASES + name, token);
     }

@@ -119,7 +119,9 @@ public final class MemberRegisterCommand extends HoldingCommand {
     check("--wait", wait);
     if (incarnation == 0 && !wait.isZero()) {
       throw CliException.badInput(
-          "--wait", "goes with --incarnation: else a new life does not wait for the former one");
+          "--wait",
+          "requires --incarnation: without it, a new registration replaces the old one"
+              + " immediately");
     }
     Member member =
         new Member(
@@ -136,7 +138,7 @@ public final class MemberRegisterCommand extends HoldingCommand {
   private static void check(String option, Duration duration) {
     if (duration.compareTo(LeaseOptions.MAX_DURATION) > 0) {
       throw CliException.badInput(
-          option, "longer than " + LeaseOptions.MAX_DURATION.toDays() + " days");
+          option, "must be at most " + LeaseOptions.MAX_DURATION.toDays() + " days");
     }
   }
 
@@ -189,7 +191,7 @@ public final class MemberRegisterCommand extends HoldingCommand {
       print(document.put("ttlMillis", member.lease().ttl().toMillis()));
     } else {
       print("member/" + name + ", incarnation " + life + ", token " + member.lease().token());
-      print("alive until this ends; TTL " + Durations.show(member.lease().ttl()));
+      print("registered until this command exits; TTL " + Durations.show(member.lease().ttl()));
     }
   }
 }

@@ -87,7 +87,7 @@ public final class ReadCommands {
     @Override
     protected void prepare() {
       if (raw && isJson()) {
-        throw CliException.badInput("--raw", "goes without -o json");
+        throw CliException.badInput("--raw", "cannot be combined with -o json");
       }
     }
 
@@ -100,7 +100,7 @@ public final class ReadCommands {
               .orElseThrow(
                   () ->
                       new CliException(
-                          Reason.NOT_FOUND, "there is no " + key + " at " + place(info), "key"));
+                          Reason.NOT_FOUND, key + " does not exist at " + place(info), "key"));
       if (raw) {
         terminal().out().write(fact.body(), 0, fact.body().length);
         return ExitCode.OK;
@@ -146,8 +146,8 @@ public final class ReadCommands {
         return revision;
       }
       return String.format(
-          "%s of node %s, which was up to date %s",
-          revision, info.member(), Durations.ago(info.leaderContactAge()));
+          "%s of node %s, which %s",
+          revision, info.member(), Durations.staleness(info.leaderContactAge()));
     }
   }
 
@@ -202,7 +202,7 @@ public final class ReadCommands {
     @Override
     protected void prepare() {
       if (limit != null && limit < 1) {
-        throw CliException.badInput("--limit", limit + " is less than 1");
+        throw CliException.badInput("--limit", "must be at least 1, but is " + limit);
       }
     }
 
@@ -320,7 +320,7 @@ public final class ReadCommands {
     @Override
     protected void prepare() {
       if (limit < 1 || limit > 10_000) {
-        throw CliException.badInput("--limit", limit + " is not between 1 and 10000");
+        throw CliException.badInput("--limit", "must be between 1 and 10000, but is " + limit);
       }
     }
 

@@ -320,7 +320,7 @@ public final class ReplicaRunCommand extends StoreCommand {
       if (once) {
         throw nothing;
       }
-      String why = "stele: " + nothing.getMessage() + "; it goes on trying";
+      String why = "stele: " + nothing.getMessage() + "; retrying";
       if (!why.equals(complaint)) {
         complaint = why;
         terminal().err().println(why);
@@ -338,7 +338,7 @@ public final class ReplicaRunCommand extends StoreCommand {
         String age = Durations.show(view.age());
         terminal()
             .err()
-            .println("stele: the store did not answer; what is written is " + age + " old");
+            .println("stele: the store did not respond; the written state is " + age + " old");
         return view;
       }
       // That nothing has changed is no change.
@@ -359,9 +359,9 @@ public final class ReplicaRunCommand extends StoreCommand {
   private void complain(IOException failure) {
     String problem = FileProblem.of(failure);
     if (once) {
-      throw CliException.unavailable("can't write: " + problem);
+      throw CliException.fileUnavailable("cannot write the output: " + problem);
     }
-    terminal().err().println("stele: can't write, and tries again: " + problem);
+    terminal().err().println("stele: cannot write the output, retrying: " + problem);
   }
 
   private void tell(ReplicaView view) {
@@ -441,7 +441,7 @@ public final class ReplicaRunCommand extends StoreCommand {
       process.getOutputStream().close();
       try {
         if (!process.waitFor(atMost.toMillis(), TimeUnit.MILLISECONDS)) {
-          return Verdict.refuse("the check took longer than " + atMost.toSeconds() + " s");
+          return Verdict.refuse("the check timed out after " + atMost.toSeconds() + " s");
         }
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
@@ -452,7 +452,7 @@ public final class ReplicaRunCommand extends StoreCommand {
       }
       return process.exitValue() == 0
           ? Verdict.accept()
-          : Verdict.refuse(lastLine(said, "the check ended with " + process.exitValue()));
+          : Verdict.refuse(lastLine(said, "the check exited with code " + process.exitValue()));
     }
 
     private static String lastLine(Path said, String otherwise) throws IOException {

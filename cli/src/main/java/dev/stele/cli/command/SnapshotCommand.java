@@ -43,7 +43,7 @@ import picocli.CommandLine.Parameters;
 /** {@code stele snapshot}. */
 @Command(
     name = "snapshot",
-    header = "Back up the store, restore it, publish what it holds.",
+    header = "Back up, publish and restore snapshots.",
     synopsisSubcommandLabel = "COMMAND")
 public final class SnapshotCommand {
   /** Resets the age of the last backup at the nodes. The backup is good even if this fails. */
@@ -68,10 +68,10 @@ public final class SnapshotCommand {
       name = "save",
       header = "Back up a running store.",
       description = {
-        "Writes every fact of one revision into FILE, while the store goes on. FILE is there whole or"
-            + " not at all; one that is there is replaced.",
-        "'stele snapshot restore' makes a new cluster of it; with --kind it holds some kinds only, for"
-            + " programs that read it, and can't be restored."
+        "Writes every fact at one revision to FILE, without blocking writes. FILE is"
+            + " created or replaced atomically.",
+        "'stele snapshot restore' creates a new cluster from it. A snapshot taken"
+            + " with --kind is for replicas and cannot be restored."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -84,14 +84,17 @@ public final class SnapshotCommand {
     @Parameters(paramLabel = "FILE", description = "A file, a pipe, or - for standard output.")
     private Path file = Path.of("");
 
-    @Option(names = "--kind", paramLabel = "KIND", description = "Only this one. May be repeated.")
+    @Option(
+        names = "--kind",
+        paramLabel = "KIND",
+        description = "Include only this kind. May be repeated.")
     private List<String> kinds = List.of();
 
     @Option(
         names = "--local",
         description =
-            "What the node that answers has, also without a majority: to rescue what is left of a"
-                + " cluster. Writes that it had not heard of are missing.")
+            "Save one node's state without a quorum, to rescue a lost cluster. Writes"
+                + " that the node has not received are missing.")
     private boolean local;
 
     /** For this terminal. */
@@ -156,11 +159,12 @@ public final class SnapshotCommand {
   /** {@code stele snapshot list}. */
   @Command(
       name = "list",
-      header = "Show what is published in a place.",
+      header = "List the snapshots that are published in a place.",
       description = {
-        "The newest first; 'latest' marks the one that readers take. Needs no cluster.",
-        "Ends with 1 when the pointer 'latest' is damaged or names nothing that is there: readers take"
-            + " the newest that they can use then, and the next publication puts it right."
+        "Lists the newest first; 'latest' marks the one that readers use. Needs no" + " cluster.",
+        "Exits with code 1 if the pointer 'latest' is damaged or dangling. Readers"
+            + " then use the newest usable snapshot, and the next publication repairs the"
+            + " pointer."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -196,7 +200,8 @@ public final class SnapshotCommand {
             latest
                 .filter(named -> !published.contains(named))
                 .map(
-                    named -> "the pointer 'latest' names " + named.name() + ", which is not there");
+                    named ->
+                        "the pointer 'latest' names " + named.name() + ", which does not exist");
       } catch (IOException e) {
         problem = Optional.of(PublisherEvents.message(e));
       }
@@ -213,7 +218,7 @@ public final class SnapshotCommand {
       try {
         return new ArrayList<>(opened.list());
       } catch (IOException e) {
-        throw CliException.place("not listed: " + PublisherEvents.message(e));
+        throw CliException.place("cannot list the snapshots: " + PublisherEvents.message(e));
       }
     }
 
@@ -248,11 +253,11 @@ public final class SnapshotCommand {
   /** {@code stele snapshot verify}. */
   @Command(
       name = "verify",
-      header = "Check every byte of a snapshot.",
+      header = "Verify a snapshot file.",
       description = {
-        "Shows which cluster and revision the file holds, and where it is damaged. Needs no"
-            + " cluster.",
-        "Ends with 0 when it is sound, with 1 when it is not."
+        "Checks every byte, and shows the file's cluster, revision and any damage."
+            + " Needs no cluster.",
+        "Exits with code 0 if the file is intact, and 1 if not."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -313,7 +318,7 @@ public final class SnapshotCommand {
       for (Damage damage : verified.damages()) {
         terminal.out().println(damage.problem() + ": " + damage.message());
       }
-      terminal.out().println(verified.isSound() ? "sound" : "NOT SOUND: don't restore it");
+      terminal.out().println(verified.isSound() ? "sound" : "NOT SOUND: do not restore it");
     }
 
     private static String contents(SnapshotHeader header, Verification verified) {
@@ -363,9 +368,10 @@ public final class SnapshotCommand {
     @Parameters(
         paramLabel = "PLACE",
         description =
-            "A folder, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME; without endpoint it is"
-                + " Amazon's. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or from"
-                + " wherever else AWS's tools find them. For stores that know no SHA-256 add checksum=md5.")
+            "A directory, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME; without"
+                + " endpoint, Amazon S3. Credentials come from AWS_ACCESS_KEY_ID and"
+                + " AWS_SECRET_ACCESS_KEY, or the rest of the AWS provider chain. For stores"
+                + " without SHA-256 checksums, add checksum=md5.")
     private String place = "";
 
     SnapshotPlace open(Terminal terminal) {

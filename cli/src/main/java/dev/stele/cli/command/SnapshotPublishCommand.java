@@ -62,15 +62,16 @@ import picocli.CommandLine.Option;
 /** {@code stele snapshot publish}. */
 @Command(
     name = "publish",
-    header = "Publish snapshots to a place, again and again.",
+    header = "Publish snapshots to a directory or bucket on a schedule.",
     description = {
-      "Publishes a snapshot on an interval, or after so many revisions if that comes first, and"
-          + " deletes old ones. Runs until Ctrl-C or SIGTERM; after a failure it reports it on"
-          + " standard error and goes on.",
-      "Start it on several machines: a lease lets one publish at a time, and another takes over"
-          + " when that one is gone. Whenever it is killed, 'latest' still names a whole snapshot.",
-      "A snapshot stays as long as --keep or --keep-age keeps it; the newest and the latest always"
-          + " stay."
+      "Publishes a snapshot at an interval, or earlier after a number of revisions,"
+          + " and deletes old ones. Runs until Ctrl-C or SIGTERM; failures are reported"
+          + " on standard error and retried.",
+      "You can run it on several machines: a lease elects one publisher, and"
+          + " another takes over if it fails. Even after a crash, 'latest' names a"
+          + " complete snapshot.",
+      "A snapshot is kept while --keep or --keep-age covers it. The newest one, and"
+          + " the one that 'latest' names, are always kept."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -86,7 +87,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
       names = "--every",
       paramLabel = "DURATION",
       defaultValue = "5m",
-      description = "The longest time between two snapshots, from 1s (default: 5m).")
+      description = "The maximum interval between snapshots, at least 1s (default: 5m).")
   private Duration every = Duration.ZERO;
 
   @Option(
@@ -107,22 +108,25 @@ public final class SnapshotPublishCommand extends StoreCommand {
       names = "--keep-age",
       paramLabel = "DURATION",
       defaultValue = "0s",
-      description = "Keep all that are younger, too (default: the count alone decides).")
+      description = "Also keep all snapshots younger than this (default: only --keep applies).")
   private Duration keepAge = Duration.ZERO;
 
-  @Option(names = "--kind", paramLabel = "KIND", description = "Only this one. May be repeated.")
+  @Option(
+      names = "--kind",
+      paramLabel = "KIND",
+      description = "Include only this kind. May be repeated.")
   private List<String> kinds = List.of();
 
-  @Option(names = "--once", description = "Publish one snapshot now, and end.")
+  @Option(names = "--once", description = "Publish one snapshot and exit.")
   private boolean once;
 
   @Option(
       names = "--lease",
       paramLabel = "NAME",
       description =
-          "The publishers' lease (default: derived from PLACE and its endpoint). Folders of the"
-              + " same name on several machines need one each; a bucket that machines reach by"
-              + " different endpoints needs one for all.")
+          "The publishers' lease (default: derived from PLACE and its endpoint). Set it"
+              + " if different directories have the same path, or if one bucket has several"
+              + " endpoints.")
   private @Nullable String lease;
 
   private @Nullable PublisherPlan plan;
@@ -143,25 +147,25 @@ public final class SnapshotPublishCommand extends StoreCommand {
         every.compareTo(PublisherPlan.MIN_EVERY) >= 0
             && every.compareTo(PublisherPlan.MAX_EVERY) <= 0;
     if (!inRange) {
-      throw CliException.badInput("--every", "1s to 744h is allowed");
+      throw CliException.badInput("--every", "must be between 1s and 744h");
     }
     return every;
   }
 
   private long afterRevisions() {
     if (afterRevisions < 0) {
-      throw CliException.badInput("--after-revisions", "a number of revisions is not negative");
+      throw CliException.badInput("--after-revisions", "must not be negative");
     }
     return afterRevisions;
   }
 
   private Retention retention() {
     if (keep < 1 || keep > Retention.MAX_COUNT) {
-      throw CliException.badInput("--keep", "1 to " + Retention.MAX_COUNT + " is allowed");
+      throw CliException.badInput("--keep", "must be between 1 and " + Retention.MAX_COUNT);
     }
     if (keepAge.compareTo(Retention.MAX_AGE) > 0) {
       throw CliException.badInput(
-          "--keep-age", "up to " + Retention.MAX_AGE.toHours() + "h is allowed");
+          "--keep-age", "must be at most " + Retention.MAX_AGE.toHours() + "h");
     }
     return new Retention(keep, keepAge);
   }
@@ -206,11 +210,11 @@ public final class SnapshotPublishCommand extends StoreCommand {
     try {
       if (!publisher.publishOnce()) {
         throw new CliException(
-            Reason.LEASE_HELD, "another publisher is at work: it has lease/" + name, null);
+            Reason.LEASE_HELD, "another publisher is active: it holds lease/" + name, null);
       }
       return ExitCode.OK;
     } catch (IOException e) {
-      throw CliException.place("not published: " + PublisherEvents.message(e));
+      throw CliException.place("cannot publish: " + PublisherEvents.message(e));
     }
   }
 
@@ -221,7 +225,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
         TimeUnit.NANOSECONDS.sleep(publisher.work().toNanos());
       }
     } catch (InterruptedException asked) {
-      terminal().err().println("stele: stopped, what is published stays");
+      terminal().err().println("stele: stopped; published snapshots are kept");
       return ExitCode.OK;
     }
   }
@@ -277,7 +281,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
         terminal.err().println(Json.write(line.put("againMillis", failed.again().toMillis())));
       } else {
         String again =
-            failed.again().isZero() ? "" : "; again in " + Durations.show(failed.again());
+            failed.again().isZero() ? "" : "; retrying in " + Durations.show(failed.again());
         terminal.err().println("stele: " + message + again);
       }
     }
@@ -296,7 +300,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
         return "deleted " + names(pruned.snapshots());
       }
       return event instanceof StandingBy
-          ? "standing by: another publisher has lease/" + lease
+          ? "standing by: another publisher holds lease/" + lease
           : "publishing under lease/" + lease;
     }
 

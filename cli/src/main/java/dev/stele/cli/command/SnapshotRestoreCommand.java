@@ -35,15 +35,14 @@ import picocli.CommandLine.Parameters;
 /** {@code stele snapshot restore}. */
 @Command(
     name = "restore",
-    header = "Make the data of a new cluster's node out of a snapshot.",
+    header = "Create a new cluster's data directory from a snapshot.",
     description = {
-      "Call it for each node that forms the cluster, with the same FILE, then start them all. A"
-          + " node that was started without is not let in; add it with 'stele cluster add'.",
+      "Run it for each initial node, with the same FILE, then start them all. A node"
+          + " that was not restored is not admitted; add it with 'stele cluster add'.",
       "",
-      "The cluster begins a new epoch, with revisions beyond all that the lost one gave: requests"
-          + " that build on the old cluster's answers are refused with WRONG_EPOCH. Client"
-          + " sessions are dropped and leases are ended; what was bound to them follows its"
-          + " kind's policy.",
+      "The cluster starts a new epoch, with revisions above all of the old cluster's."
+          + " Requests from the old epoch are rejected with WRONG_EPOCH. Client sessions are"
+          + " dropped and leases are ended; bound facts follow their kind's policy.",
       "",
       "The data directory must be empty or absent. If the restore is interrupted, run it again."
     },
@@ -75,8 +74,8 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
       names = "--epoch",
       paramLabel = "N",
       description =
-          "A later epoch than the next one, the same for all nodes. Needed when a cluster that was"
-              + " restored from this very snapshot is lost as well.")
+          "A higher epoch than the next one; use the same on all nodes. Needed if a cluster"
+              + " that was restored from this same snapshot has been lost too.")
   private @Nullable Long epoch;
 
   /** For this terminal. */
@@ -100,7 +99,7 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
 
   private StoreConfig node() {
     if (data == null && !config.hasFile()) {
-      throw CliException.badInput("--data", "is missing, and there is no --config to tell it");
+      throw CliException.badInput("--data", "is required unless --config is given");
     }
     List<String> place =
         data == null ? List.of() : List.of("node.data-dir=" + terminal.resolve(data));
@@ -111,9 +110,9 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
     ClusterIdentity identity = restored.meta().identity().orElseThrow();
     return String.format(
         Locale.ROOT,
-        "restored %,d facts into %s, for node %s of cluster %s%n"
-            + "epoch %d begins at revision %d; leases ended: %,d; state %s%n%s"
-            + "Do the same for the other nodes, with the same file, then start them all.%n",
+        "restored %,d facts into %s, for node %s of cluster %s%nepoch %d begins at"
+            + " revision %d; leases ended: %,d; state %s%n%sRestore the same file on the other"
+            + " nodes, then start them all.%n",
         restored.summary().facts(),
         node.node().dataDir(),
         node.node().id(),
@@ -131,19 +130,22 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
       return node.cluster().auth().isEmpty() || node.cluster().auth().equals("open")
           ? Optional.empty()
           : Optional.of(
-              "permissions: none in the snapshot, so everybody may do everything, whatever"
-                  + " cluster.auth says");
+              "permissions: none in the snapshot, so every caller has full access,"
+                  + " regardless of cluster.auth");
     }
     String mode = restored.authMode().get();
     boolean shut = mode.equals("enforce") && node.tls().mode() == NodeTls.Mode.OFF;
     return Optional.of(
         String.format(
             Locale.ROOT,
-            "permissions: %,d, mode %s%s%n"
-                + "Rights revoked since the snapshot are back: revoke them before clients get in.",
+            "permissions: %,d, mode %s%s%nPermissions that were revoked after the snapshot"
+                + " are back: revoke them again before clients connect.",
             restored.meta().usage().facts(KindNames.AUTH),
             mode,
-            shut ? "; nobody can show a name while tls.mode is off, so all are refused" : ""));
+            shut
+                ? "; no caller can authenticate while tls.mode is off, so all requests are"
+                    + " rejected"
+                : ""));
   }
 
   private static String json(StoreConfig node, Restored restored) {

@@ -165,8 +165,8 @@ public final class StatusCommands {
           info.leader().isEmpty()
               ? "no leader known; node "
                   + info.member()
-                  + " was up to date "
-                  + Durations.ago(info.leaderContactAge())
+                  + " "
+                  + Durations.staleness(info.leaderContactAge())
               : "leader " + info.leader() + " at " + info.leaderEndpoint();
       print("cluster " + info.clusterId() + ", epoch " + info.epoch());
       print(leader + ", term " + info.term());
@@ -180,7 +180,7 @@ public final class StatusCommands {
               status.featureLevel()));
       Levels levels = Levels.of(status);
       if (levels.canBeRaised()) {
-        print("every node knows feature level " + levels.next() + ": see 'stele cluster level'");
+        print("every node supports feature level " + levels.next() + ": see 'stele cluster level'");
       }
     }
 
@@ -253,12 +253,12 @@ public final class StatusCommands {
 
     private void printTable(Levels levels) {
       print("feature level " + levels.level() + ": " + outlook(levels));
-      Table table = new Table("NODE", "KNOWS UP TO", "VERSION");
+      Table table = new Table("NODE", "SUPPORTS UP TO", "VERSION");
       for (NodeStatus node : levels.nodes()) {
         if (node.maxFeatureLevel() > 0) {
           table.row(node.id(), node.maxFeatureLevel(), node.version());
         } else {
-          table.row(node.id(), "-", "no answer: " + node.detail());
+          table.row(node.id(), "-", "no response: " + node.detail());
         }
       }
       terminal().out().print(table.text());
@@ -266,14 +266,14 @@ public final class StatusCommands {
 
     private static String outlook(Levels levels) {
       if (!levels.anyKnowsNext()) {
-        return "no node knows a higher one";
+        return "no node supports a higher one";
       }
       if (levels.canBeRaised()) {
-        return "every node knows " + levels.next() + ", --raise switches it on for good";
+        return "every node supports " + levels.next() + "; --raise enables it permanently";
       }
       return String.format(
           Locale.ROOT,
-          "%d is held back by %s",
+          "%d is blocked by %s",
           levels.next(),
           levels.holdingBack().stream().map(NodeStatus::id).collect(Collectors.joining(", ")));
     }
@@ -381,7 +381,7 @@ public final class StatusCommands {
       if (differs(compared)) {
         verdict = "THEY DIFFER: stop writing, and see docs/operations/corruption.md";
       } else if (!compared.equal()) {
-        verdict = "equal as far as known";
+        verdict = "equal on the nodes that responded";
       }
       print("states at index " + compared.appliedIndex() + ": " + verdict);
       Table table = new Table("NODE", "REVISION", "HASH");
@@ -389,7 +389,7 @@ public final class StatusCommands {
         if (node.hash().isPresent()) {
           table.row(node.id(), node.revision(), hex(node.hash().getAsLong()));
         } else {
-          table.row(node.id(), "-", "no answer: " + node.detail());
+          table.row(node.id(), "-", "no response: " + node.detail());
         }
       }
       terminal().out().print(table.text());
@@ -421,7 +421,7 @@ public final class StatusCommands {
     protected int run(StoreClient client) throws Exception {
       if (revision < 1) {
         throw new CliException(
-            Reason.INVALID_FIELD, "R is " + revision + ", at least 1 is needed", "R");
+            Reason.INVALID_FIELD, "R must be at least 1, but is " + revision, "R");
       }
       long floor = await(client.cluster().compact(revision));
       if (isJson()) {

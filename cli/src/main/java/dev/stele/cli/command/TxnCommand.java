@@ -42,15 +42,17 @@ import picocli.CommandLine.Option;
     name = "txn",
     header = "Run a transaction.",
     description = {
-      "Compares, then runs one of two branches, all at one revision. If a compare does not hold,"
-          + " the else branch runs, and 'succeeded' is false. That is no failure.",
+      "Evaluates the compares, then runs one of two branches, atomically. If a compare"
+          + " does not hold, the else branch runs and 'succeeded' is false, which is not an"
+          + " error.",
       "",
       "The file is JSON with 'compares', 'then', 'else' and 'guards', each of them optional:",
       "  compare    {\"key\": KEY, \"relation\": EQUAL|NOT_EQUAL|GREATER|LESS, and one of",
       "             \"exists\", \"createRevision\", \"modRevision\", \"version\", \"body\","
           + " \"leaseToken\"}",
-      "             without a relation: EQUAL; bodies are equal when they say the same, however",
-      "             they are written",
+      "             the default relation is EQUAL; bodies are compared by value,"
+          + " regardless of",
+      "             their formatting",
       "  operation  {\"put\": {\"key\": KEY, \"body\": …, \"lease\": {\"name\": …, \"token\": …}}}",
       "             {\"delete\": {\"key\": KEY}} or {\"delete\": {\"prefix\": PREFIX}}",
       "             {\"get\": {\"key\": KEY}}",
@@ -58,7 +60,8 @@ import picocli.CommandLine.Option;
       "             a body has the form that 'get -o json' shows; for exact bytes, a put takes",
       "             \"text\" or \"base64\" instead",
       "  guard      {\"name\": LEASE, \"token\": TOKEN}",
-      "At most 128 compares, 128 operations a branch, 512 KiB; a key is written once in a branch."
+      "The limits are 128 compares, 128 operations per branch and 512 KiB. A branch can"
+          + " write each key only once."
     },
     footerHeading = "%nExample:%n",
     footer = {
@@ -78,7 +81,7 @@ public final class TxnCommand extends StoreCommand {
       names = "--file",
       paramLabel = "FILE",
       required = true,
-      description = "The transaction, - for standard input.")
+      description = "A file with the transaction, or - for standard input.")
   private String file = "";
 
   private String text = "";
@@ -186,7 +189,7 @@ public final class TxnCommand extends StoreCommand {
 
     private static Compare exists(FactKey<byte[]> key, Relation relation, JsonPath target) {
       if (relation == Relation.GREATER || relation == Relation.LESS) {
-        throw target.wrong("goes with EQUAL and NOT_EQUAL only");
+        throw target.wrong("supports only EQUAL and NOT_EQUAL");
       }
       return new Compare(key, relation, new Compare.Exists(target.flag()));
     }
@@ -230,7 +233,7 @@ public final class TxnCommand extends StoreCommand {
       list.only(Set.of("prefix", "limit", "keysOnly"));
       long limit = list.optional("limit").map(JsonPath::number).orElse(0L);
       if (limit > Integer.MAX_VALUE) {
-        throw list.required("limit").wrong("is larger than any page");
+        throw list.required("limit").wrong("is too large");
       }
       boolean keysOnly = list.optional("keysOnly").map(JsonPath::flag).orElse(false);
       Selector selector = Selector.prefix(list.required("prefix").text());
@@ -273,7 +276,7 @@ public final class TxnCommand extends StoreCommand {
           .forEachRemaining(
               field -> {
                 if (!known.contains(field)) {
-                  throw at(field).wrong("unknown; expected " + listed(known));
+                  throw at(field).wrong("unknown field; expected " + listed(known));
                 }
               });
     }
@@ -395,7 +398,8 @@ public final class TxnCommand extends StoreCommand {
     private CompletableFuture<TxnResult> run(int tries) {
       if (tries == 0) {
         return CompletableFuture.failedFuture(
-            new CliException(Reason.OVERLOADED, "what is compared changes all the time", null));
+            new CliException(
+                Reason.OVERLOADED, "the compared facts kept changing concurrently", null));
       }
       List<CompletableFuture<Seen>> reads = bodies.stream().map(this::look).toList();
       return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new))

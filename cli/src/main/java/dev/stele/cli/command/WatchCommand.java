@@ -101,15 +101,15 @@ public final class WatchCommand extends StoreCommand {
   @Override
   protected void prepare() {
     if (start != null && start.from != null && start.from < 1) {
-      throw CliException.badInput("--from", start.from + " is less than 1");
+      throw CliException.badInput("--from", "must be at least 1, but is " + start.from);
     }
     if (count != null && count < 1) {
-      throw CliException.badInput("--count", count + " is less than 1");
+      throw CliException.badInput("--count", "must be at least 1, but is " + count);
     }
     if (progress.compareTo(WatchBuilder.MIN_PROGRESS) < 0
         || progress.compareTo(WatchBuilder.MAX_PROGRESS) > 0) {
       throw CliException.badInput(
-          "--progress", Durations.show(progress) + " is not between 100ms and 1h");
+          "--progress", "must be between 100ms and 1h, but is " + Durations.show(progress));
     }
   }
 
@@ -141,7 +141,7 @@ public final class WatchCommand extends StoreCommand {
       }
     }
     throw CliException.unavailable(
-        "no node has begun the watch within "
+        "the watch did not start on any node within "
             + Durations.show(timeout())
             + watch.status().cause().map(cause -> ": " + cause.getMessage()).orElse(""));
   }

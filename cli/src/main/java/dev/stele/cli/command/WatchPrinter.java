@@ -92,9 +92,10 @@ final class WatchPrinter implements WatchListener {
     if (page.first()) {
       if (printedPages) {
         throw CliException.unavailable(
-            "the node was lost amid first facts of more than "
-                + (MAX_HELD_BYTES >> 20)
-                + " MiB, of which some are printed: start again");
+                "the connection was lost during an initial state of more than "
+                    + (MAX_HELD_BYTES >> 20)
+                    + " MiB, which is partly printed")
+            .withAdvice("Discard the output so far, and run the command again.");
       }
       held.clear();
       heldBytes = 0;
@@ -158,7 +159,7 @@ final class WatchPrinter implements WatchListener {
 
   @Override
   public void onReportRefused(SteleException reason) {
-    terminal.err().println("stele: a report was refused: " + Printable.of(reason.getMessage()));
+    terminal.err().println("stele: a report was rejected: " + Printable.of(reason.getMessage()));
     terminal.err().flush();
   }
 

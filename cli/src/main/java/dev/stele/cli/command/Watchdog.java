@@ -3,6 +3,7 @@ package dev.stele.cli.command;
 
 import dev.stele.cli.CallersLocale;
 import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -76,7 +77,7 @@ final class Watchdog implements AutoCloseable {
     try {
       Process mkfifo = new ProcessBuilder("mkfifo", "-m", "600", fifo.toString()).start();
       if (mkfifo.waitFor() != 0) {
-        throw CliException.unavailable("can't make a pipe in " + directory);
+        throw CliException.fileUnavailable("cannot create a named pipe in " + directory);
       }
       // For reading too, so that the open does not wait for the watchdog's.
       pipe = new RandomAccessFile(fifo.toFile(), "rw");
@@ -134,15 +135,20 @@ final class Watchdog implements AutoCloseable {
 
   private static void check() {
     if (!Files.isReadable(UPTIME)) {
-      throw CliException.unavailable(
-          "a command under a lease needs Linux: a clock that all processes share, " + UPTIME);
+      throw CliException.prerequisiteMissing(
+              "running a command under a lease requires Linux: cannot read " + UPTIME)
+          .withExitCode(ExitCode.UNAVAILABLE);
     }
     for (String program : List.of("setsid", "mkfifo", "bash")) {
       boolean found =
           List.of(System.getenv().getOrDefault("PATH", "").split(":", -1)).stream()
               .anyMatch(folder -> Files.isExecutable(Path.of(folder, program)));
       if (!found) {
-        throw CliException.unavailable("a command under a lease needs '" + program + "'");
+        throw CliException.prerequisiteMissing(
+                "running a command under a lease requires '"
+                    + program
+                    + "', which is not on the PATH")
+            .withExitCode(ExitCode.UNAVAILABLE);
       }
     }
   }

@@ -57,9 +57,9 @@ public final class WriteCommands {
       description = {
         "Writes a fact and prints the revision of the write.",
         "",
-        "KEY is kind/name. The body of a built-in kind (desired, member, endpoint, claim, rollout,"
-            + " config) is checked against its type. The body of a kind of your own is stored as it is"
-            + " given; see 'stele kind'."
+        "KEY is kind/name. The body of a built-in kind (claim, config, desired,"
+            + " endpoint, failover, member, pool, rollout) is checked against its type. The"
+            + " body of your own kind is stored as given; see 'stele kind'."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -82,7 +82,7 @@ public final class WriteCommands {
         names = "--guard",
         paramLabel = "LEASE:TOKEN",
         converter = LeaseArgument.class,
-        description = "Refuse unless this lease is held with this token. May be repeated.")
+        description = "Fail unless this lease is held with this fencing token. May be repeated.")
     private List<LeaseRef> guards = new ArrayList<>();
 
     @Option(
@@ -106,8 +106,8 @@ public final class WriteCommands {
           names = "--file",
           paramLabel = "FILE",
           description =
-              "A file that holds the body, - for standard input: JSON, or of a kind of your own"
-                  + " whatever its type allows.")
+              "A file with the body, or - for standard input: JSON, or whatever the type of"
+                  + " your own kind allows.")
       private @Nullable String file;
 
       @Option(
@@ -122,10 +122,10 @@ public final class WriteCommands {
       @Option(
           names = "--if-revision",
           paramLabel = "R",
-          description = "Only if the fact stands at this mod revision.")
+          description = "Only if the fact has this mod revision.")
       private @Nullable Long revision;
 
-      @Option(names = "--if-absent", description = "Only if there is no such fact.")
+      @Option(names = "--if-absent", description = "Only if the fact does not exist.")
       private boolean absent;
     }
 
@@ -159,7 +159,8 @@ public final class WriteCommands {
           throw CliException.badInput("--replicas", "only facts of kind desired have replicas");
         }
         if (body.replicas < 0) {
-          throw CliException.badInput("--replicas", body.replicas + " is negative");
+          throw CliException.badInput(
+              "--replicas", "must not be negative, but is " + body.replicas);
         }
         bytes = BodyFormat.replicas(body.replicas);
         return;
@@ -230,10 +231,10 @@ public final class WriteCommands {
   /** {@code stele delete}. */
   @Command(
       name = "delete",
-      header = "Delete a fact, or all whose keys begin so.",
+      header = "Delete a fact, or all facts with a key prefix.",
       description = {
-        "Deletes at one revision and prints it with the number of facts that are gone. If there"
-            + " is nothing to delete, that is no failure, and the revision stays."
+        "Deletes atomically, and prints the revision and the number of deleted facts."
+            + " Deleting nothing is not an error, and creates no revision."
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -242,7 +243,7 @@ public final class WriteCommands {
         "  stele delete desired/prod/ --prefix"
       })
   public static final class DeleteCommand extends StoreCommand {
-    @Parameters(paramLabel = "KEY", description = "kind/name, or what it begins with")
+    @Parameters(paramLabel = "KEY", description = "kind/name, or a prefix with --prefix.")
     private String key = "";
 
     @Option(names = "--prefix", description = "Delete every fact whose key begins with KEY.")
@@ -251,14 +252,14 @@ public final class WriteCommands {
     @Option(
         names = "--if-revision",
         paramLabel = "R",
-        description = "Only if the fact stands at this mod revision.")
+        description = "Only if the fact has this mod revision.")
     private @Nullable Long revision;
 
     @Option(
         names = "--guard",
         paramLabel = "LEASE:TOKEN",
         converter = LeaseArgument.class,
-        description = "Refuse unless this lease is held with this token. May be repeated.")
+        description = "Fail unless this lease is held with this fencing token. May be repeated.")
     private List<LeaseRef> guards = new ArrayList<>();
 
     /** For this terminal. */
@@ -269,7 +270,7 @@ public final class WriteCommands {
     @Override
     protected void prepare() {
       if (prefix && revision != null) {
-        throw CliException.badInput("--if-revision", "goes with one key, not with --prefix");
+        throw CliException.badInput("--if-revision", "cannot be combined with --prefix");
       }
     }
 
@@ -340,9 +341,9 @@ public final class WriteCommands {
         return bytes;
       } catch (IOException unreadable) {
         throw CliException.badInput(
-            option, "can't read " + FileProblem.of(Path.of(file), unreadable));
+            option, "cannot read " + FileProblem.of(Path.of(file), unreadable));
       } catch (InvalidPathException noPath) {
-        throw CliException.badInput(option, "can't read " + file + ": " + noPath.getReason());
+        throw CliException.badInput(option, "cannot read " + file + ": " + noPath.getReason());
       }
     }
   }

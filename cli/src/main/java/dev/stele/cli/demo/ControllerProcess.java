@@ -74,7 +74,8 @@ final class ControllerProcess {
           case DemoController.STORE_SAID -> storeSaid = words[1];
           case DemoController.LOOK -> answer(ledger.look(Long.parseLong(words[1]), words[2]));
           case DemoController.WRITE -> answer(write(words));
-          default -> throw new IllegalStateException(name + " said: " + line);
+          default ->
+              throw new IllegalStateException("unexpected output from " + name + ": " + line);
         }
       }
     } catch (IOException ended) {

@@ -66,7 +66,7 @@ final class Demo {
     Teller teller = new Teller(terminal.out());
     List<String> broken;
     try (Stage stage = new Stage(terminal)) {
-      teller.tell("Three nodes of Stele start on this machine, each a process of its own.");
+      teller.tell("Starting three Stele nodes on this machine, each in its own process.");
       stage.startNodes();
       try (StoreClient store = terminal.stores().open(stage.endpoints(), TIMEOUT)) {
         Demo demo = new Demo(teller, stage, store);
@@ -74,15 +74,15 @@ final class Demo {
         broken = demo.broken;
       }
     }
-    broken.forEach(promise -> teller.tell("BROKEN: %s", promise));
+    broken.forEach(promise -> teller.tell("FAILED: %s", promise));
     if (broken.isEmpty()) {
-      teller.tell("Every promise was kept. The processes have ended, their files are deleted.");
+      teller.tell("All guarantees held. The processes have exited, and their files are deleted.");
     }
     return broken.isEmpty() ? ExitCode.OK : ExitCode.REFUSED;
   }
 
   private void play() throws IOException, InterruptedException {
-    teller.tell("They serve. %s leads.", storeLeader());
+    teller.tell("The cluster is ready. %s is the leader.", storeLeader());
     try (wishes;
         Applications applications = new Applications(store)) {
       twoControllersCompete();
@@ -100,38 +100,38 @@ final class Demo {
     controllers.add(stage.startController("bob", ledger));
     ControllerProcess active = awaitActive();
     teller.tell(
-        "Two controllers start, ada and bob: the same program, of which one may act at a time. %s"
-            + " is elected, at revision %d. That is its token.",
+        "Two controllers start, ada and bob. They run the same program, and only one may"
+            + " act at a time. %s is elected at revision %d, which is its fencing token.",
         active.name(), active.token());
     wishes.start();
     await("the ledger is written", () -> ledger.size() >= SOME);
     teller.tell(
-        "Somebody wishes for %d services, and changes his mind all the time. %s acts on each wish,"
-            + " and signs with its token in a ledger outside the store.",
+        "A client keeps changing the desired state of %d services. %s acts on each"
+            + " change, and records it with its token in a ledger outside the store.",
         Wishes.SERVICES, active.name());
   }
 
   private void aVersionIsRolledOut(Applications applications)
       throws InterruptedException, TimeoutException {
-    teller.title("A new version goes to six applications, step by step");
+    teller.title("A new version is rolled out to six applications in stages");
     Calls.await(store.facts().put(Applications.CANARIES, Applications.port("8080")));
     Calls.await(store.facts().put(Applications.OTHERS, Applications.port("8080")));
     applications.awaitReady(TIMEOUT);
     Rollout good = rollOut("9090");
     require("port 9090 is rolled out", good.phase() == Rollout.Phase.SUCCEEDED);
-    require("all six have taken it, two of them first", applications.tookInOrder(9090));
+    require("all six have applied it, two of them first", applications.tookInOrder(9090));
     teller.tell(
-        "They listen at port 8080 and are to listen at 9090: two of them first, at revision %d."
-            + " Both say that they do, so the other four follow, at revision %d.",
+        "The applications must move from port 8080 to 9090. Two canaries get the change"
+            + " at revision %d. Both report success, so the other four follow at revision %d.",
         revision(Applications.CANARIES), revision(Applications.OTHERS));
     long others = revision(Applications.OTHERS);
     Rollout bad = rollOut("ninety");
-    require("port 'ninety' is taken back", bad.phase() == Rollout.Phase.ROLLED_BACK);
+    require("port 'ninety' is rolled back", bad.phase() == Rollout.Phase.ROLLED_BACK);
     require("four never see it", revision(Applications.OTHERS) == others);
-    require("all six go on with 9090", applications.allHave(9090));
+    require("all six stay on 9090", applications.allHave(9090));
     teller.tell(
-        "The next version says port 'ninety'. The first two refuse it, and go on with 9090. So it"
-            + " is taken back, at revision %d, and the other four never see it.",
+        "The next version has the invalid port 'ninety'. The canaries refuse it and stay"
+            + " on 9090. It is rolled back at revision %d, and the other four never see it.",
         revision(Applications.CANARIES));
   }
 
@@ -159,50 +159,49 @@ final class Demo {
     wishes.forgetLongestGap();
     long before = wishes.written();
     stage.kill(old);
-    teller.tell("%s is killed, as by kill -9, while wishes come in.", old);
-    await("writes go on", () -> wishes.written() >= before + SOME);
+    teller.tell("%s is killed with SIGKILL while writes are in flight.", old);
+    await("writes resume", () -> wishes.written() >= before + SOME);
     teller.tell(
-        "%s leads. The longest time without a write was %s. %s starts again meanwhile.",
+        "%s is the new leader. Writes stalled for at most %s. Meanwhile, %s restarts.",
         storeLeader(), Durations.show(wishes.longestGap()), old);
     restarted = stage.startNodesMeanwhile();
   }
 
   private void theActiveControllerIsPaused()
       throws IOException, InterruptedException, TimeoutException {
-    teller.title("The active controller is paused, and can't know it");
+    teller.title("The active controller is paused without knowing it");
     ControllerProcess old = awaitActive();
     ControllerProcess other = controllers.get(controllers.get(0) == old ? 1 : 0);
     long token = old.token();
     CompletableFuture<Entry> stopped = old.pause();
-    await(old.name() + " does something", stopped::isDone);
+    await(old.name() + " acts", stopped::isDone);
     Entry onItsWay = stopped.join();
     teller.tell(
-        "%s is stopped, as by Ctrl-Z. What it has just sent to the ledger is still on its way: %s,"
-            + " as of revision %d.",
+        "%s is suspended with SIGSTOP. Its last request to the ledger is still in flight:"
+            + " %s, as of revision %d.",
         old.name(), onItsWay.service(), onItsWay.revision());
     await(other.name() + " takes over", () -> other.token() > token);
     teller.tell(
-        "After %s without a sign of life, %s is elected, at revision %d, and does what %s has"
-            + " left.",
+        "After %s without a lease renewal, %s is elected at revision %d, and finishes the"
+            + " work of %s.",
         Durations.show(DemoController.TTL), other.name(), other.token(), old.name());
     int entries = ledger.size();
     await(other.name() + " acts", () -> ledger.size() >= entries + SOME);
     old.wake();
-    await(old.name() + " is refused", () -> old.storeSaid().isPresent());
-    require("the ledger refuses an old token", ledger.refused() > 0);
+    await(old.name() + " is fenced", () -> old.storeSaid().isPresent());
+    require("the ledger rejects an old token", ledger.refused() > 0);
     teller.tell(
-        "%s wakes up and goes on as if it led. The ledger refuses what was on its way: %d is older"
-            + " than %d.",
+        "%s resumes, and acts as if it were still the leader. The ledger rejects its"
+            + " delayed request: token %d is older than %d.",
         old.name(), token, other.token());
     String answer = old.storeSaid().orElseThrow();
-    require("the store refuses an old token", answer.equals("FENCED"));
-    teller.tell(
-        "%s writes into the store, under its old token. The answer: %s.", old.name(), answer);
+    require("the store rejects an old token", answer.equals("FENCED"));
+    teller.tell("%s writes to the store with its old token. The response: %s.", old.name(), answer);
   }
 
   /** Waits until what was wished for last is done. */
   private void theLedgerIsHeldAgainstTheStore() throws InterruptedException, TimeoutException {
-    teller.title("What is left of it");
+    teller.title("Checking the results");
     boolean back = awaitRestart();
     wishes.close();
     wishes.failure().ifPresent(why -> broken.add("a write failed: " + why));
@@ -215,20 +214,20 @@ final class Demo {
                 DemoController.SERVICES,
                 ListOptions.defaults(),
                 fact -> stands.put(fact.key().name(), fact.modRevision())));
-    require("the store has what it acknowledged", stands.equals(wishes.last()));
-    await("the last wishes are done", () -> ledger.last().equals(stands));
+    require("the store has every acknowledged write", stands.equals(wishes.last()));
+    await("the last changes are reconciled", () -> ledger.last().equals(stands));
     broken.addAll(ledger.problems(stands));
     require(
-        "the store has nothing of a deposed controller",
+        "the store has no write from a deposed controller",
         Calls.await(store.facts().get(Keys.config(DemoController.LATE))).fact().isEmpty());
     teller.tell(
-        "%d wishes were acknowledged, and none is lost. The ledger has %d entries: no wish twice,"
-            + " and the last one of each service.",
+        "%d writes were acknowledged, and none was lost. The ledger has %d entries, with"
+            + " no duplicates, and with the latest change of each service.",
         wishes.written(), ledger.size());
     if (back) {
       StateComparison states = Calls.await(store.cluster().compareStates());
-      require("all nodes hold the same", states.equal());
-      teller.tell("All three nodes serve, and hold the same.");
+      require("all nodes have the same state", states.equal());
+      teller.tell("All three nodes are healthy, and have the same state.");
     }
   }
 
@@ -242,7 +241,7 @@ final class Demo {
 
   private void require(String promise, boolean kept) {
     if (!kept) {
-      broken.add("it is not so that " + promise);
+      broken.add("expected that " + promise);
     }
   }
 
@@ -275,7 +274,7 @@ final class Demo {
       throws InterruptedException, TimeoutException {
     while (!condition.getAsBoolean()) {
       if (teller.time().compareTo(LONGEST) > 0) {
-        throw new TimeoutException("this has not come in all the time: " + what);
+        throw new TimeoutException("timed out waiting until " + what);
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
     }

@@ -169,7 +169,7 @@ final class DemoController {
     }
 
     private IllegalStateException refused() {
-      return new IllegalStateException("the ledger knows a later leader than token " + token);
+      return new IllegalStateException("the ledger has seen a newer token than " + token);
     }
 
     /**

@@ -87,7 +87,7 @@ final class Ledger {
     Set<String> seen = new HashSet<>();
     for (Entry entry : entries) {
       if (!seen.add(entry.service() + "@" + entry.revision())) {
-        problems.add(entry.service() + " was done twice for revision " + entry.revision());
+        problems.add(entry.service() + " was recorded twice for revision " + entry.revision());
       }
     }
     Map<String, Long> last = last();
@@ -95,7 +95,7 @@ final class Ledger {
         (service, revision) -> {
           long done = last.getOrDefault(service, 0L);
           if (done != revision) {
-            problems.add(service + " stands as of revision " + done + ", not " + revision);
+            problems.add(service + " is at revision " + done + ", not " + revision);
           }
         });
     return problems;

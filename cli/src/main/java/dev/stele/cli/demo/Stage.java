@@ -39,7 +39,7 @@ final class Stage implements AutoCloseable {
     String script = terminal.environment().get("STELE_LAUNCHER");
     if (script == null) {
       throw CliException.badInput(
-          "STELE_LAUNCHER", "is not set: processes are started through the script 'stele'");
+          "STELE_LAUNCHER", "is not set: run this command through the 'stele' launcher script");
     }
     launcher = Path.of(script);
     folder = Files.createTempDirectory("stele-demo");

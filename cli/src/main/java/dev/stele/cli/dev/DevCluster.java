@@ -120,21 +120,21 @@ public final class DevCluster {
     while (!waiting.isEmpty()) {
       for (NodeProcess process : List.copyOf(waiting)) {
         if (!process.isAlive()) {
-          throw CliException.unavailable(
-              "node " + process.node().id() + " ended while it started" + tail(process.node()));
+          throw CliException.notStarted(
+              "node " + process.node().id() + " exited during startup" + tail(process.node()));
         }
         if (Readiness.isReady(process.node().http())) {
           waiting.remove(process);
           Duration took = Duration.ofNanos(System.nanoTime() - start);
-          say("  " + process + " serves after " + Durations.show(took));
+          say("  " + process + " is ready after " + Durations.show(took));
         }
       }
       if (System.nanoTime() - start > START_BOUND.toNanos()) {
         DevNode node = waiting.get(0).node();
-        throw CliException.unavailable(
+        throw CliException.notStarted(
             "node "
                 + node.id()
-                + " does not serve after "
+                + " is not ready after "
                 + Durations.show(START_BOUND)
                 + tail(node));
       }
@@ -167,7 +167,7 @@ public final class DevCluster {
     String launcher = terminal.environment().get("STELE_LAUNCHER");
     if (launcher == null) {
       throw CliException.badInput(
-          "STELE_LAUNCHER", "is not set: a local cluster is started through the script 'stele'");
+          "STELE_LAUNCHER", "is not set: run this command through the 'stele' launcher script");
     }
     return Path.of(launcher);
   }
@@ -184,8 +184,7 @@ public final class DevCluster {
                   + port
                   + " (node "
                   + node.id()
-                  + ") is in use by another process;"
-                  + " give another --port, or end what uses it");
+                  + ") is in use by another process; choose another --port, or stop that process");
         }
       }
     }
@@ -197,7 +196,7 @@ public final class DevCluster {
             ? new String(Files.readAllBytes(node.log()), StandardCharsets.UTF_8).lines().toList()
             : List.of();
     List<String> last = lines.subList(Math.max(0, lines.size() - TAIL_LINES), lines.size());
-    return "; the end of " + node.log() + ":\n" + String.join("\n", last);
+    return "; the last lines of " + node.log() + ":\n" + String.join("\n", last);
   }
 
   /** The directory of a local cluster: one call at a time starts or stops what is in it. */
@@ -218,7 +217,8 @@ public final class DevCluster {
     static DevDirectory open(Path data) throws IOException {
       if (Files.exists(data) && !isOurs(data)) {
         throw CliException.badInput(
-            "--data", data + " holds something else than a local cluster: give another directory");
+            "--data",
+            data + " contains files that are not a local cluster's: choose another directory");
       }
       Files.createDirectories(data);
       FileChannel channel =
@@ -226,7 +226,9 @@ public final class DevCluster {
       FileLock lock = channel.tryLock();
       if (lock == null) {
         channel.close();
-        throw CliException.unavailable("another 'stele dev' is at work in " + data);
+        throw CliException.fileUnavailable(
+                "cannot lock " + data + ": another 'stele dev' is using it")
+            .withAdvice("Wait for that command to finish, or choose another --data.");
       }
       return new DevDirectory(data, channel, lock);
     }

@@ -126,10 +126,10 @@ public final class DevCommand implements Callable<Integer> {
   @Override
   public Integer call() throws Exception {
     if (stop && restore != null) {
-      throw CliException.badInput("--stop", "does not go with --restore");
+      throw CliException.badInput("--stop", "cannot be combined with --restore");
     }
     if (stop && detach) {
-      throw CliException.badInput("--stop", "does not go with --detach");
+      throw CliException.badInput("--stop", "cannot be combined with --detach");
     }
     Path snapshot = snapshot();
     Path directory = terminal.resolve(data);
@@ -139,7 +139,7 @@ public final class DevCommand implements Callable<Integer> {
       if (snapshot != null && taken.wipes(snapshot)) {
         throw CliException.badInput(
             "--restore",
-            restore + " lies among the nodes' data, which go first: move it elsewhere");
+            restore + " is inside the nodes' data, which is deleted first: move it elsewhere");
       }
       Optional<DevPlan> saved = DevPlan.load(directory);
       if (stop || fresh) {
@@ -156,7 +156,8 @@ public final class DevCommand implements Callable<Integer> {
       DevCluster cluster = new DevCluster(terminal, plan(directory, saved));
       if (!detach && !cluster.running().isEmpty()) {
         throw CliException.badInput(
-            "--data", "the cluster in " + directory + " runs already; 'stele dev --stop' stops it");
+            "--data",
+            "the cluster in " + directory + " is already running; stop it with 'stele dev --stop'");
       }
       if (snapshot != null) {
         restore(snapshot, taken, cluster.plan(), saved);
@@ -181,7 +182,7 @@ public final class DevCommand implements Callable<Integer> {
     try (StoreClient node =
         terminal.stores().open(endpoints, plan.nodeFiles(), StoreOptions.TIMEOUT_MAX)) {
       if (node.cluster().status().join().featureLevel() < FeatureLevels.PERMISSIONS) {
-        say("it has no permissions yet: 'stele cluster level --raise' brings them");
+        say("permissions are not enabled yet: run 'stele cluster level --raise'");
         return;
       }
       FirstGrants.make(node, plan.admin().uri(), plan.reader().uri(), restore != null);
@@ -204,9 +205,8 @@ public final class DevCommand implements Callable<Integer> {
     if (saved.isPresent()) {
       throw CliException.badInput(
           "--restore",
-          "there is a cluster in "
-              + plan.data()
-              + " already; --fresh drops its data, --data goes elsewhere");
+          plan.data()
+              + " already contains a cluster; use --fresh to delete its data, or another --data");
     }
     taken.wipe();
     try {
@@ -246,7 +246,7 @@ public final class DevCommand implements Callable<Integer> {
             + directory
             + " has "
             + what
-            + "; --fresh starts over, --data goes elsewhere");
+            + "; use --fresh to start over, or another --data");
   }
 
   private List<NodeProcess> stopAll(Optional<DevPlan> saved)
@@ -268,18 +268,18 @@ public final class DevCommand implements Callable<Integer> {
               try {
                 DevCluster.stop(processes);
               } catch (IOException | InterruptedException e) {
-                say("can't stop every node: " + e);
+                say("cannot stop every node: " + e);
               }
             },
             "stop-nodes");
     Runtime.getRuntime().addShutdownHook(stopper);
-    say("runs until Ctrl-C");
+    say("running until Ctrl-C");
     List<NodeProcess> alive = processes;
     while (!alive.isEmpty()) {
       TimeUnit.MILLISECONDS.sleep(500);
       for (NodeProcess process : alive) {
         if (!process.isAlive() && !stopping.get()) {
-          say(process + " has ended; see " + process.node().log());
+          say(process + " has exited; see " + process.node().log());
         }
       }
       alive = alive.stream().filter(NodeProcess::isAlive).toList();
@@ -317,7 +317,7 @@ public final class DevCommand implements Callable<Integer> {
     print("endpoints " + String.join(",", endpoints) + "\n");
     if (plan.secure()) {
       print("export STELE_CA='%s' STELE_CERT='%s'%n".formatted(plan.authority(), plan.adminFile()));
-      print("to act as somebody who may only read: --cert '%s'%n".formatted(plan.readerFile()));
+      print("for read-only access: --cert '%s'%n".formatted(plan.readerFile()));
     }
   }
 

@@ -100,11 +100,13 @@ public final class DevConfig {
     /** Checks the ranges. */
     public DevPlan {
       if (nodes < 1 || nodes > NODES_MAX) {
-        throw CliException.badInput("--nodes", nodes + " is not between 1 and " + NODES_MAX);
+        throw CliException.badInput(
+            "--nodes", "must be between 1 and " + NODES_MAX + ", but is " + nodes);
       }
       int highest = PORT_MAX - PORT_STEP * (nodes - 1) - 2;
       if (port < 1 || port > highest) {
-        throw CliException.badInput("--port", port + " is not between 1 and " + highest);
+        throw CliException.badInput(
+            "--port", "must be between 1 and " + highest + ", but is " + port);
       }
     }
 
@@ -137,7 +139,7 @@ public final class DevConfig {
                 saved.path("secure").asBoolean()));
       } catch (JsonProcessingException | CliException damaged) {
         throw CliException.badInput(
-            "--data", file + " is damaged; --fresh starts over: " + damaged.getMessage());
+            "--data", file + " is damaged; use --fresh to start over: " + damaged.getMessage());
       }
     }
 

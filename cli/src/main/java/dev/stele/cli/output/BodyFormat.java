@@ -89,7 +89,7 @@ public final class BodyFormat {
         return json.getBytes(StandardCharsets.UTF_8);
       }
       if (!read.isObject()) {
-        throw new BadBodyException("the body of kind " + kind + " is a JSON object");
+        throw new BadBodyException("the body of kind " + kind + " must be a JSON object");
       }
       Message.Builder message = type.newBuilderForType();
       JsonFormat.parser().merge(json, message);
@@ -98,7 +98,7 @@ public final class BodyFormat {
       throw new BadBodyException(Json.problem(notJson));
     } catch (InvalidProtocolBufferException wrongType) {
       throw new BadBodyException(
-          "not a body of kind "
+          "invalid body for kind "
               + kind
               + ": "
               + wrongType.getMessage()
@@ -195,7 +195,7 @@ public final class BodyFormat {
   private static String fields(Descriptor type) {
     return type.getFields().stream()
         .map(field -> field.getJsonName())
-        .collect(Collectors.joining(", ", "it has ", ""));
+        .collect(Collectors.joining(", ", "its fields are ", ""));
   }
 
   /** A body that can't be stored as it is written. The message is for people. */

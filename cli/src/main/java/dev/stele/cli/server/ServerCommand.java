@@ -48,10 +48,10 @@ import picocli.CommandLine.Parameters;
     name = "server",
     header = "Run one node.",
     description = {
-      "Runs until SIGTERM or Ctrl-C, then hands leadership over and stops. Logs to standard error,"
-          + " as text or JSON (log.format).",
-      "Exit code 2 when the configuration or the data directory can't be used, 70 after a fault,"
-          + " 74 when the disk is full or fails."
+      "Runs until SIGTERM or Ctrl-C, then transfers leadership and exits. Logs to"
+          + " standard error, as text or JSON (log.format).",
+      "Exits with code 2 if the configuration or the data directory is unusable, 70"
+          + " after an internal error, and 74 if the disk is full or fails."
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -75,7 +75,7 @@ public final class ServerCommand implements Callable<Integer> {
   public Integer call() throws InterruptedException {
     if (!config.hasFile()) {
       throw CliException.badInput(
-          "--config", "is missing; config/server.yaml is a commented start");
+          "--config", "is required; config/server.yaml is a commented template");
     }
     LoadedConfig loaded = config.load(terminal);
     ServerLog.open(loaded.config().log(), loaded.config().node().id());
@@ -107,8 +107,9 @@ public final class ServerCommand implements Callable<Integer> {
   @Command(
       name = "rehearse",
       hidden = true,
-      header = "Start and use nodes inside this process, and end.",
-      description = "Takes a few seconds, listens on free loopback ports only, and leaves nothing.",
+      header = "Start nodes in this process, exercise them, and exit.",
+      description =
+          "Takes a few seconds, listens only on free loopback ports, and leaves no files.",
       footerHeading = "%nExamples:%n",
       footer = "  stele rehearse --config config/server.yaml")
   public static final class RehearseCommand implements Callable<Integer> {
@@ -123,7 +124,7 @@ public final class ServerCommand implements Callable<Integer> {
     @Parameters(
         paramLabel = "COMMAND",
         arity = "0..*",
-        description = "Is run while the nodes serve, and finds them.")
+        description = "A command to run against the nodes while they are up.")
     private List<String> command = List.of();
 
     /** For this terminal. */
@@ -193,16 +194,20 @@ public final class ServerCommand implements Callable<Integer> {
   }
 
   /** {@code stele config}. */
-  @Command(name = "config", header = "A node's configuration.", synopsisSubcommandLabel = "COMMAND")
+  @Command(
+      name = "config",
+      header = "Inspect a node's configuration.",
+      synopsisSubcommandLabel = "COMMAND")
   public static final class ConfigCommand {}
 
   /** {@code stele config print}. */
   @Command(
       name = "print",
-      header = "Show the effective configuration, and where each value is from.",
+      header = "Show the effective configuration, and the source of each value.",
       description =
-          "Without --config: the defaults, with variables and --set. Secrets are masked. Exit code"
-              + " 2 and everything that is wrong, when it can't be used.",
+          "Without --config, shows the defaults with environment variables and --set"
+              + " applied. Secrets are masked. If the configuration is invalid, lists every"
+              + " problem and exits with code 2.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  stele config print --config config/server.yaml",
@@ -253,13 +258,14 @@ public final class ServerCommand implements Callable<Integer> {
     @Option(
         names = "--config",
         paramLabel = "FILE",
-        description = "YAML, as config/server.yaml; - for standard input.")
+        description = "A YAML file like config/server.yaml, or - for standard input.")
     private @Nullable Path file;
 
     @Option(
         names = "--set",
         paramLabel = "KEY=VALUE",
-        description = "Sets one key; wins over variables and the file. May be repeated.")
+        description =
+            "Set one key, overriding environment variables and the file. May be repeated.")
     private List<String> overrides = new ArrayList<>();
 
     /** Whether a file was named. */

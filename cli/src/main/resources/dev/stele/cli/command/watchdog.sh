@@ -51,8 +51,8 @@ can_kill_others() {
 }
 warn_of_others() {
   can_kill_others ||
-    echo "stele: part of the command runs as another user, who can be asked to end when the lease is lost, but not be" \
-      "forced to. Let 'sudo stele …' run all of it, or allow this user 'sudo -n kill'." >&"$errors"
+    echo "stele: part of the command runs as another user, so it can be asked to stop if the lease is lost, but" \
+      "not killed. Use 'sudo stele …' instead, or allow this user to run 'sudo -n kill'." >&"$errors"
 }
 
 # Finds all that came of the command, and what reaches each: the 'group', a signal of its 'own', or 'sudo' only.
@@ -164,7 +164,7 @@ finish() {
     ((${#others[@]} == 0)) || ! can_kill_others || signal_others KILL "${others[@]}"
     sleep 0.02
   done
-  echo "stele: can't end all that came of the command; it runs on without the lease: pid ${!reach[*]}" >&"$errors"
+  echo "stele: cannot kill all of the command's processes; these keep running without the lease: pid ${!reach[*]}" >&"$errors"
 }
 
 read -r word deadline <&"$lines" || exit 125

@@ -134,8 +134,8 @@ final class AuthCommandsTest {
 
   @Test
   void theFirstAdminIsMadeByANodeAndNobodyWithoutARoleDoesAnythingOnceTheStoreEnforces() {
-    refused("alice", "auth grant admin alice", ALICE + " may not", "takes the role admin");
-    refused(NODE, "auth mode enforce", "nobody has the role admin", "stele auth grant admin");
+    refused("alice", "auth grant admin alice", ALICE + " may not", "requires the role admin");
+    refused(NODE, "auth mode enforce", "no caller has the role admin", "stele auth grant admin");
     assertThat(did(NODE, "auth grant admin alice")).isEqualTo(ALICE + " now has the role admin\n");
     assertThat(did("alice", "auth grant admin alice"))
         .isEqualTo(ALICE + " already had the role admin\n");
@@ -143,7 +143,7 @@ final class AuthCommandsTest {
     assertThat(did(NODE, "auth whoami")).isEqualTo("spiffe://prod/node/n0\n");
     assertThat(did("bob", "put desired/prod/web --replicas 1")).isNotEmpty();
     assertThat(did("alice", "auth mode")).isEqualTo("open\n");
-    assertThat(run("alice", "auth mode enforce").err()).contains("nothing was observed before");
+    assertThat(run("alice", "auth mode enforce").err()).contains("mode observe was not used first");
     refused("bob", "put desired/prod/web --replicas 2", BOB + " has no role");
     assertThat(did("bob", "auth whoami")).isEqualTo(BOB + "\n");
     String[] nobody = {"get", "a/b", "--endpoints=" + node.apiAddress(), "--ca=ca.crt"};
@@ -153,7 +153,7 @@ final class AuthCommandsTest {
     did("alice", "auth grant deploy bob");
     assertThat(did("bob", "put desired/prod/web --replicas 2")).isNotEmpty();
     refused("bob", "put desired/test/web --replicas 2", "may not write desired/test/web");
-    refused("bob", "auth list", BOB + " may not", "takes the role admin");
+    refused("bob", "auth list", BOB + " may not", "requires the role admin");
 
     assertThat(did("alice", "auth can bob 'write desired/prod/web'"))
         .isEqualTo("yes, by the role deploy of " + BOB + "\n");
@@ -187,7 +187,7 @@ final class AuthCommandsTest {
     refused("bob", "put desired/a --replicas 1", BOB + " is denied", "stele auth allow");
     assertThat(did("alice", "auth list"))
         .containsPattern("\nDENIED +OF +BY\n" + BOB + " +" + BOB + " +" + ALICE + "\n");
-    refused("alice", "auth deny alice", ALICE + " is you");
+    refused("alice", "auth deny alice", "cannot deny " + ALICE + ": it is your own identity");
     did("alice", "auth allow bob");
     assertThat(did("bob", "auth list")).doesNotContain("DENIED");
 
@@ -210,13 +210,13 @@ final class AuthCommandsTest {
     did(NODE, "auth grant admin alice");
     Result made = run("alice", "auth token create ci --for 30d");
     assertThat(made.out()).matches("stele_[A-Za-z0-9_-]{43}\n");
-    assertThat(made.err()).contains("shown once", "token:ci, until 20");
-    refused("alice", "auth token create ci", "there is a token ci already", "rotate");
-    refused("alice", "auth token rotate ci", "--for is missing");
+    assertThat(made.err()).contains("shown only once", "token:ci, valid until 20");
+    refused("alice", "auth token create ci", "the token ci already exists", "rotate");
+    refused("alice", "auth token rotate ci", "--for is required");
     did("alice", "auth grant admin token:ci");
 
     String out = did("alice", "auth token rotate ci --for 60d --out ci.token");
-    assertThat(out).startsWith("token:ci has the token in " + folder.resolve("ci.token"));
+    assertThat(out).startsWith("wrote the token for token:ci to " + folder.resolve("ci.token"));
     Path file = folder.resolve("ci.token");
     assertThat(Files.readString(file)).matches("stele_[A-Za-z0-9_-]{43}\n");
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
@@ -234,7 +234,7 @@ final class AuthCommandsTest {
     Path link = Files.createSymbolicLink(folder.resolve("link.token"), file);
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r-----"));
     String before = Files.readString(file);
-    refused("alice", "auth token create ci --out link.token", "there is a token ci already");
+    refused("alice", "auth token create ci --out link.token", "the token ci already exists");
     assertThat(file).hasContent(before);
     did("alice", "auth token rotate ci --for 60d --out link.token");
     assertThat(link).isSymbolicLink();
@@ -246,18 +246,18 @@ final class AuthCommandsTest {
 
     assertThat(did("alice", "auth token delete ci"))
         .isEqualTo("token:ci is deleted, with its roles: admin\n");
-    refused("alice", "auth token delete token:ci", "there is no token ci");
+    refused("alice", "auth token delete token:ci", "the token ci does not exist");
     assertThat(did("alice", "auth list")).doesNotContain("token:ci");
   }
 
   @Test
   void aRoleThatIsDeletedLeavesNoCallersToTheNextOfItsName() {
     did(NODE, "auth grant admin alice");
-    refused("alice", "auth grant deploy bob", "there is no role 'deploy'", "admin");
+    refused("alice", "auth grant deploy bob", "unknown role 'deploy'", "admin");
     refused("alice", "auth role set deploy read", "stele-auth/role/deploy: line 1 is neither");
     refused("alice", "auth role set admin 'read /'", "stele-auth/role/admin: names the role admin");
     refused("alice", "auth role set a//b 'read /'", "stele-auth/role/a//b: has an empty segment");
-    assertThat(did("alice", "auth role set deploy 'read /'")).isEqualTo("role deploy made\n");
+    assertThat(did("alice", "auth role set deploy 'read /'")).isEqualTo("role deploy created\n");
     assertThat(did("alice", "auth role set deploy 'read /' 'write cluster'"))
         .isEqualTo("role deploy changed\n");
     did("alice", "auth grant deploy bob");
@@ -278,7 +278,7 @@ final class AuthCommandsTest {
     did(NODE, "auth grant admin alice");
     did("alice", "auth mode enforce");
     refused("alice", "auth revoke admin alice", "would leave " + ALICE + " without the role admin");
-    assertThat(did(NODE, "auth revoke admin alice")).contains("only --as-node can give it");
+    assertThat(did(NODE, "auth revoke admin alice")).contains("only --as-node can grant it");
     refused("alice", "auth list", "may not");
     did(NODE, "auth grant admin bob");
     assertThat(did("bob", "auth list")).startsWith("mode enforce");
@@ -334,7 +334,7 @@ final class AuthCommandsTest {
     assertThat(run("bob", "snapshot publish backups --once").err()).isEmpty();
     assertThat(last).exists();
     refused("bob", "put desired/a --replicas 1", "may not write");
-    refused("bob", "auth grant admin bob", "takes the role admin");
+    refused("bob", "auth grant admin bob", "requires the role admin");
   }
 
   @Test
@@ -370,7 +370,7 @@ final class AuthCommandsTest {
   @Test
   void canKnowsCallersWithJwtsAndTheirGroups() throws Exception {
     did(NODE, "auth grant admin alice jwt:k8s/x jwt:k8s/@ops");
-    assertThat(run("alice", "auth can jwt:k8s/x 'read /'").out()).contains("issuer that exists");
+    assertThat(run("alice", "auth can jwt:k8s/x 'read /'").out()).contains("configured issuer");
     String key = new ECKeyGenerator(Curve.P_256).generate().toPublicJWK().toJSONString();
     String issuer = "iss https://id.example\naud stele\nkey ";
     Files.writeString(folder.resolve("issuer"), issuer + "{\"use\":\"enc\"," + key.substring(1));
@@ -440,10 +440,10 @@ final class AuthCommandsTest {
     did("alice", "auth mode observe");
     did("bob", "put desired/a --replicas 1");
     assertThat(run("alice", "auth mode").err())
-        .containsPattern("n0 has served \\d+ calls that no role");
+        .containsPattern("n0 has served \\d+ requests that no role");
     assertThat(did("alice", "auth mode -o json"))
         .matches("\\{\"mode\":\"observe\",\"observedCalls\":\\{\"n0\":\\d+}}\n");
-    assertThat(run("alice", "auth mode enforce").err()).contains("its log says whose");
+    assertThat(run("alice", "auth mode enforce").err()).contains("its log names the callers");
     assertThat(run("alice", "auth mode")).isEqualTo(new Result(0, "enforce\n", ""));
   }
 }

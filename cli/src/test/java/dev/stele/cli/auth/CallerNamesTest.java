@@ -55,6 +55,6 @@ final class CallerNamesTest {
     assertThatThrownBy(() -> names.whole("ci"))
         .hasMessageContainingAll("token:ci", "spiffe://prod/client/ci");
     assertThatThrownBy(() -> new CallerNames(FACTS, "").whole("alice"))
-        .hasMessageContaining("write spiffe://CLUSTER/client/alice");
+        .hasMessageContaining("use spiffe://CLUSTER/client/alice");
   }
 }

@@ -53,16 +53,16 @@ final class AppliedCommandTest {
             "WATCHER STATE APPLIED NODE WHY",
             "a applied 13 n0",
             "b lagging 9 n1 3 revisions behind",
-            "c lagging - n1 has reported nothing",
+            "c lagging - n1 has not reported",
             "d refused 11 n2 refused 12: no such image",
-            "e away 12 n2 its stream has ended",
-            "f away - - not heard of");
+            "e away 12 n2 disconnected",
+            "f away - - never connected");
   }
 
   @Test
   void nodesThatCouldNotBeAskedAreNamed() {
     prepare(Outcome.INCOMPLETE, List.of("n1", "n2"), READY);
-    assertThat(cli.run("applied", "--revision", "12").out()).contains("could not ask n1, n2\n");
+    assertThat(cli.run("applied", "--revision", "12").out()).contains("could not query n1, n2\n");
   }
 
   @Test

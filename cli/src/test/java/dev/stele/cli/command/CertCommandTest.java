@@ -79,9 +79,9 @@ final class CertCommandTest {
     assertThat(cert("ca", "--cluster", "a/b").err()).contains("\"a/b\" is wrong");
     assertThat(cert("ca", "--cluster", "prod", "--days", "0").err()).contains("--days");
     cert("ca", "--cluster", "prod");
-    assertThat(cert("ca", "--cluster", "prod").err()).contains("there already");
+    assertThat(cert("ca", "--cluster", "prod").err()).contains("already exists");
     assertThat(cert("node", "n0", "--host", "1.2.3.400").err()).contains("no IP address");
-    assertThat(cert("client", "ca").err()).contains("authority's");
+    assertThat(cert("client", "ca").err()).contains("reserved for the CA");
     assertThat(folder).isDirectoryNotContaining("glob:**n0*");
   }
 

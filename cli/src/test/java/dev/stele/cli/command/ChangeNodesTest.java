@@ -52,7 +52,9 @@ final class ChangeNodesTest {
     cli.store.answer(change(false, "n3 does not answer", 0));
     CliRun.Result result = cli.run("cluster", "promote", "n3", "--wait", "0s");
     assertThat(result.code()).isEqualTo(4);
-    assertThat(result.err()).contains("n3 does not answer").contains("goes on where it stands");
+    assertThat(result.err())
+        .contains("n3 does not answer")
+        .contains("Run the same command again to resume");
   }
 
   @Test
@@ -61,7 +63,7 @@ final class ChangeNodesTest {
     CliRun.Result result =
         cli.run("cluster", "replace", "n9", "--with", "n3", "--api", "h:3", "--raft", "h:4");
     assertThat(result.code()).isEqualTo(1);
-    assertThat(result.err()).contains("n9 is no node of the cluster");
+    assertThat(result.err()).contains("n9 is not a node of the cluster");
   }
 
   private static NodeChange change(boolean done, String waitingFor, long lag) {

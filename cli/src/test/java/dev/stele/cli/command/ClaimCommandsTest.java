@@ -36,7 +36,7 @@ final class ClaimCommandsTest {
   void whatIsTakenIsShownForPeopleAndForPrograms() {
     cli.store.answer(GRANT);
     assertThat(cli.run("claim", "next", "p/shards", "--lease", "member/a:41"))
-        .isEqualTo(new Result(0, "claim/p/shards/7 is a's at epoch 4\nrevision 50\n", ""));
+        .isEqualTo(new Result(0, "claim/p/shards/7 is owned by a at epoch 4\nrevision 50\n", ""));
     assertThat(cli.store.argumentsOf("next")).containsExactly("p/shards", LEASE);
     cli.store.answer(GRANT);
     assertThat(cli.run("claim", "next", "p/shards", "--lease", "member/a:41", "-o", "json").out())
@@ -50,7 +50,7 @@ final class ClaimCommandsTest {
     cli.store.fail(new PoolExhaustedException("none is idle", "pool", Duration.ofSeconds(1)));
     Result result = cli.run("claim", "next", "shards", "--lease", "member/a:41");
     assertThat(result.code()).isEqualTo(1);
-    assertThat(result.err()).contains("POOL_EXHAUSTED", "none is idle", "given back");
+    assertThat(result.err()).contains("POOL_EXHAUSTED", "none is idle", "is released");
   }
 
   @Test
@@ -120,7 +120,7 @@ final class ClaimCommandsTest {
   void whatIsAddedIsCountedAndNamedOnce() {
     cli.store.answer(2);
     assertThat(cli.run("claim", "add", "shards", "a", "b", "c", "a").out())
-        .isEqualTo("2 added, 1 there already\n");
+        .isEqualTo("2 added, 1 already present\n");
     assertThat(cli.store.argumentsOf("add")).containsExactly("shards", Set.of("a", "b", "c"));
     cli.store.answer(1);
     assertThat(cli.run("claim", "add", "shards", "a").out()).isEqualTo("1 added\n");
@@ -200,6 +200,6 @@ final class ClaimCommandsTest {
   @ParameterizedTest
   @ValueSource(strings = {"claim", "member"})
   void aGroupAsksForItsCommand(String group) {
-    assertThat(cli.run(group).err()).contains("Commands:", "which command?");
+    assertThat(cli.run(group).err()).contains("Commands:", "a subcommand is required");
   }
 }

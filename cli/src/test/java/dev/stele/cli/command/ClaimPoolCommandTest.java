@@ -94,7 +94,7 @@ final class ClaimPoolCommandTest {
             """);
     stands(Pool.listed());
     assertThat(cli.run("claim", "pool", "ports").out())
-        .contains("max owned            all", "items                those that are listed");
+        .contains("max owned            all", "items                listed individually");
   }
 
   @ParameterizedTest
@@ -127,7 +127,7 @@ final class ClaimPoolCommandTest {
     nothingStands();
     Result result = cli.run("claim", "pool", "ports");
     assertThat(result.code()).isEqualTo(1);
-    assertThat(result.err()).contains("NOT_FOUND", "there is no pool/ports");
+    assertThat(result.err()).contains("NOT_FOUND", "pool/ports does not exist");
   }
 
   @Test

@@ -48,7 +48,7 @@ final class ContextCommandTest {
     assertThat(endpoints()).startsWith("b:1 ");
     assertThat(endpoints("--context", "prod")).startsWith("a:1 ");
     assertThat(endpoints("--endpoints", "c:1")).startsWith("c:1 ");
-    assertThat(ok("context", "use", "prod")).contains("but STELE_CONTEXT is set here");
+    assertThat(ok("context", "use", "prod")).contains("but STELE_CONTEXT is set");
     cli.environment.remove("STELE_CONTEXT");
     cli.environment.put("STELE_ENDPOINTS", "d:1");
     assertThat(endpoints()).startsWith("d:1 ");
@@ -61,7 +61,8 @@ final class ContextCommandTest {
   @Test
   void whichClusterIsAskedIsEasyToSee() {
     assertThat(ok("context", "list"))
-        .isEqualTo("commands talk to 127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420 (the default)\n");
+        .isEqualTo(
+            "commands connect to 127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420 (the default)\n");
     ok("context", "add", "test", "--endpoints", "b:1");
     ok("context", "add", "prod", "--endpoints", "a:1,b:2");
     ok("context", "use", "prod");
@@ -71,14 +72,14 @@ final class ContextCommandTest {
             USED  CONTEXT  ENDPOINTS
             *     prod     a:1,b:2
                   test     b:1
-            commands talk to a:1,b:2 (context prod, by 'stele context use')
+            commands connect to a:1,b:2 (context prod, from 'stele context use')
             """);
     assertThat(ok("context", "list", "-o", "json"))
         .isEqualTo(
             "{\"contexts\":[{\"name\":\"prod\",\"endpoints\":\"a:1,b:2\"},"
                 + "{\"name\":\"test\",\"endpoints\":\"b:1\"}],\"target\":{\"context\":\"prod\","
                 + "\"endpoints\":\"a:1,b:2\",\"origin\":\"'stele context use'\"}}\n");
-    assertThat(ok("context", "show")).startsWith("commands talk to a:1,b:2 (context prod");
+    assertThat(ok("context", "show")).startsWith("commands connect to a:1,b:2 (context prod");
     assertThat(ok("context", "show", "test")).isEqualTo("context test: b:1\n");
     cli.store.answer(new ClusterStatus(1, 1, List.of(), ScriptedStore.info()));
     assertThat(ok("cluster", "status")).startsWith("context prod\ncluster c-1");
@@ -89,15 +90,16 @@ final class ContextCommandTest {
   @Test
   void anUnknownContextIsNamedWithTheNextStep() {
     assertThat(refused("get", "a/b", "--context", "prod"))
-        .contains("--context: no context is called 'prod' (there are none yet)")
-        .contains("'stele context add prod --endpoints HOST:PORT,…' adds one");
+        .contains("--context: unknown context 'prod' (there are none yet)")
+        .contains("add it with 'stele context add prod --endpoints HOST:PORT,…'");
     ok("context", "add", "test", "--endpoints", "b:1");
     assertThat(refused("context", "use", "prod")).contains("known: test");
     assertThat(refused("context", "remove", "prod")).contains("known: test");
     assertThat(refused("context", "add", "test", "--endpoints", "c:1")).contains("--replace");
     ok("context", "add", "test", "--endpoints", "c:1", "--replace");
     assertThat(refused("context", "add", "x", "--endpoints", "nowhere")).contains("host:port");
-    assertThat(refused("context", "add", "a.b", "--endpoints", "c:1")).contains("no name");
+    assertThat(refused("context", "add", "a.b", "--endpoints", "c:1"))
+        .contains("invalid context name");
     assertThat(refused("context", "use")).contains("--none");
   }
 
@@ -137,7 +139,7 @@ final class ContextCommandTest {
     assertThat(refused("context", "add", "x", "--endpoints", "b:1")).contains("line 3");
     assertThat(endpoints("--endpoints", "c:1")).startsWith("c:1 ");
     Files.writeString(file, "current = gone\n");
-    assertThat(refused("get", "a/b")).contains(file.toString(), "no context is called 'gone'");
+    assertThat(refused("get", "a/b")).contains(file.toString(), "unknown context 'gone'");
   }
 
   @Test
@@ -152,7 +154,7 @@ final class ContextCommandTest {
     cli.store.answer(new Got<>(Optional.empty(), ScriptedStore.info()));
     String[] command =
         Stream.concat(Stream.of("get", "a/b"), Stream.of(flags)).toArray(String[]::new);
-    assertThat(cli.run(command).err()).contains("there is no a/b");
+    assertThat(cli.run(command).err()).contains("a/b does not exist");
     return cli.store.opened.get(cli.store.opened.size() - 1);
   }
 

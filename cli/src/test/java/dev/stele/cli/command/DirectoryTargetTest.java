@@ -116,7 +116,7 @@ final class DirectoryTargetTest {
     Files.createSymbolicLink(folder.resolve("settings/b"), elsewhere);
     for (int revision = 2; revision < 4; revision++) {
       Facts facts = Facts.of(revision, "settings/a", "settings/b/x", "settings/c");
-      assertThatThrownBy(() -> target.show(facts)).hasMessageContaining("is a link");
+      assertThatThrownBy(() -> target.show(facts)).hasMessageContaining("is a symbolic link");
       for (String file : List.of("settings/a.json", "settings/c.json")) {
         assertThat(folder.resolve(file)).content().contains("\"modRevision\":" + revision);
       }
@@ -140,6 +140,6 @@ final class DirectoryTargetTest {
     Files.writeString(directory.resolve("status.json"), "{\"build\":\"green\"}");
     assertThatThrownBy(() -> DirectoryTarget.open(directory))
         .isInstanceOf(CliException.class)
-        .hasMessageContaining("no replica's");
+        .hasMessageContaining("did not write");
   }
 }

@@ -41,7 +41,9 @@ final class HashCommandTest {
     prepare(false, node("n0", 255), node("n1", 255), silent("n2"));
     CliRun.Result table = cli.run("hash");
     assertThat(table.code()).isEqualTo(3);
-    assertThat(table.out()).contains("equal as far as known").contains("no answer: away");
+    assertThat(table.out())
+        .contains("equal on the nodes that responded")
+        .contains("no response: away");
     prepare(false, node("n0", 255), silent("n2"));
     assertThat(cli.run("hash", "-o", "json").out()).contains("\"hash\":null,\"detail\":\"away\"");
   }

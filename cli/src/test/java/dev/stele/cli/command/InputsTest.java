@@ -96,7 +96,7 @@ final class InputsTest {
   @Test
   void aFileThatIsNotThereIsNamedInWords() {
     assertThat(cli.in(folder).run("txn", "--file", "none.json").err())
-        .contains("can't read " + folder.resolve("none.json") + ": there is no such file");
+        .contains("cannot read " + folder.resolve("none.json") + ": no such file");
   }
 
   @Test

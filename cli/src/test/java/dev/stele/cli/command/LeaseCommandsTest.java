@@ -136,7 +136,7 @@ final class LeaseCommandsTest {
     cli.store.answer(Optional.empty());
     Result result = cli.run("lease", "show", "a");
     assertThat(result.code()).isEqualTo(1);
-    assertThat(result.err()).contains("NOT_FOUND", "nobody holds lease/a");
+    assertThat(result.err()).contains("NOT_FOUND", "lease/a is not held");
   }
 
   @Test

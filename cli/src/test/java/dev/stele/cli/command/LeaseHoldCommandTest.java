@@ -91,7 +91,11 @@ final class LeaseHoldCommandTest {
     Result result = hold("trap 'exit 0' TERM; while :; do sleep 0.05; done");
     assertThat(result.code()).isEqualTo(1);
     assertThat(result.err())
-        .contains("controllers/a with token 41 was lost (EXPIRED)", "COMMAND was ended");
+        .contains(
+            "controllers/a with token 41 was lost (EXPIRED)",
+            "COMMAND was stopped",
+            "Check the credentials")
+        .doesNotContain("Nothing was changed", "holder");
     assertThat(lease.released).isTrue();
   }
 
@@ -108,7 +112,7 @@ final class LeaseHoldCommandTest {
             new UnavailableException(Reason.NO_QUORUM, "no node", null, null));
     Result result = hold("exit 0");
     assertThat(result.code()).isZero();
-    assertThat(result.err()).contains("not released", "no node");
+    assertThat(result.err()).contains("cannot release the lease", "no node");
   }
 
   @Test

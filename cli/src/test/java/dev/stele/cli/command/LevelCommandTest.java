@@ -52,8 +52,8 @@ final class LevelCommandTest {
     Result shown = cli.run("cluster", "level");
     assertThat(shown.code()).isZero();
     assertThat(shown.out())
-        .startsWith("feature level 1: 2 is held back by n1, nx\n")
-        .contains("n2    2            0.2", "nx    -            no answer: did not answer");
+        .startsWith("feature level 1: 2 is blocked by n1, nx\n")
+        .contains("n2    2               0.2", "nx    -               no response: did not answer");
     knowing(2, 1, 0);
     assertThat(cli.run("cluster", "level", "--raise").code()).isEqualTo(1);
     assertThat(cli.store.asked).noneMatch(call -> call.get(0).equals("raiseFeatureLevel"));
@@ -63,12 +63,12 @@ final class LevelCommandTest {
   void whatEveryNodeKnowsIsSwitchedOnWhenAskedTo() {
     knowing(2, 2);
     assertThat(cli.run("cluster", "level").out())
-        .startsWith("feature level 1: every node knows 2, --raise switches it on for good\n");
+        .startsWith("feature level 1: every node supports 2; --raise enables it permanently\n");
     knowing(2, 2);
     cli.store.answer(2);
     Result raised = cli.run("cluster", "level", "--raise");
     assertThat(raised.code()).isZero();
-    assertThat(raised.out()).startsWith("feature level 2: no node knows a higher one\n");
+    assertThat(raised.out()).startsWith("feature level 2: no node supports a higher one\n");
     assertThat(cli.store.argumentsOf("raiseFeatureLevel")).containsExactly(2);
   }
 

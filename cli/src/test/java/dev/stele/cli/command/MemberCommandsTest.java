@@ -200,7 +200,7 @@ final class MemberCommandsTest {
   void whatBecameOfAReportIsItsExitCode() {
     assertThat(reportedWith(new ReportOutcome.Lost("over")).code()).isEqualTo(1);
     assertThat(reportedWith(new ReportOutcome.Deferred(Duration.ofMillis(300))).err())
-        .contains("\"reason\":\"OVER_BUDGET\"", "again after 300 ms");
+        .contains("\"reason\":\"OVER_BUDGET\"", "retry after 300 ms");
     assertThat(reportedWith(new ReportOutcome.Refused("no such")).code()).isEqualTo(2);
     Result unknown = reportedWith(new ReportOutcome.Unknown("gone"));
     assertThat(unknown.code()).isEqualTo(4);

@@ -95,7 +95,8 @@ final class MemberRegisterCommandTest {
     assertThat(result.code()).isEqualTo(1);
     assertThat(result.out())
         .isEqualTo(
-            "member/rack1/node7, incarnation 12, token 41\nalive until this ends; TTL 30 s\n");
+            "member/rack1/node7, incarnation 12, token 41\nregistered until this command"
+                + " exits; TTL 30 s\n");
     assertThat(result.err()).contains("was lost (FENCED)");
   }
 

@@ -149,7 +149,7 @@ final class PublishCommandsTest {
         "stele-000001-0000000000000000009-1767225600000.snapshot");
     Result result = list();
     assertThat(result.code()).isEqualTo(1);
-    assertThat(result.err()).contains("which is not there");
+    assertThat(result.err()).contains("which does not exist");
     Files.writeString(directory.resolve("backups/latest"), "");
     assertThat(list("-o", "json").out()).contains("\"latest\":null,\"problem\":\"the pointer");
   }

@@ -100,8 +100,8 @@ final class ReadCommandsTest {
             new Result(
                 1,
                 "",
-                "{\"reason\":\"NOT_FOUND\",\"message\":\"there is no desired/web at revision 7\","
-                    + "\"field\":\"key\",\"mayHaveHappened\":false}\n"));
+                "{\"reason\":\"NOT_FOUND\",\"message\":\"desired/web does not exist at"
+                    + " revision 7\",\"field\":\"key\",\"mayHaveHappened\":false}\n"));
   }
 
   @Test

@@ -147,7 +147,7 @@ final class ReplicaRunCommandTest {
     Files.createSymbolicLink(directory.resolve("facts/settings"), outside);
     Result result = run("--to-dir", "facts");
     assertThat(result.code()).isEqualTo(3);
-    assertThat(result.err()).contains("is a link");
+    assertThat(result.err()).contains("FILE_FAILED", "is a symbolic link").doesNotContain("quorum");
     assertThat(files("outside")).isEmpty();
   }
 
@@ -203,7 +203,7 @@ final class ReplicaRunCommandTest {
     }
     Result away = run(args);
     assertThat(away.code()).isZero();
-    assertThat(away.err()).contains("the store did not answer");
+    assertThat(away.err()).contains("the store did not respond");
     assertThat(json("facts.json").at("/facts/0/body/replicas").asInt()).isEqualTo(3);
   }
 

@@ -130,8 +130,8 @@ final class SnapshotCommandsTest {
     assertThat(cli.run("snapshot", "restore", "a.snapshot", "--data", "data").out())
         .contains(
             """
-            permissions: 1, mode enforce; nobody can show a name while tls.mode is off, so all are refused
-            Rights revoked since the snapshot are back: revoke them before clients get in.
+            permissions: 1, mode enforce; no caller can authenticate while tls.mode is off, so all requests are rejected
+            Permissions that were revoked after the snapshot are back: revoke them again before clients connect.
             """);
   }
 

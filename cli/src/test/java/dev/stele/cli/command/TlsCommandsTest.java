@@ -203,7 +203,7 @@ final class TlsCommandsTest {
     cli.environment.putAll(Map.of("STELE_ENDPOINTS", endpoint, "STELE_CA", file("ca.crt")));
     assertThat(put().err()).isEmpty();
     cli.environment.put("STELE_KEY", file("alice.key"));
-    assertThat(put().err()).contains("STELE_CERT is missing");
+    assertThat(put().err()).contains("STELE_CERT is required");
     cli.environment.put("STELE_CERT", file("alice.crt"));
     assertThat(put().err()).isEmpty();
     // Somebody else at the same cluster.
@@ -215,7 +215,7 @@ final class TlsCommandsTest {
     assertThat(put("--endpoints", endpoint, "--ca", file("none.crt")).err())
         .contains("there is no file", "none.crt");
     assertThat(put("--endpoints", endpoint, "--cert", file("alice.crt")).err())
-        .contains("--ca is missing");
+        .contains("--ca is required");
     assertThat(put("--endpoints", endpoint, "--ca", file("alice.crt")).err()).contains("issued by");
   }
 }

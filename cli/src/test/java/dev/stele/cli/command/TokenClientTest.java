@@ -126,16 +126,16 @@ final class TokenClientTest {
     Files.writeString(file("ci.token"), SECOND);
     assertThat(get().err()).contains("the token is not valid").doesNotContain(SECOND);
     Files.writeString(file("ci.token"), "two lines\n" + SECOND);
-    assertThat(get().err()).contains("ci.token has no token").doesNotContain(SECOND);
+    assertThat(get().err()).contains("ci.token must contain a token").doesNotContain(SECOND);
     cli.environment.remove("STELE_CA");
-    assertThat(get().err()).contains("STELE_CA is missing");
+    assertThat(get().err()).contains("STELE_CA is required");
   }
 
   @Test
   void aTokenIsNeverSentWithoutTls() {
     assertThatThrownBy(() -> client().token(FIRST).build())
         .isInstanceOf(IllegalStateException.class)
-        .hasMessageContaining("over TLS only");
+        .hasMessageContaining("requires TLS");
     assertThatThrownBy(() -> client().token("a\nb"))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageNotContaining("a\nb");

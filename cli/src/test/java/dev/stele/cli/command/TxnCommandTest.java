@@ -96,30 +96,27 @@ final class TxnCommandTest {
       value = {
         "{;not valid JSON at line 1",
         "[];the document: expected an object",
-        "{\"than\":[]};than: unknown; expected compares, else, guards, then",
+        "{\"than\":[]};than: unknown field; expected compares, else, guards, then",
         "{\"then\":{}};then: expected an array",
         "{\"then\":[{}]};then[0]: expected exactly one of delete, get, list, put",
         "{\"then\":[{\"put\":{\"body\":{}}}]};then[0].put.key: is missing",
         "{\"then\":[{\"put\":{\"key\":\"desired/a\"}}]};then[0].put.body: is missing",
         "{\"then\":[{\"put\":{\"key\":3,\"body\":{}}}]};then[0].put.key: expected a string",
-        "{\"then\":[{\"put\":{\"key\":\"desired/a\",\"body\":{\"x\":1}}}]};then[0].put.body: not a"
-            + " body",
+        "{\"then\":[{\"put\":{\"key\":\"desired/a\",\"body\":{\"x\":1}}}]};then[0].put.body: invalid body",
         "{\"else\":[{\"get\":{\"key\":\"a/b\"}},{\"delete\":{}}]};else[1].delete: expected exactly"
             + " one",
         "{\"else\":[{\"list\":{\"prefix\":\"a/\",\"limit\":-1}}]};else[0].list.limit: expected a"
             + " whole",
         "{\"else\":[{\"list\":{\"prefix\":\"a/\",\"limit\":9e9}}]};else[0].list.limit: expected a"
             + " whole",
-        "{\"else\":[{\"list\":{\"prefix\":\"a/\",\"limit\":3000000000}}]};else[0].list.limit: is"
-            + " larger",
+        "{\"else\":[{\"list\":{\"prefix\":\"a/\",\"limit\":3000000000}}]};else[0].list.limit: is too large",
         "{\"compares\":[{\"key\":\"a/b\"}]};compares[0]: expected exactly one of body",
         "{\"compares\":[{\"key\":\"a/b\",\"version\":1,\"exists\":true}]};compares[0]: expected"
             + " exactly",
         "{\"compares\":[{\"key\":\"a/b\",\"version\":1.5}]};compares[0].version: expected a whole",
         "{\"compares\":[{\"key\":\"a/b\",\"version\":1,\"relation\":\"=\"}]};compares[0].relation:"
             + " expected",
-        "{\"compares\":[{\"key\":\"a/b\",\"exists\":true,\"relation\":\"LESS\"}]};compares[0].exists:"
-            + " goes",
+        "{\"compares\":[{\"key\":\"a/b\",\"exists\":true,\"relation\":\"LESS\"}]};compares[0].exists: supports only",
         "{\"guards\":[{\"name\":\"l\"}]};guards[0].token: is missing",
       })
   void whatIsWrongIsNamedByItsPath(String file, String message) {

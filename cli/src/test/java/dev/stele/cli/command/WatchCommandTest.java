@@ -281,6 +281,6 @@ final class WatchCommandTest {
     Result result = cli.run("watch", "--initial", "-o", "json");
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.out().lines().count()).isEqualTo(2);
-    assertThat(result.err()).contains("start again");
+    assertThat(result.err()).contains("partly printed");
   }
 }

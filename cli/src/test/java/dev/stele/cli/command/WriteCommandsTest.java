@@ -162,7 +162,7 @@ final class WriteCommandsTest {
                 "",
                 """
                 stele: COMPARE_FAILED: if_revision: the fact stands at revision 7, not 5
-                       Nothing was changed. Read it again (stele get KEY) and decide again.
+                       Nothing was changed. Check the fact with 'stele get KEY' before retrying.
                 """));
   }
 
@@ -203,8 +203,8 @@ final class WriteCommandsTest {
                     + reason
                     + """
                     : header.session: used too long ago
-                           An earlier try may have taken effect, this one did not. Find out by\
-                     reading.
+                           An earlier attempt may have taken effect; this one did not. Read to\
+                     find out.
                     """));
     cli.store.fail(new SessionExpiredException(reason, "used too long ago", null, null));
     assertThat(cli.run("put", "desired/a", "--replicas", "1", "-o", "json"))

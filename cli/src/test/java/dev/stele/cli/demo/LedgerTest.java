@@ -33,8 +33,8 @@ final class LedgerTest {
     write(9, "web", 6);
     assertThat(ledger.problems(Map.of("web", 8L, "api", 3L)))
         .containsExactlyInAnyOrder(
-            "web was done twice for revision 6",
-            "web stands as of revision 6, not 8",
-            "api stands as of revision 0, not 3");
+            "web was recorded twice for revision 6",
+            "web is at revision 6, not 8",
+            "api is at revision 0, not 3");
   }
 }

@@ -66,7 +66,10 @@ final class DevCommandTest {
         exec sleep 600""");
     Result result = cli.run("dev", "--detach", "--port", String.valueOf(port));
     assertThat(result.code()).isEqualTo(3);
-    assertThat(result.err()).contains("node n1 ended while it started").contains("no such disk");
+    assertThat(result.err())
+        .contains("stele: NOT_STARTED: node n1 exited during startup")
+        .doesNotContain("quorum", "cluster status")
+        .contains("no such disk");
     assertThat(Files.exists(folder.resolve(".stele/dev/n0/pid"))).isFalse();
     assertThat(cli.run("dev", "--stop").out()).startsWith("nothing was running");
   }
@@ -123,7 +126,7 @@ final class DevCommandTest {
     for (Path named : List.of(backup, link)) {
       Result result = cli.run("dev", "--fresh", "--restore", named.toString());
       assertThat(result.code()).isEqualTo(2);
-      assertThat(result.err()).contains("lies among the nodes' data");
+      assertThat(result.err()).contains("is inside the nodes' data");
       assertThat(backup).exists();
     }
   }

@@ -52,8 +52,9 @@ final class OutputTest {
     assertThat(Durations.show(Duration.ofSeconds(90))).isEqualTo("90 s");
     assertThat(Durations.show(Duration.ofMinutes(3))).isEqualTo("3 min");
     assertThat(Durations.show(Duration.ofMinutes(150))).isEqualTo("2.5 h");
-    assertThat(Durations.ago(Duration.ofHours(3))).isEqualTo("3 h ago");
-    assertThat(Durations.ago(Duration.ofDays(36_500))).isEqualTo("at a time that nobody knows");
+    assertThat(Durations.staleness(Duration.ofHours(3))).isEqualTo("was up to date 3 h ago");
+    assertThat(Durations.staleness(Duration.ofDays(36_500)))
+        .isEqualTo("has not reached a leader since it started");
   }
 
   @Test

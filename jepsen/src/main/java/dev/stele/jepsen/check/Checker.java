@@ -104,8 +104,7 @@ public interface Checker {
           all.stream().filter(checker -> model == null || checker.name().equals(model)).toList();
       if (asked.isEmpty()) {
         String names = all.stream().map(Checker::name).collect(Collectors.joining(", "));
-        throw new HistoryException(
-            "no checker of it is called '" + model + "'; there are " + names);
+        throw new HistoryException("unknown checker '" + model + "'; the checkers are " + names);
       }
       return asked;
     }

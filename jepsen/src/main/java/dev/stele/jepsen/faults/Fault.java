@@ -162,44 +162,43 @@ public interface Fault {
 
   /** All faults, by name. */
   enum Faults {
-    NONE("nothing happens", true, null),
+    NONE("no fault", true, null),
     KILL("the leader is killed", true, new Kill(false)),
     KILL_ALL("all nodes are killed at once", false, new Kill(true)),
-    PAUSE("the leader stands still for a while", true, new Pause()),
+    PAUSE("the leader is paused", true, new Pause()),
     PARTITION(
-        "the leader is cut off from the other nodes, both ways or one",
+        "the leader is partitioned from the other nodes, in one or both directions",
         true,
         new Partition(Way.values())),
-    ISOLATION("the leader is cut off from the other nodes, both ways", false, new Isolation()),
-    DEAFNESS("the leader hears nothing of the other nodes", false, new Partition(Way.DEAF)),
-    HALVES("the nodes fall into two groups", false, new GroupPartition(Shape.HALVES)),
+    ISOLATION(
+        "the leader is partitioned from the other nodes, in both directions",
+        false,
+        new Isolation()),
+    DEAFNESS("the leader receives nothing from the other nodes", false, new Partition(Way.DEAF)),
+    HALVES("the nodes are partitioned into two groups", false, new GroupPartition(Shape.HALVES)),
     BRIDGE(
         "two groups of nodes reach each other through one node",
         false,
         new GroupPartition(Shape.BRIDGE)),
-    RING("each node hears one other node only", false, new GroupPartition(Shape.RING)),
-    REPLIES("clients hear nothing of the leader, which hears them", false, new LostReplies()),
+    RING("each node receives from only one other node", false, new GroupPartition(Shape.RING)),
+    REPLIES("the leader's responses to clients are dropped", false, new LostReplies()),
     LOSS("links between nodes lose packets", false, new PacketLoss()),
-    DELAY("what the leader sends comes late", false, new SlowLink(), "tc"),
-    SLOW("the leader gets a tenth of the processor's time", false, new SlowCpu()),
+    DELAY("the leader's outgoing packets are delayed", false, new SlowLink(), "tc"),
+    SLOW("the leader gets a tenth of its CPU time", false, new SlowCpu()),
     CLOCK("the leader's wall clock jumps", true, new ClockJump(), "gcc"),
     DRIFT("the leader's wall clock is too fast or too slow", false, new ClockDrift(), "gcc"),
-    POWER("the power goes out: what was not synced is lost", true, new PowerLoss(true), "xfs_io"),
-    POWER_SOME("the power goes out at a minority", false, new PowerLoss(false), "xfs_io"),
+    POWER("power loss: unsynced data is lost", true, new PowerLoss(true), "xfs_io"),
+    POWER_SOME("power loss on a minority of the nodes", false, new PowerLoss(false), "xfs_io"),
     VOTERS_POWER(
-        "the power goes out right after an election",
-        false,
-        new VotersLosePower(),
-        "xfs_io",
-        "gcc"),
+        "power loss right after an election", false, new VotersLosePower(), "xfs_io", "gcc"),
     DISK_FULL("the leader's disk is full", false, new FullDisk(), "fallocate"),
     DISK_HUNG("the leader's disk hangs", false, new HungDisk(), "fsfreeze"),
     DISK_SLOW("the leader's disk is slow", false, new SyncFault(false), "gcc"),
-    DISK_BROKEN("the leader's disk takes nothing any more", false, new SyncFault(true), "gcc"),
-    SNAPSHOT("a node falls so far behind that it copies another's state", true, new LaggingNode()),
-    COMPACTION("history is given up", false, new Compaction()),
-    MEMBERS("a node joins, leads at times, and is removed", false, new NewNode()),
-    VERSIONS("nodes of two releases, while the cluster is upgraded", false, new Upgrade()),
+    DISK_BROKEN("the leader's disk fails every sync", false, new SyncFault(true), "gcc"),
+    SNAPSHOT("a node lags so far that it installs a snapshot from a peer", true, new LaggingNode()),
+    COMPACTION("history is compacted", false, new Compaction()),
+    MEMBERS("a node joins, sometimes becomes the leader, and is removed", false, new NewNode()),
+    VERSIONS("a rolling upgrade, with nodes of two releases", false, new Upgrade()),
     TWO("two of these at a time", false, new TwoFaults(), "gcc", "tc");
 
     private static final Set<Faults> ON_DISKS =
@@ -299,9 +298,9 @@ public interface Fault {
           .orElseThrow(
               () ->
                   new IllegalArgumentException(
-                      "no fault '"
+                      "unknown fault '"
                           + id
-                          + "'; there are "
+                          + "'; the faults are "
                           + Arrays.stream(values())
                               .map(Faults::id)
                               .collect(Collectors.joining(", "))));

@@ -26,9 +26,9 @@ final class NetworkFaults {
   static final class Partition implements Fault {
     /** The directions that are cut. */
     enum Way {
-      BOTH("hears nothing of the other nodes, nor they of it"),
-      SILENT("hears the other nodes, but they hear nothing of it"),
-      DEAF("hears nothing of the other nodes, but they hear it");
+      BOTH("is partitioned from the other nodes"),
+      SILENT("receives from the other nodes, but cannot send to them"),
+      DEAF("can send to the other nodes, but receives nothing from them");
 
       private final String says;
 
@@ -104,11 +104,11 @@ final class NetworkFaults {
     /** Who reaches whom. */
     enum Shape {
       /** Two groups, one of them without a majority. */
-      HALVES("the nodes fall into two groups"),
+      HALVES("the nodes are partitioned into two groups"),
       /** Two groups, and one node that reaches both of them. */
       BRIDGE("two groups of nodes reach each other through one node only"),
       /** Each node receives from one other node, and sends to another one: nobody can lead. */
-      RING("each node hears one other node only");
+      RING("each node receives from only one other node");
 
       private final String says;
 
@@ -194,7 +194,7 @@ final class NetworkFaults {
       return new Injection() {
         @Override
         public String says() {
-          return "clients hear nothing of " + leader + ", the leader, which hears them";
+          return "responses from " + leader + ", the leader, to clients are dropped";
         }
 
         @Override
@@ -221,7 +221,7 @@ final class NetworkFaults {
       return new Injection() {
         @Override
         public String says() {
-          return "what " + leader + ", the leader, sends comes late";
+          return "outgoing packets of " + leader + ", the leader, are delayed";
         }
 
         @Override

@@ -108,7 +108,7 @@ final class OperatorFaults {
           victim.start();
           context.cluster().awaitReady();
           return victim.hasSaid(COPIED, said)
-              ? new Evidence(true, "it copied another node's state")
+              ? new Evidence(true, "it installed a snapshot from a peer")
               : new Evidence(false, "the log was enough to catch up");
         }
 
@@ -165,7 +165,7 @@ final class OperatorFaults {
         floor = context.operator().cluster().compact(context.begunAt()).join();
       } catch (CompletionException e) {
         if (e.getCause() instanceof SteleException failure) {
-          throw new IOException("the history can't be compacted: " + failure.getMessage(), failure);
+          throw new IOException("cannot compact the history: " + failure.getMessage(), failure);
         }
         throw e;
       }
@@ -177,7 +177,7 @@ final class OperatorFaults {
 
         @Override
         public Evidence evidence() {
-          return new Evidence(floor == context.begunAt(), "the floor stands at " + floor);
+          return new Evidence(floor == context.begunAt(), "the compaction revision is " + floor);
         }
 
         @Override
@@ -204,7 +204,7 @@ final class OperatorFaults {
         int raised =
             FaultContext.answered(context.operator().cluster().raiseFeatureLevel(level + 1));
         return new Step(
-            "the cluster runs by the rules of level " + raised,
+            "the cluster is at feature level " + raised,
             () -> new Evidence(status(context).featureLevel() == raised, "the level is " + raised));
       }
       List<ServerNode> candidates = older.isEmpty() ? context.cluster().nodes() : older;
@@ -236,7 +236,7 @@ final class OperatorFaults {
           nodes.stream()
               .map(node -> node.id() + " " + node.maxFeatureLevel())
               .collect(Collectors.joining(", "));
-      return new Evidence(isNewer, "highest levels that they know: " + levels);
+      return new Evidence(isNewer, "highest supported feature levels: " + levels);
     }
 
     /** A step of the upgrade, which needs no healing. */

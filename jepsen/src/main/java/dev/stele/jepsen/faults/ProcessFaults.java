@@ -78,8 +78,8 @@ final class ProcessFaults {
         @Override
         public Evidence evidence() throws IOException {
           return leader.isStopped()
-              ? NewTerm.since(term, context.leaders(), "its process stands still")
-              : new Evidence(false, "its process runs on");
+              ? NewTerm.since(term, context.leaders(), "its process is stopped")
+              : new Evidence(false, "its process is still running");
         }
 
         @Override
@@ -113,7 +113,7 @@ final class ProcessFaults {
             LockSupport.parkNanos(BETWEEN_LOOKS_NANOS);
           }
           return new Evidence(
-              stopped > LOOKS / 2, "it stood still at " + stopped + " of " + LOOKS + " looks");
+              stopped > LOOKS / 2, "it was stopped in " + stopped + " of " + LOOKS + " samples");
         }
 
         @Override
@@ -148,7 +148,7 @@ final class ProcessFaults {
         public Evidence evidence() throws IOException {
           Duration read = leader.clockAhead();
           boolean so = read.minus(ahead).abs().compareTo(TOLERANCE) < 0;
-          return new Evidence(so, "it tells a time that is " + read.toSeconds() + " s off");
+          return new Evidence(so, "its clock is " + read.toSeconds() + " s off");
         }
 
         @Override
@@ -172,14 +172,14 @@ final class ProcessFaults {
       return new Injection() {
         @Override
         public String says() {
-          String how = fast ? "half as fast again" : "at half its speed";
+          String how = fast ? "at 1.5 times its speed" : "at half its speed";
           return "the clock of " + leader + ", the leader, runs " + how;
         }
 
         @Override
         public Evidence evidence() throws IOException {
           long seconds = leader.clockAhead().toSeconds();
-          return new Evidence(seconds != 0, "it tells a time that is " + seconds + " s off");
+          return new Evidence(seconds != 0, "its clock is " + seconds + " s off");
         }
 
         @Override

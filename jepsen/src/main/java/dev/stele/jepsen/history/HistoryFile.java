@@ -73,7 +73,10 @@ public final class HistoryFile {
         int version = node.path(VERSION_FIELD).asInt();
         if (version != VERSION) {
           throw new HistoryException(
-              "the history has format version " + version + "; this program knows " + VERSION);
+              "the history has format version "
+                  + version
+                  + ", but this program supports "
+                  + VERSION);
         }
         var about = new java.util.TreeMap<String, String>();
         node.path("about").properties().forEach(e -> about.put(e.getKey(), e.getValue().asText()));
@@ -124,7 +127,7 @@ public final class HistoryFile {
       try {
         String first = in.readLine();
         if (first == null || !first.startsWith(HistoryFormat.START)) {
-          throw new HistoryException("not a history of Stele");
+          throw new HistoryException("not a Stele history");
         }
         header = HistoryFormat.header(first);
       } catch (IOException | HistoryException | RuntimeException e) {
@@ -181,7 +184,8 @@ public final class HistoryFile {
       return new HistoryException(
           String.format(
               Locale.ROOT,
-              "the history is cut short after line %d: operations are missing, so it can't be checked",
+              "the history is truncated after line %d: operations are missing, so it cannot"
+                  + " be checked",
               lines));
     }
 

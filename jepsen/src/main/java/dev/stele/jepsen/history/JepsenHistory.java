@@ -60,7 +60,7 @@ public record JepsenHistory(JepsenHistory.Dialect dialect, List<Operation> opera
         | ClassCastException
         | NullPointerException e) {
       throw new HistoryException(
-          "neither a history of Stele nor one of Jepsen that is known here: " + e.getMessage());
+          "not a Stele history or a supported Jepsen history: " + e.getMessage());
     }
   }
 
@@ -72,7 +72,7 @@ public record JepsenHistory(JepsenHistory.Dialect dialect, List<Operation> opera
           .orElseThrow(
               () ->
                   new IllegalArgumentException(
-                      "it has no operation that shows what it is of; --model may say it"));
+                      "cannot infer the model from its operations; specify --model"));
     } else if (REGISTER.containsAll(functions)) {
       return Dialect.KNOSSOS_CAS_REGISTER;
     } else if (KV.containsAll(functions)) {

@@ -36,7 +36,7 @@ public enum Mutant {
       Workloads.REGISTER,
       Faults.ISOLATION),
   READ_BY_RATIS(
-      "Ratis's own linearizable read replaces our confirm rounds",
+      "Ratis's own linearizable read replaces Stele's quorum check",
       Workloads.REGISTER,
       Faults.ISOLATION),
   READ_BEFORE_APPLIED(
@@ -52,7 +52,7 @@ public enum Mutant {
       "a restarted node has forgotten its last vote", Workloads.SET, Faults.VOTERS_POWER),
   WATCH_RESUMES_LATE("a resumed watch misses a revision", Workloads.WATCH, Faults.NONE),
   WATCH_RESUMES_EARLY("a resumed watch repeats a revision", Workloads.WATCH, Faults.NONE),
-  RETRY_DONE_AGAIN("a write that is sent again is done again", Workloads.SET, Faults.REPLIES),
+  RETRY_DONE_AGAIN("a retried write is applied again", Workloads.SET, Faults.REPLIES),
   STATE_LACKS_LAST(
       "the state on the disk lacks the last entries that it claims to have",
       Workloads.SET,
@@ -65,7 +65,8 @@ public enum Mutant {
   TXN_TORN("each change of a transaction gets its own revision", Workloads.WATCH, Faults.NONE),
   WATCH_BEFORE_COMMIT(
       "watches deliver changes before they are committed", Workloads.WATCH, Faults.ISOLATION),
-  MARK_AHEAD("a progress mark is ahead of the delivered events", Workloads.WATCH, Faults.NONE),
+  MARK_AHEAD(
+      "a progress notification is ahead of the delivered events", Workloads.WATCH, Faults.NONE),
   REVISION_FORGOTTEN("a restart sets the revision back", Workloads.REGISTER, Faults.KILL),
   LEASE_ENDS_EARLY(
       "a renewal extends a lease by half of the time that it promises",
@@ -82,9 +83,7 @@ public enum Mutant {
   UNKNOWN_TOLD_AS_FAILED(
       "a write that may have happened is reported as failed", Workloads.SET, Faults.DEAFNESS),
   RIGHTS_BY_LEADER(
-      "only the leader asks for a caller's rights, when a write comes",
-      Workloads.RIGHTS,
-      Faults.NONE);
+      "only the leader authorizes a write, when it arrives", Workloads.RIGHTS, Faults.NONE);
 
   private static final Duration QUIET = Duration.ofSeconds(15);
 
@@ -153,7 +152,7 @@ public enum Mutant {
         .orElseThrow(
             () ->
                 new IllegalArgumentException(
-                    "no mutant '%s'; there are %s"
+                    "unknown mutant '%s'; the mutants are %s"
                         .formatted(
                             id,
                             Arrays.stream(values())

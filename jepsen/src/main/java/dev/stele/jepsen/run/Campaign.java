@@ -129,9 +129,9 @@ public final class Campaign {
             "fault "
                 + cell.fault().id()
                 + (sandbox == Sandbox.USER
-                    ? " takes disks of its own, which only root may mount"
-                    : " takes namespaces, which this user may not make: run it as root, outside of"
-                        + " a container"));
+                    ? " needs its own disks, which only root can mount"
+                    : " needs namespaces, which this user cannot create: run it as root,"
+                        + " outside a container"));
       }
     }
     if (sandbox == Sandbox.ADMINISTRATOR) {
@@ -171,7 +171,7 @@ public final class Campaign {
         List.of(),
         List.of(),
         List.of(),
-        List.of("the cell did not finish: the sandbox ended with exit code " + code),
+        List.of("the cell did not finish: the sandbox exited with code " + code),
         new Figures(1, List.of(), List.of(), List.of(), List.of()));
   }
 

@@ -53,11 +53,11 @@ public record CellPlan(
     }
     if (nodes < MIN_NODES || nodes > MAX_NODES) {
       throw new IllegalArgumentException(
-          "a cluster has " + MIN_NODES + " to " + MAX_NODES + " nodes, not " + nodes);
+          "a cluster must have " + MIN_NODES + " to " + MAX_NODES + " nodes, not " + nodes);
     }
     if (duration.compareTo(MIN) < 0 || duration.compareTo(MAX) > 0) {
       throw new IllegalArgumentException(
-          "a cell lasts "
+          "the duration must be "
               + MIN.toSeconds()
               + " s to "
               + MAX.toSeconds()

@@ -169,7 +169,8 @@ final class CellRun {
       problems.add(
           String.format(
               Locale.ROOT,
-              "only %.0f requests a second were answered before an injection, less than %.0f",
+              "only %.0f requests per second succeeded before a fault injection; at least"
+                  + " %.0f are required",
               rate,
               LEAST_RATE));
     }
@@ -238,7 +239,7 @@ final class CellRun {
     for (ServerNode node : context.cluster().nodes()) {
       if (node.hasFailed()) {
         Action fault = new Action.Fault(plan.fault().id());
-        beside.add(neverOver(fault, began, node + " has ended by itself; its log says why"));
+        beside.add(neverOver(fault, began, node + " exited unexpectedly; see its log"));
       }
     }
   }
@@ -268,12 +269,12 @@ final class CellRun {
           compared.nodes().forEach(node -> beside.add(hash(node, call)));
           return;
         }
-        problem = "a node did not tell the hash of its state";
+        problem = "a node did not report its state hash";
       } catch (CompletionException e) {
         if (!(e.getCause() instanceof SteleException failure)) {
           throw e;
         }
-        problem = "the nodes' states can't be compared: " + failure.getMessage();
+        problem = "cannot compare the nodes' states: " + failure.getMessage();
       }
     } while (clock.now() < until);
     problems.add(problem);

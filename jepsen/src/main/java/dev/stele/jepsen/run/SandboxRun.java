@@ -197,7 +197,7 @@ public final class SandboxRun {
         throw new IOException("the next cell gets a new cluster");
       }
       if (!ran.whole()) {
-        throw new IOException("the cluster can't be used any more after " + plan.name());
+        throw new IOException("the cluster is unusable after " + plan.name());
       }
     }
   }
@@ -244,7 +244,9 @@ public final class SandboxRun {
       }
       CheckResult result = Checkers.check(workload, history, Limits.defaults());
       List<String> anomalies = new ArrayList<>();
-      part.recorder().broken().forEach(broken -> anomalies.add("broken promise: " + broken.says()));
+      part.recorder()
+          .broken()
+          .forEach(broken -> anomalies.add("guarantee violated: " + broken.says()));
       long total = anomalies.size();
       List<String> notes = new ArrayList<>();
       CellResult.Verdict verdict = CellResult.Verdict.VALID;

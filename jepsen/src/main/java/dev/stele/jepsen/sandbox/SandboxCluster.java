@@ -282,10 +282,10 @@ public final class SandboxCluster {
     for (ServerNode node : nodes) {
       while (!node.isReady()) {
         if (!node.isAlive()) {
-          throw new IOException(node + " has ended; its log says why");
+          throw new IOException(node + " has exited; see its log");
         }
         if (System.nanoTime() - until > 0) {
-          throw new IOException(node + " does not serve after " + longest.toSeconds() + " s");
+          throw new IOException(node + " is not ready after " + longest.toSeconds() + " s");
         }
         LockSupport.parkNanos(ServerNode.POLL_NANOS);
         if (Thread.interrupted()) {

@@ -44,18 +44,21 @@ public interface Workload {
 
   /** All workloads, by name. */
   enum Workloads {
-    REGISTER("single facts: read, write, delete, write if", 10, RegisterWorkload::new),
-    APPEND("transactions that read lists and add to them", 5, ListAppendWorkload::new),
-    SET("sets that only grow, element by element", 5, SetWorkload::new),
-    SHELF("shelves of large facts, filled, emptied and listed at once", 2, BulkWorkload::new),
-    COUNTER("additions that must happen once", 5, CounterWorkload::new),
-    WATCH("watches that are told what others write", 7, WatchWorkload::new),
-    LEASE("leases that several want, and what they guard", 8, LeaseWorkload::new),
+    REGISTER("single facts: read, write, delete, conditional write", 10, RegisterWorkload::new),
+    APPEND("transactions that read and append to lists", 5, ListAppendWorkload::new),
+    SET("grow-only sets", 5, SetWorkload::new),
+    SHELF(
+        "groups of large facts that are written, deleted and listed atomically",
+        2,
+        BulkWorkload::new),
+    COUNTER("increments that must be applied exactly once", 5, CounterWorkload::new),
+    WATCH("watches of other clients' writes", 7, WatchWorkload::new),
+    LEASE("contended leases, and guarded writes", 8, LeaseWorkload::new),
     KEEPALIVE("leases that clients renew over their streams", 5, KeepAliveWorkload::new),
-    CLAIM("claims that several take and give back", 4, ClaimWorkload::new),
-    MEMBER("members that come and go", 3, MemberWorkload::new),
-    REPLICA("replicas that answer while the store is away", 4, ReplicaWorkload::new),
-    RIGHTS("callers that gain and lose their rights, on a secure cluster", 7, RightsWorkload::new);
+    CLAIM("contended claims that are taken and released", 4, ClaimWorkload::new),
+    MEMBER("members that register and deregister", 3, MemberWorkload::new),
+    REPLICA("replicas that serve reads during an outage", 4, ReplicaWorkload::new),
+    RIGHTS("callers that gain and lose permissions, on a secure cluster", 7, RightsWorkload::new);
 
     private final String about;
     private final int processes;
@@ -106,9 +109,9 @@ public interface Workload {
           .orElseThrow(
               () ->
                   new IllegalArgumentException(
-                      "no workload '"
+                      "unknown workload '"
                           + id
-                          + "'; there are "
+                          + "'; the workloads are "
                           + Arrays.stream(values())
                               .map(Workloads::id)
                               .collect(Collectors.joining(", "))));

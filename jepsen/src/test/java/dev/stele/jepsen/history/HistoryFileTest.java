@@ -95,10 +95,10 @@ final class HistoryFileTest {
       assertThatThrownBy(() -> readAll(cut))
           .as("%d of %d bytes", length, whole.length)
           .isInstanceOf(HistoryException.class)
-          .hasMessageContaining("cut short after line");
+          .hasMessageContaining("truncated after line");
     }
     assertThatThrownBy(() -> readAll(write(twoOperations(), false)))
-        .hasMessageContaining("cut short after line 3");
+        .hasMessageContaining("truncated after line 3");
   }
 
   @Test
@@ -122,8 +122,8 @@ final class HistoryFileTest {
     List<String> lines = Files.readAllLines(write(twoOperations(), true));
     String newer = lines.get(0).replace("\"version\":1", "\"version\":2");
     assertThatThrownBy(() -> readAll(lines, 0, newer))
-        .hasMessage("the history has format version 2; this program knows 1");
-    assertThatThrownBy(() -> readAll(lines, 0, "{\"a\":1}")).hasMessage("not a history of Stele");
+        .hasMessage("the history has format version 2, but this program supports 1");
+    assertThatThrownBy(() -> readAll(lines, 0, "{\"a\":1}")).hasMessage("not a Stele history");
   }
 
   private static List<Operation> twoOperations() {

@@ -43,8 +43,8 @@ final class CellPlanTest {
   @Test
   void aClusterHasThreeToEightNodes() {
     assertThat(cell(CellPlan.MAX_NODES).nodes()).isEqualTo(8);
-    assertThatThrownBy(() -> cell(2)).hasMessage("a cluster has 3 to 8 nodes, not 2");
-    assertThatThrownBy(() -> cell(9)).hasMessage("a cluster has 3 to 8 nodes, not 9");
+    assertThatThrownBy(() -> cell(2)).hasMessage("a cluster must have 3 to 8 nodes, not 2");
+    assertThatThrownBy(() -> cell(9)).hasMessage("a cluster must have 3 to 8 nodes, not 9");
   }
 
   @Test

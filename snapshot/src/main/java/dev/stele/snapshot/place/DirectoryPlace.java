@@ -20,8 +20,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * A directory, which several machines can share. The pointer is the file {@code latest}, which holds the name of a
- * snapshot. Other files in the directory are ignored.
+ * A directory, which several machines can share. The pointer is the file {@code latest}, which
+ * holds the name of a snapshot. Other files in the directory are ignored.
  */
 public final class DirectoryPlace implements SnapshotPlace {
   private static final Pattern PART = Pattern.compile("\\.stele-[0-9a-f-]{36}\\.part");

@@ -10,8 +10,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A snapshot in a {@link SnapshotPlace}. Its file name encodes these fields, so listing needs no file to be opened, and
- * names sort by age.
+ * A snapshot in a {@link SnapshotPlace}. Its file name encodes these fields, so listing needs no
+ * file to be opened, and names sort by age.
  *
  * @param epoch the cluster epoch
  * @param revision the revision of the facts, in that epoch

@@ -24,7 +24,8 @@ public record PublisherPlan(Duration every, long afterRevisions, Retention reten
    */
   public PublisherPlan {
     if (every.compareTo(MIN_EVERY) < 0 || every.compareTo(MAX_EVERY) > 0) {
-      throw new IllegalArgumentException("the interval between snapshots must be between 1 second and 31 days, but is " + every);
+      throw new IllegalArgumentException(
+          "the interval between snapshots must be between 1 second and 31 days, but is " + every);
     }
     if (afterRevisions < 0) {
       throw new IllegalArgumentException("the number of revisions must not be negative");

@@ -37,11 +37,17 @@ public record Retention(int count, Duration age) {
   public Retention {
     if (count < 1 || count > MAX_COUNT) {
       throw new IllegalArgumentException(
-          "the number of snapshots to keep must be between 1 and " + MAX_COUNT + ", but is " + count);
+          "the number of snapshots to keep must be between 1 and "
+              + MAX_COUNT
+              + ", but is "
+              + count);
     }
     if (age.isNegative() || age.compareTo(MAX_AGE) > 0) {
       throw new IllegalArgumentException(
-          "the retention period must be between 0 and " + MAX_AGE.toDays() + " days, but is " + age);
+          "the retention period must be between 0 and "
+              + MAX_AGE.toDays()
+              + " days, but is "
+              + age);
     }
   }
 

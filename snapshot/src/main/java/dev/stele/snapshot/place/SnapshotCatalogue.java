@@ -36,8 +36,8 @@ public final class SnapshotCatalogue {
   /**
    * Searches in {@code place}, which the caller closes.
    *
-   * @param passedOver notified of each unusable snapshot, and of an unreadable pointer or listing, on the calling
-   *     thread
+   * @param passedOver notified of each unusable snapshot, and of an unreadable pointer or listing,
+   *     on the calling thread
    */
   public SnapshotCatalogue(SnapshotPlace place, Consumer<PassedOver> passedOver) {
     this(place, passedOver, System::nanoTime);
@@ -50,8 +50,9 @@ public final class SnapshotCatalogue {
   }
 
   /**
-   * Copies the newest usable snapshot to {@code into}. The file is replaced only when the copy is verified and durable.
-   * Blocks, for a bounded time even if the place fails, returns bad data or is slow.
+   * Copies the newest usable snapshot to {@code into}. The file is replaced only when the copy is
+   * verified and durable. Blocks, for a bounded time even if the place fails, returns bad data or
+   * is slow.
    *
    * @param wanted filters snapshots by their header, before the rest is read
    * @return empty if no snapshot is usable; {@code passedOver} has received the causes

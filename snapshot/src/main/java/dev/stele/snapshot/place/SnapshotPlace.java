@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A place for published snapshots: a directory, or a bucket in an object store. A snapshot appears there only when it
- * is complete. Thread-safe. Every method blocks, for a limited time.
+ * A place for published snapshots: a directory, or a bucket in an object store. A snapshot appears
+ * there only when it is complete. Thread-safe. Every method blocks, for a limited time.
  */
 public interface SnapshotPlace extends AutoCloseable {
   /** Lists all snapshots, the newest first. */

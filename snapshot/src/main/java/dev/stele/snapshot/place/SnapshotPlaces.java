@@ -40,7 +40,9 @@ public final class SnapshotPlaces {
       case "s3" -> objectStore(S3Location.parse(location));
       default ->
           throw new IllegalArgumentException(
-              "unsupported scheme '" + scheme.group(1) + ":' for a snapshot place: use a directory, file:/… or s3://bucket/prefix");
+              "unsupported scheme '"
+                  + scheme.group(1)
+                  + ":' for a snapshot place: use a directory, file:/… or s3://bucket/prefix");
     };
   }
 
@@ -48,7 +50,8 @@ public final class SnapshotPlaces {
     try {
       return new DirectoryPlace(directory.resolve(location).normalize());
     } catch (InvalidPathException e) {
-      throw new IllegalArgumentException("'" + location + "' is not a valid path: " + e.getReason(), e);
+      throw new IllegalArgumentException(
+          "'" + location + "' is not a valid path: " + e.getReason(), e);
     }
   }
 
@@ -66,7 +69,8 @@ public final class SnapshotPlaces {
       return new DirectoryPlace(Path.of(URI.create(location)));
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(
-          "'" + location + "' is not a valid file URI: use file:/directory with an absolute path", e);
+          "'" + location + "' is not a valid file URI: use file:/directory with an absolute path",
+          e);
     }
   }
 }

@@ -26,9 +26,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes snapshots to a place, after an interval or a number of revisions, whichever comes first, and deletes old
- * ones. It is active only while it holds the lock. It has no thread of its own: call {@link #work} in a loop. Not
- * thread-safe.
+ * Publishes snapshots to a place, after an interval or a number of revisions, whichever comes
+ * first, and deletes old ones. It is active only while it holds the lock. It has no thread of its
+ * own: call {@link #work} in a loop. Not thread-safe.
  */
 public final class SnapshotPublisher {
   /** How often the store is asked for its revision, if revisions count. */
@@ -298,7 +298,9 @@ public final class SnapshotPublisher {
 
       Stranded(IOException useless, IOException notDeleted) {
         super(
-            FileFailure.text(useless) + "; deleting it also failed: " + FileFailure.text(notDeleted),
+            FileFailure.text(useless)
+                + "; deleting it also failed: "
+                + FileFailure.text(notDeleted),
             useless);
       }
     }
@@ -329,7 +331,11 @@ public final class SnapshotPublisher {
         place.point(snapshot);
       } catch (IOException e) {
         throw new IOException(
-            snapshot.name() + " was uploaded, but the pointer '" + Pointer.NAME + "' cannot be updated: " + FileFailure.text(e),
+            snapshot.name()
+                + " was uploaded, but the pointer '"
+                + Pointer.NAME
+                + "' cannot be updated: "
+                + FileFailure.text(e),
             e);
       }
     }
@@ -370,14 +376,19 @@ public final class SnapshotPublisher {
         }
       } catch (IOException e) {
         throw new IOException(
-            "cannot read back the published snapshot " + snapshot.name() + ": " + FileFailure.text(e),
+            "cannot read back the published snapshot "
+                + snapshot.name()
+                + ": "
+                + FileFailure.text(e),
             e);
       }
     }
 
     private void checkLock() throws IOException {
       if (!lock.isHeld()) {
-        throw new IOException("the lock was lost, and another publisher may have taken over; no further changes" + " were made");
+        throw new IOException(
+            "the lock was lost, and another publisher may have taken over; no further changes"
+                + " were made");
       }
     }
   }

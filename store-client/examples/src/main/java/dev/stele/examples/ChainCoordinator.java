@@ -29,23 +29,25 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Coordinates chain replication: a write enters at the head and is acknowledged by the tail, so all nodes of a chain
- * must agree on their order. The coordinator checks which nodes have applied the order, and removes the others.
+ * Coordinates chain replication: a write enters at the head and is acknowledged by the tail, so all
+ * nodes of a chain must agree on their order. The coordinator checks which nodes have applied the
+ * order, and removes the others.
  *
  * <ul>
- *   <li><b>A chain</b> is the document {@code config/chains/c1}: its epoch and its nodes from head to tail, {@code 7 a
- *       b c}. Each node runs a {@link Node}, which follows the document and reports each version that it applies or
- *       refuses.
+ *   <li><b>A chain</b> is the document {@code config/chains/c1}: its epoch and its nodes from head
+ *       to tail, {@code 7 a b c}. Each node runs a {@link Node}, which follows the document and
+ *       reports each version that it applies or refuses.
  *   <li><b>A failed node</b>, whose member is lost or unhealthy, is removed from the chain.
- *   <li><b>A lagging node</b>, which has not applied the order within a few seconds, is removed too. If the store
- *       cannot report on the nodes, nothing changes.
- *   <li><b>A new or recovered node</b> joins at the tail once it and all the others have applied the current order.
- *       Only one node at a time changes its position.
- *   <li><b>Epochs</b> fence old chains: a node sends its epoch with each write, and rejects writes with an older one.
+ *   <li><b>A lagging node</b>, which has not applied the order within a few seconds, is removed
+ *       too. If the store cannot report on the nodes, nothing changes.
+ *   <li><b>A new or recovered node</b> joins at the tail once it and all the others have applied
+ *       the current order. Only one node at a time changes its position.
+ *   <li><b>Epochs</b> fence old chains: a node sends its epoch with each write, and rejects writes
+ *       with an older one.
  * </ul>
  *
- * <p>Start it in several processes. If the leader is paused, another takes over, and the store rejects the old leader's
- * writes when it resumes.
+ * <p>Start it in several processes. If the leader is paused, another takes over, and the store
+ * rejects the old leader's writes when it resumes.
  */
 public final class ChainCoordinator implements AutoCloseable {
   private static final String CHAINS = "chains/";

@@ -27,20 +27,22 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * Deploys an application to several clusters, and routes its users to a healthy one. Start it in several processes;
- * they elect a leader.
+ * Deploys an application to several clusters, and routes its users to a healthy one. Start it in
+ * several processes; they elect a leader.
  *
  * <ul>
- *   <li><b>Clusters</b> are members: {@code member/clusters/eu}. An {@link Agent} in each renews the lease and reports
- *       the cluster's health. If a cluster fails or is partitioned, the store marks it lost after the lease's TTL.
- *   <li><b>A version</b> is rolled out to one cluster at a time: {@code config/deploy/web/eu} is what runs in eu. The
- *       next cluster gets it once the agent has applied it and the cluster has stayed healthy for a while. If a cluster
- *       refuses the version or becomes unhealthy, all are rolled back: see {@link #deploy}.
- *   <li><b>Users</b> are routed to one cluster, {@code config/traffic/web}. If it becomes unhealthy, the deployer fails
- *       over to the next healthy one. Load balancers read the fact with a {@link LiveConfig}, and keep the last value
- *       during an outage of the store.
- *   <li><b>A paused deployer</b> cannot route users back to a failed cluster: its write is fenced, because another
- *       deployer holds the lease.
+ *   <li><b>Clusters</b> are members: {@code member/clusters/eu}. An {@link Agent} in each renews
+ *       the lease and reports the cluster's health. If a cluster fails or is partitioned, the store
+ *       marks it lost after the lease's TTL.
+ *   <li><b>A version</b> is rolled out to one cluster at a time: {@code config/deploy/web/eu} is
+ *       what runs in eu. The next cluster gets it once the agent has applied it and the cluster has
+ *       stayed healthy for a while. If a cluster refuses the version or becomes unhealthy, all are
+ *       rolled back: see {@link #deploy}.
+ *   <li><b>Users</b> are routed to one cluster, {@code config/traffic/web}. If it becomes
+ *       unhealthy, the deployer fails over to the next healthy one. Load balancers read the fact
+ *       with a {@link LiveConfig}, and keep the last value during an outage of the store.
+ *   <li><b>A paused deployer</b> cannot route users back to a failed cluster: its write is fenced,
+ *       because another deployer holds the lease.
  * </ul>
  */
 public final class Deployer implements AutoCloseable {
@@ -141,8 +143,8 @@ public final class Deployer implements AutoCloseable {
     /**
      * Registers a cluster.
      *
-     * @param install installs a version and returns the resulting health. If it throws, it is called again with the
-     *     previous version
+     * @param install installs a version and returns the resulting health. If it throws, it is
+     *     called again with the previous version
      */
     public Agent(
         StoreClient store, String cluster, String application, Function<String, Health> install)

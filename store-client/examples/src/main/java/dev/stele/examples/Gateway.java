@@ -37,8 +37,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * An API gateway. Its routes and their endpoints are facts. Requests never wait for the store, and are still served
- * during an outage.
+ * An API gateway. Its routes and their endpoints are facts. Requests never wait for the store, and
+ * are still served during an outage.
  *
  * <p><b>Routes</b> are one document, {@code config/gateway/routes}, with one route per line:
  *
@@ -48,11 +48,13 @@ import java.util.concurrent.atomic.AtomicInteger;
  * </pre>
  *
  * <ul>
- *   <li>A {@link LiveConfig} parses and validates it. An invalid version is never used: the previous routes stay in
- *       effect, and {@code stele applied} shows which gateway refused which version, and why.
+ *   <li>A {@link LiveConfig} parses and validates it. An invalid version is never used: the
+ *       previous routes stay in effect, and {@code stele applied} shows which gateway refused which
+ *       version, and why.
  *   <li>Routes change atomically: a request sees either the old ones or the new ones.
  *   <li>{@link #rollBack} restores the previous version from the store's history.
- *   <li>To try new routes on some gateways first, give each ring a document and use {@link StoreClient#rollouts}.
+ *   <li>To try new routes on some gateways first, give each ring a document and use {@link
+ *       StoreClient#rollouts}.
  * </ul>
  *
  * <p><b>Endpoints</b> are registered by members, and cached here in a {@link Replica}.
@@ -150,7 +152,8 @@ public final class Gateway implements AutoCloseable {
             .skip(1)
             .findFirst()
             .flatMap(FactChange::fact)
-            .orElseThrow(() -> new IllegalStateException("there is no previous version of the routes"));
+            .orElseThrow(
+                () -> new IllegalStateException("there is no previous version of the routes"));
     Calls.await(store.facts().put(ROUTES, before.body(), Expect.revision(last.get(0).revision())));
   }
 
@@ -213,7 +216,8 @@ public final class Gateway implements AutoCloseable {
       for (String line : document.text().lines().filter(line -> !line.isBlank()).toList()) {
         String[] words = line.strip().split("\\s+", -1);
         if (words.length != 2 || !words[0].startsWith("/")) {
-          throw new IllegalArgumentException("invalid route '" + line + "': expected /PREFIX SERVICE");
+          throw new IllegalArgumentException(
+              "invalid route '" + line + "': expected /PREFIX SERVICE");
         }
         if (byPrefix.put(words[0], words[1]) != null) {
           throw new IllegalArgumentException(words[0] + " is given twice");

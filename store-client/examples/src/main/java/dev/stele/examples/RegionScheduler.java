@@ -38,20 +38,21 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * A region's scheduler, which assigns each machine to one worker. Start it in any number of processes: the leader
- * schedules, and the others serve reads and stand by.
+ * A region's scheduler, which assigns each machine to one worker. Start it in any number of
+ * processes: the leader schedules, and the others serve reads and stand by.
  *
  * <ul>
- *   <li><b>Workers</b> are members: {@code member/eu/w1}. They report how many machines they can take as the capacity
- *       {@code slots}, and request a drain through their health.
- *   <li><b>Machines</b> are the items of a pool: {@code claim/eu/m1} records a machine's owner and claim epoch. The
- *       scheduler claims it <em>on behalf of</em> a worker, under the worker's lease. If that worker dies, the store
- *       frees its machines, and the next reconciliation reassigns them.
- *   <li><b>One reconciliation plans the whole region</b>, because each placement depends on the others. It reads at one
- *       revision. The store checks the epoch and the lease of each claim, so a decision based on stale state is
- *       rejected.
- *   <li><b>The scheduler is stateless.</b> It keeps only a replica of the facts, with a disk copy, so after a restart
- *       it can answer {@link #ownerOf} before it reaches the store.
+ *   <li><b>Workers</b> are members: {@code member/eu/w1}. They report how many machines they can
+ *       take as the capacity {@code slots}, and request a drain through their health.
+ *   <li><b>Machines</b> are the items of a pool: {@code claim/eu/m1} records a machine's owner and
+ *       claim epoch. The scheduler claims it <em>on behalf of</em> a worker, under the worker's
+ *       lease. If that worker dies, the store frees its machines, and the next reconciliation
+ *       reassigns them.
+ *   <li><b>One reconciliation plans the whole region</b>, because each placement depends on the
+ *       others. It reads at one revision. The store checks the epoch and the lease of each claim,
+ *       so a decision based on stale state is rejected.
+ *   <li><b>The scheduler is stateless.</b> It keeps only a replica of the facts, with a disk copy,
+ *       so after a restart it can answer {@link #ownerOf} before it reaches the store.
  * </ul>
  */
 public final class RegionScheduler implements AutoCloseable {
@@ -194,8 +195,8 @@ public final class RegionScheduler implements AutoCloseable {
      *
      * @param name unique within the region
      * @param slots how many machines it can take
-     * @param work receives the worker's machines whenever they change, and must return only after it has stopped
-     *     managing all others
+     * @param work receives the worker's machines whenever they change, and must return only after
+     *     it has stopped managing all others
      */
     public Worker(
         StoreClient store, String region, String name, long slots, Consumer<Set<String>> work)

@@ -9,8 +9,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Calls a {@link Reconciler} for each key that has changed, in one process at a time. Start the same controller in any
- * number of processes: one leads, and the others keep their caches warm and take over immediately when it stops.
+ * Calls a {@link Reconciler} for each key that has changed, in one process at a time. Start the
+ * same controller in any number of processes: one leads, and the others keep their caches warm and
+ * take over immediately when it stops.
  *
  * <pre>{@code
  * Controller web = store.controller("web")
@@ -34,11 +35,12 @@ public interface Controller extends AutoCloseable {
   ControllerStatus status();
 
   /**
-   * Waits until the controller is {@linkplain ControllerStatus#ready ready}: its cache is loaded and up to date, and it
-   * leads or can take over immediately. It does not wait for reconciliations.
+   * Waits until the controller is {@linkplain ControllerStatus#ready ready}: its cache is loaded
+   * and up to date, and it leads or can take over immediately. It does not wait for
+   * reconciliations.
    *
-   * @throws UnavailableException if it is not ready within {@code atMost}, is closed, or the thread is interrupted (its
-   *     interrupt status stays set); the message says why it is not ready
+   * @throws UnavailableException if it is not ready within {@code atMost}, is closed, or the thread
+   *     is interrupted (its interrupt status stays set); the message says why it is not ready
    */
   default void awaitReady(Duration atMost) {
     Readiness.await(this, atMost);
@@ -53,8 +55,8 @@ public interface Controller extends AutoCloseable {
   void wake(String name, long atLeast);
 
   /**
-   * Records the outcome of an effect whose outcome was unknown, so that its key is reconciled again. Any process can
-   * call this, not only the leader.
+   * Records the outcome of an effect whose outcome was unknown, so that its key is reconciled
+   * again. Any process can call this, not only the leader.
    *
    * @param name the key's name, without the kind
    * @param action the action passed to {@link Pass#once}
@@ -65,8 +67,9 @@ public interface Controller extends AutoCloseable {
   boolean settle(String name, String action, Effect.Seen seen) throws InterruptedException;
 
   /**
-   * Stops starting reconciliations, waits up to 30 s for the running ones, then interrupts them. The lease is released
-   * once all have returned; if one does not, the lease is no longer renewed and expires.
+   * Stops starting reconciliations, waits up to 30 s for the running ones, then interrupts them.
+   * The lease is released once all have returned; if one does not, the lease is no longer renewed
+   * and expires.
    */
   @Override
   void close();
@@ -79,10 +82,12 @@ public interface Controller extends AutoCloseable {
    * @param changes the number of keys queued because of a change
    * @param bulk the number of keys queued for other reasons; see {@link WorkQueue.Lane#BULK}
    * @param running the number of running reconciliations
-   * @param failing keys with at least {@link #FAILING} consecutive failures; at most {@link #MAX_LISTED}
-   * @param stuck keys that wait for a change, because the reconciler returned stuck or their fact cannot be decoded; at
-   *     most {@link #MAX_LISTED}
-   * @param ready whether the cache is loaded and up to date, and the controller leads or can take over immediately
+   * @param failing keys with at least {@link #FAILING} consecutive failures; at most {@link
+   *     #MAX_LISTED}
+   * @param stuck keys that wait for a change, because the reconciler returned stuck or their fact
+   *     cannot be decoded; at most {@link #MAX_LISTED}
+   * @param ready whether the cache is loaded and up to date, and the controller leads or can take
+   *     over immediately
    * @param problems background steps that are failing now, and application code that hangs
    */
   record ControllerStatus(

@@ -24,48 +24,52 @@ public interface ControllerBuilder<T> {
   /** The first step of the builder, which selects the controller's kind. */
   interface Named {
     /**
-     * Reconciles the facts of {@code kind} whose names begin with {@code namePrefix}. An empty prefix selects all of
-     * them.
+     * Reconciles the facts of {@code kind} whose names begin with {@code namePrefix}. An empty
+     * prefix selects all of them.
      */
     <T> ControllerBuilder<T> of(FactKind<T> kind, String namePrefix);
   }
 
   /**
-   * Selects facts that the reconciler writes. A change to one queues the key with the same name, even if that key has
-   * been deleted. The reconciler can therefore clean up after a deleted key, even after a restart.
+   * Selects facts that the reconciler writes. A change to one queues the key with the same name,
+   * even if that key has been deleted. The reconciler can therefore clean up after a deleted key,
+   * even after a restart.
    */
   ControllerBuilder<T> owns(FactKind<?> kind, String namePrefix);
 
   /**
-   * Selects facts that this controller reads but does not write. A change queues the keys that {@code names} returns
-   * for the old and the new fact.
+   * Selects facts that this controller reads but does not write. A change queues the keys that
+   * {@code names} returns for the old and the new fact.
    *
-   * @param names maps a fact to key names, without their kind; null counts as none. It should be fast. If it throws or
-   *     blocks, the status lists a problem, and only this fact's keys are not queued
+   * @param names maps a fact to key names, without their kind; null counts as none. It should be
+   *     fast. If it throws or blocks, the status lists a problem, and only this fact's keys are not
+   *     queued
    */
   <S> ControllerBuilder<T> wakes(
       FactKind<S> kind, String namePrefix, Function<? super Fact<S>, Set<String>> names);
 
   /**
-   * Periodically queues the keys of resources outside the store, so that orphans whose fact is gone are found.
+   * Periodically queues the keys of resources outside the store, so that orphans whose fact is gone
+   * are found.
    *
    * @param every at least a second
-   * @param names lists the key names. It may block. If it throws, the status lists a problem and it is retried with
-   *     backoff
+   * @param names lists the key names. It may block. If it throws, the status lists a problem and it
+   *     is retried with backoff
    */
   ControllerBuilder<T> sweep(Duration every, Supplier<Set<String>> names);
 
   /**
-   * Enables external effects with {@link Pass#once}. They are recorded as facts of the kind {@code control}, which is
-   * created if it is missing.
+   * Enables external effects with {@link Pass#once}. They are recorded as facts of the kind {@code
+   * control}, which is created if it is missing.
    */
   ControllerBuilder<T> effects();
 
   /**
-   * Reports reconciled changes of the controller's own kind under this watcher name, for {@code stele applied} and
-   * {@link dev.stele.client.Cluster#awaitApplied}. A revision counts as applied when it and all earlier changes are
-   * reconciled, and as refused when its key is stuck. Only one process at a time can use a name, so give each process
-   * its own. With leader election, wait for one watcher only.
+   * Reports reconciled changes of the controller's own kind under this watcher name, for {@code
+   * stele applied} and {@link dev.stele.client.Cluster#awaitApplied}. A revision counts as applied
+   * when it and all earlier changes are reconciled, and as refused when its key is stuck. Only one
+   * process at a time can use a name, so give each process its own. With leader election, wait for
+   * one watcher only.
    *
    * @param watcher 1 to 120 letters, digits, {@code -}, {@code _}, {@code .} and {@code /}
    * @throws IllegalArgumentException if the name is invalid
@@ -90,20 +94,21 @@ public interface ControllerBuilder<T> {
   ControllerBuilder<T> ttl(Duration ttl);
 
   /**
-   * Runs in every process, without leader election, for process-local work. It continues while the store is
-   * unavailable, until its cache is older than {@code maxAge}.
+   * Runs in every process, without leader election, for process-local work. It continues while the
+   * store is unavailable, until its cache is older than {@code maxAge}.
    */
   ControllerBuilder<T> everywhere(Duration maxAge);
 
   /**
-   * Sets the executor for reconciliations, each of which occupies one thread. The default is virtual threads if the JVM
-   * has them, and daemon threads otherwise. The controller does not shut down your executor.
+   * Sets the executor for reconciliations, each of which occupies one thread. The default is
+   * virtual threads if the JVM has them, and daemon threads otherwise. The controller does not shut
+   * down your executor.
    */
   ControllerBuilder<T> executor(Executor executor);
 
   /**
-   * Starts the controller and returns immediately. Unless it runs {@link #everywhere}, it campaigns for the lease
-   * {@code controllers/NAME}, and reconciles while it holds the lease.
+   * Starts the controller and returns immediately. Unless it runs {@link #everywhere}, it campaigns
+   * for the lease {@code controllers/NAME}, and reconciles while it holds the lease.
    */
   Controller start(Reconciler<T> reconciler);
 }

@@ -15,7 +15,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.ToDoubleFunction;
 
 /**
- * The {@link Controller#status} as Micrometer gauges. Needs {@code micrometer-core}. No gauge is tagged with a key.
+ * The {@link Controller#status} as Micrometer gauges. Needs {@code micrometer-core}. No gauge is
+ * tagged with a key.
  *
  * <pre>{@code
  * new ControllerMeters("web", controller).bindTo(registry);

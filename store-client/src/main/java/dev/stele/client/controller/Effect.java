@@ -2,22 +2,23 @@
 package dev.stele.client.controller;
 
 /**
- * An action outside the store that must not happen twice, such as provisioning a machine. {@link Pass#once} records it
- * before it starts, so that the next reconciliation, in any process, knows about it.
+ * An action outside the store that must not happen twice, such as provisioning a machine. {@link
+ * Pass#once} records it before it starts, so that the next reconciliation, in any process, knows
+ * about it.
  */
 @FunctionalInterface
 public interface Effect {
   /**
    * Performs the action.
    *
-   * @param id the same for every attempt. Pass it to the other system as an idempotency key, or as a name that {@link
-   *     #look} can search for
+   * @param id the same for every attempt. Pass it to the other system as an idempotency key, or as
+   *     a name that {@link #look} can search for
    */
   void run(String id) throws Exception;
 
   /**
-   * Determines the outcome of an attempt that did not complete, because the process was killed or {@link #run} threw.
-   * If the outcome is unknown, the key waits for {@link Controller#settle}.
+   * Determines the outcome of an attempt that did not complete, because the process was killed or
+   * {@link #run} threw. If the outcome is unknown, the key waits for {@link Controller#settle}.
    */
   default Seen look(String id) throws Exception {
     return Seen.UNKNOWN;

@@ -5,7 +5,8 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * A participant in a leader election. When its term ends, for any reason, it campaigns again, until it is closed.
+ * A participant in a leader election. When its term ends, for any reason, it campaigns again, until
+ * it is closed.
  *
  * <pre>{@code
  * Elector elector = store.elector("controllers/billing").start(term -> {
@@ -23,8 +24,9 @@ public interface Elector extends AutoCloseable {
   ElectorStatus status();
 
   /**
-   * Interrupts the current term, if any, and leaves the election. It waits about 30 s for the leader to return and then
-   * releases the lease. If the leader does not return, the lease is no longer renewed and expires.
+   * Interrupts the current term, if any, and leaves the election. It waits about 30 s for the
+   * leader to return and then releases the lease. If the leader does not return, the lease is no
+   * longer renewed and expires.
    */
   @Override
   void close();
@@ -36,8 +38,8 @@ public interface Elector extends AutoCloseable {
     /** Holding the lease. */
     LEADING,
     /**
-     * The lease is lost or being released, and the term's work has not returned yet. This process does not campaign
-     * until it has.
+     * The lease is lost or being released, and the term's work has not returned yet. This process
+     * does not campaign until it has.
      */
     ENDING,
     /**
@@ -52,7 +54,8 @@ public interface Elector extends AutoCloseable {
    * The state of an elector and its cause.
    *
    * @param token the term's fencing token; empty unless it is leading or ending
-   * @param trouble the last failure, human-readable; empty if there was none since the last term began
+   * @param trouble the last failure, human-readable; empty if there was none since the last term
+   *     began
    */
   record ElectorStatus(ElectorState state, OptionalLong token, Optional<String> trouble) {}
 }

@@ -10,8 +10,8 @@ public interface Job {
   String item();
 
   /**
-   * The claim epoch, which increases with each owner. Pass it to other systems, so that they can reject requests from
-   * an earlier owner.
+   * The claim epoch, which increases with each owner. Pass it to other systems, so that they can
+   * reject requests from an earlier owner.
    */
   long epoch();
 

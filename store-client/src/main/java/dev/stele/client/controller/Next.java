@@ -9,7 +9,8 @@ import java.util.Optional;
  * When to reconcile a key again. A change always triggers a reconciliation, whatever this says.
  *
  * @param in requeue after this delay, less random jitter of up to 20%; empty: only after a change
- * @param stuck why no progress is possible until something changes, human-readable; shown in the controller's status
+ * @param stuck why no progress is possible until something changes, human-readable; shown in the
+ *     controller's status
  */
 public record Next(Optional<Duration> in, Optional<String> stuck) {
   private static final Next DONE = new Next(Optional.empty(), Optional.empty());

@@ -8,12 +8,12 @@ import dev.stele.client.informer.InformerView;
 import java.util.Optional;
 
 /**
- * One reconciliation: the state that a {@link Reconciler} reads, and its access for writing. All reads are at one
- * revision, which is at least that of the triggering change, of this key's last write by the reconciler, and of the
- * start of this process's term.
+ * One reconciliation: the state that a {@link Reconciler} reads, and its access for writing. All
+ * reads are at one revision, which is at least that of the triggering change, of this key's last
+ * write by the reconciler, and of the start of this process's term.
  *
- * <p>Use it only on the reconciler's thread. After the reconciler returns, every method throws an {@link
- * IllegalStateException}.
+ * <p>Use it only on the reconciler's thread. After the reconciler returns, every method throws an
+ * {@link IllegalStateException}.
  *
  * @param <T> the type of the body
  */
@@ -28,8 +28,8 @@ public interface Pass<T> {
   InformerView view();
 
   /**
-   * The fencing token of this term, which increases with each term. Pass it to other systems, so that they can reject
-   * older ones. 0 if the controller runs {@link ControllerBuilder#everywhere}.
+   * The fencing token of this term, which increases with each term. Pass it to other systems, so
+   * that they can reject older ones. 0 if the controller runs {@link ControllerBuilder#everywhere}.
    */
   long token();
 
@@ -37,34 +37,42 @@ public interface Pass<T> {
   int attempt();
 
   /**
-   * Writes a fact, if it is unchanged since this reconciliation read or wrote it, and this process still leads. An
-   * unchanged body is not sent. Blocks until the write completes.
+   * Writes a fact, if it is unchanged since this reconciliation read or wrote it, and this process
+   * still leads. An unchanged body is not sent. Blocks until the write completes.
    *
-   * @throws dev.stele.client.error.CompareFailedException if another writer has changed the fact. Let it propagate: the
-   *     next reconciliation sees the change
-   * @throws dev.stele.client.error.AlreadyExistsException if another writer has created the fact. Let it propagate too
+   * @throws dev.stele.client.error.CompareFailedException if another writer has changed the fact.
+   *     Let it propagate: the next reconciliation sees the change
+   * @throws dev.stele.client.error.AlreadyExistsException if another writer has created the fact.
+   *     Let it propagate too
    * @throws dev.stele.client.error.FencedException if another process leads
    * @throws IllegalArgumentException if the controller does not select the key
    * @throws InterruptedException if the reconciliation must stop; the write may have happened
    */
   <B> void put(FactKey<B> key, B body) throws InterruptedException;
 
-  /** Deletes a fact, under the same conditions as {@link #put}. Nothing is sent if it does not exist. */
+  /**
+   * Deletes a fact, under the same conditions as {@link #put}. Nothing is sent if it does not
+   * exist.
+   */
   void delete(FactKey<?> key) throws InterruptedException;
 
   /**
-   * Runs an external effect once for this revision of {@link #fact}, which must exist. The effect is recorded first, so
-   * that after a crash the next reconciliation determines its outcome with {@link Effect#look} and completes it. If the
-   * outcome is unknown, the key waits for {@link Controller#settle}, and the status shows that.
+   * Runs an external effect once for this revision of {@link #fact}, which must exist. The effect
+   * is recorded first, so that after a crash the next reconciliation determines its outcome with
+   * {@link Effect#look} and completes it. If the outcome is unknown, the key waits for {@link
+   * Controller#settle}, and the status shows that.
    *
-   * @param action distinguishes a key's effects: 1 to 100 letters, digits, {@code -}, {@code _} and {@code .}
-   * @throws IllegalStateException if the fact does not exist, or {@link ControllerBuilder#effects} is not enabled
+   * @param action distinguishes a key's effects: 1 to 100 letters, digits, {@code -}, {@code _} and
+   *     {@code .}
+   * @throws IllegalStateException if the fact does not exist, or {@link ControllerBuilder#effects}
+   *     is not enabled
    */
   void once(String action, Effect effect) throws Exception;
 
   /**
-   * Fenced access to facts, for reads and for writes with your own conditions. Writes are rejected once another process
-   * leads. The key's next reconciliation sees every write that completed before this one returned.
+   * Fenced access to facts, for reads and for writes with your own conditions. Writes are rejected
+   * once another process leads. The key's next reconciliation sees every write that completed
+   * before this one returned.
    */
   Facts facts();
 }

@@ -2,8 +2,8 @@
 package dev.stele.client.controller;
 
 /**
- * A background step that is failing now. The client retries it with backoff, and the problem disappears from the status
- * when the step succeeds.
+ * A background step that is failing now. The client retries it with backoff, and the problem
+ * disappears from the status when the step succeeds.
  *
  * @param step what the client tries to do, for example {@code retire item a.png}
  * @param failures the number of consecutive failures

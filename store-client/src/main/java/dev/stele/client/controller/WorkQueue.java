@@ -5,8 +5,8 @@ import dev.stele.client.internal.controller.BlockingWorkQueue;
 import java.time.Duration;
 
 /**
- * A deduplicating queue of keys. It holds each key once, however often it is added, and gives it to one thread at a
- * time. A key that is added while it is being processed is queued again afterwards.
+ * A deduplicating queue of keys. It holds each key once, however often it is added, and gives it to
+ * one thread at a time. A key that is added while it is being processed is queued again afterwards.
  *
  * <pre>{@code
  * try (WorkQueue<String> queue = WorkQueue.create()) {
@@ -36,7 +36,8 @@ public interface WorkQueue<K> extends AutoCloseable {
    * Adds a key. If it is already queued, it keeps the earlier time and the higher-priority lane.
    *
    * @param in the delay before the key is due; zero or less: immediately
-   * @throws dev.stele.client.error.LimitExceededException if the queue already has {@link #MAX_KEYS} other keys
+   * @throws dev.stele.client.error.LimitExceededException if the queue already has {@link
+   *     #MAX_KEYS} other keys
    * @throws IllegalStateException if the queue is closed
    */
   void add(K key, Lane lane, Duration in);
@@ -58,8 +59,8 @@ public interface WorkQueue<K> extends AutoCloseable {
     /** High priority, for keys that have changed. */
     CHANGE,
     /**
-     * Low priority, for the initial sync, periodic requeues and retries. Every eighth key is taken from this lane, so
-     * that changes cannot starve it.
+     * Low priority, for the initial sync, periodic requeues and retries. Every eighth key is taken
+     * from this lane, so that changes cannot starve it.
      */
     BULK
   }
@@ -74,8 +75,8 @@ public interface WorkQueue<K> extends AutoCloseable {
     K key();
 
     /**
-     * Marks the work as failed. Once it is closed, the key is requeued with exponential backoff from 50 ms to 5 min,
-     * less random jitter of up to 20%.
+     * Marks the work as failed. Once it is closed, the key is requeued with exponential backoff
+     * from 50 ms to 5 min, less random jitter of up to 20%.
      */
     void retry();
 

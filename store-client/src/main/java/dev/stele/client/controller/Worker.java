@@ -5,11 +5,11 @@ package dev.stele.client.controller;
 @FunctionalInterface
 public interface Worker {
   /**
-   * Processes one item. Returning marks the item as permanently done. After an exception, this process retries with
-   * exponential backoff from 50 ms, until its attempts are exhausted.
+   * Processes one item. Returning marks the item as permanently done. After an exception, this
+   * process retries with exponential backoff from 50 ms, until its attempts are exhausted.
    *
-   * <p>It is called concurrently, each time with a different item. The thread is interrupted when the item is lost or
-   * the workers are closed.
+   * <p>It is called concurrently, each time with a different item. The thread is interrupted when
+   * the item is lost or the workers are closed.
    */
   void work(Job job) throws Exception;
 }

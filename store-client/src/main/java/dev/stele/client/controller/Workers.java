@@ -6,8 +6,8 @@ import dev.stele.client.controller.Elector.ElectorStatus;
 import java.util.List;
 
 /**
- * Takes and processes the items of a pool, together with any number of other processes. A finished item is retired. If
- * a process dies, its items go to another.
+ * Takes and processes the items of a pool, together with any number of other processes. A finished
+ * item is retired. If a process dies, its items go to another.
  *
  * <pre>{@code
  * store.claims().define("thumbnails", Pool.listed()).join();
@@ -28,8 +28,9 @@ public interface Workers extends AutoCloseable {
   }
 
   /**
-   * Stops taking items, waits up to 30 s for the running jobs, then interrupts them and releases their items. If a job
-   * ignores its interrupt, the lease is no longer renewed, and the item goes to another process when the lease expires.
+   * Stops taking items, waits up to 30 s for the running jobs, then interrupts them and releases
+   * their items. If a job ignores its interrupt, the lease is no longer renewed, and the item goes
+   * to another process when the lease expires.
    */
   @Override
   void close();

@@ -9,22 +9,25 @@ public interface WorkersBuilder {
   /** The default number of {@link #attempts}. */
   int DEFAULT_ATTEMPTS = 3;
 
-  /** An unfinished item that has had this many owners is abandoned, because it may be crashing them. */
+  /**
+   * An unfinished item that has had this many owners is abandoned, because it may be crashing them.
+   */
   int MAX_OWNERS = 10;
 
   /** The maximum {@link #concurrency}. */
   int MAX_CONCURRENCY = 1_000;
 
   /**
-   * Sets how many items this process works on concurrently: 1 to {@link #MAX_CONCURRENCY}; 1 by default.
+   * Sets how many items this process works on concurrently: 1 to {@link #MAX_CONCURRENCY}; 1 by
+   * default.
    *
    * @throws IllegalArgumentException if it is out of range
    */
   WorkersBuilder concurrency(int atOnce);
 
   /**
-   * Sets the number of attempts in one process after which an item is abandoned; 3 by default. The item is retired, and
-   * the fact {@code control/failed/POOL/ITEM} records the cause.
+   * Sets the number of attempts in one process after which an item is abandoned; 3 by default. The
+   * item is retired, and the fact {@code control/failed/POOL/ITEM} records the cause.
    *
    * @throws IllegalArgumentException if it is less than 1
    */

@@ -4,8 +4,8 @@ package dev.stele.client.error;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A node's state is corrupt, or a response violates the store's guarantees. Investigate before you trust that node
- * again.
+ * A node's state is corrupt, or a response violates the store's guarantees. Investigate before you
+ * trust that node again.
  */
 public final class CorruptException extends SteleException {
   private static final long serialVersionUID = 1;

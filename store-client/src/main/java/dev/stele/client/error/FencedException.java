@@ -4,8 +4,8 @@ package dev.stele.client.error;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The lease that guards the write, or that the fact is bound to, is no longer held with this token. Stop acting as its
- * holder.
+ * The lease that guards the write, or that the fact is bound to, is no longer held with this token.
+ * Stop acting as its holder.
  */
 public final class FencedException extends RefusedException {
   private static final long serialVersionUID = 1;

@@ -6,8 +6,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A limit or quota was reached. Free capacity or back off. With {@link Reason#WINDOW_FULL}, the client itself has too
- * many writes in flight, and did not send this one.
+ * A limit or quota was reached. Free capacity or back off. With {@link Reason#WINDOW_FULL}, the
+ * client itself has too many writes in flight, and did not send this one.
  */
 public final class LimitExceededException extends RefusedException {
   private static final long serialVersionUID = 1;

@@ -4,11 +4,11 @@ package dev.stele.client.error;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The write was sent, but no response arrived. It may have taken effect, may still do so, or may never; it never takes
- * effect twice. Read to find out.
+ * The write was sent, but no response arrived. It may have taken effect, may still do so, or may
+ * never; it never takes effect twice. Read to find out.
  *
- * <p>With a session, the client retried until the request timed out, and does not retry further. {@link #getMessage}
- * describes the first attempt with an unknown outcome, and the last attempt.
+ * <p>With a session, the client retried until the request timed out, and does not retry further.
+ * {@link #getMessage} describes the first attempt with an unknown outcome, and the last attempt.
  */
 public final class OutcomeUnknownException extends SteleException {
   private static final long serialVersionUID = 1;

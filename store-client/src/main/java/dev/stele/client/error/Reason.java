@@ -2,9 +2,10 @@
 package dev.stele.client.error;
 
 /**
- * The reason for a failure, as in the protocol. For failures that it detects itself, the client uses the closest
- * reason: NO_QUORUM if it reached no node, OUTCOME_UNKNOWN if a write got no response, and CORRUPT if a response
- * violates a guarantee. {@code docs/reference/errors.md} describes each.
+ * The reason for a failure, as in the protocol. For failures that it detects itself, the client
+ * uses the closest reason: NO_QUORUM if it reached no node, OUTCOME_UNKNOWN if a write got no
+ * response, and CORRUPT if a response violates a guarantee. {@code docs/reference/errors.md}
+ * describes each.
  */
 public enum Reason {
   INVALID_FIELD,

@@ -4,8 +4,8 @@ package dev.stele.client.error;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The store rejected the request, or the client did before sending it. Nothing changed, and the same request will fail
- * again until the cause is fixed.
+ * The store rejected the request, or the client did before sending it. Nothing changed, and the
+ * same request will fail again until the cause is fixed.
  */
 public abstract sealed class RefusedException extends SteleException
     permits InvalidRequestException,

@@ -11,7 +11,10 @@ public final class StaleException extends UnavailableException {
 
   public StaleException(Duration age, Duration atMost) {
     super(
-        Reason.NO_QUORUM, "the replica's state is " + age + " old, but at most " + atMost + " is allowed", null, null);
+        Reason.NO_QUORUM,
+        "the replica's state is " + age + " old, but at most " + atMost + " is allowed",
+        null,
+        null);
     this.age = age;
   }
 

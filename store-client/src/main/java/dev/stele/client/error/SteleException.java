@@ -6,11 +6,12 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A request failed. The exception's type shows what to do next, and {@link #mayHaveHappened} whether a write may still
- * have taken effect.
+ * A request failed. The exception's type shows what to do next, and {@link #mayHaveHappened}
+ * whether a write may still have taken effect.
  *
- * <p>Futures fail with this exception, and {@code join()} wraps it in a {@code CompletionException}. It has no stack
- * trace, because it is created on a transport thread. The {@code CompletionException} has the caller's stack trace.
+ * <p>Futures fail with this exception, and {@code join()} wraps it in a {@code
+ * CompletionException}. It has no stack trace, because it is created on a transport thread. The
+ * {@code CompletionException} has the caller's stack trace.
  */
 public abstract sealed class SteleException extends RuntimeException
     permits RefusedException,

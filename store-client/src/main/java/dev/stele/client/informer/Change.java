@@ -7,8 +7,8 @@ import dev.stele.client.kind.FactKind;
 import java.util.Optional;
 
 /**
- * The difference in one key between two states of an {@link Informer}. Intermediate changes are not reported; a fact
- * that was deleted and recreated has a different {@link Fact#createRevision}.
+ * The difference in one key between two states of an {@link Informer}. Intermediate changes are not
+ * reported; a fact that was deleted and recreated has a different {@link Fact#createRevision}.
  *
  * @param key the fact's key
  * @param before the fact in the earlier state; empty if it did not exist

@@ -8,8 +8,8 @@ import java.util.Objects;
 import java.util.function.Function;
 
 /**
- * A secondary index, for example of claims by owner. Register it with {@link InformerBuilder#index}, and pass the same
- * object to {@link InformerView#by}:
+ * A secondary index, for example of claims by owner. Register it with {@link
+ * InformerBuilder#index}, and pass the same object to {@link InformerView#by}:
  *
  * <pre>{@code
  * Index<Claim> byOwner = Index.of(Kinds.CLAIM, claim -> List.of(claim.body().owner()));
@@ -29,8 +29,9 @@ public final class Index<T> {
   /**
    * Creates an index over one kind.
    *
-   * @param values returns zero or more index values for a fact. It is called once per change, must be deterministic,
-   *     and must not block. If it throws, the fact is listed by {@link InformerView#unreadable}
+   * @param values returns zero or more index values for a fact. It is called once per change, must
+   *     be deterministic, and must not block. If it throws, the fact is listed by {@link
+   *     InformerView#unreadable}
    */
   public static <T> Index<T> of(
       FactKind<T> kind, Function<? super Fact<T>, ? extends Collection<String>> values) {

@@ -4,16 +4,19 @@ package dev.stele.client.informer;
 import dev.stele.client.kind.FactKind;
 import java.nio.file.Path;
 
-/** Configures and starts an {@link Informer}. At least one selection is required. Not thread-safe. */
+/**
+ * Configures and starts an {@link Informer}. At least one selection is required. Not thread-safe.
+ */
 public interface InformerBuilder {
   /** The maximum number of selections. */
   int MAX_SELECTIONS = 32;
 
   /**
-   * Adds the facts of {@code kind} whose names begin with {@code namePrefix}. An empty prefix selects all of them. With
-   * several calls, each state covers all selections.
+   * Adds the facts of {@code kind} whose names begin with {@code namePrefix}. An empty prefix
+   * selects all of them. With several calls, each state covers all selections.
    *
-   * <p>With more than one selection, the store may send whole kinds, and the informer drops what was not selected.
+   * <p>With more than one selection, the store may send whole kinds, and the informer drops what
+   * was not selected.
    *
    * @throws IllegalStateException if there are {@link #MAX_SELECTIONS} already
    */
@@ -23,15 +26,18 @@ public interface InformerBuilder {
   InformerBuilder index(Index<?> index);
 
   /**
-   * Keeps a copy in this directory, which is created if it is missing, so that the next process starts from it and
-   * fetches only newer changes. Informers can share a directory only if their selections differ.
+   * Keeps a copy in this directory, which is created if it is missing, so that the next process
+   * starts from it and fetches only newer changes. Informers can share a directory only if their
+   * selections differ.
    */
   InformerBuilder cache(Path directory);
 
   /**
-   * Sets the memory limit for the facts: see {@link dev.stele.client.replica.ReplicaBuilder#maxBytes}.
+   * Sets the memory limit for the facts: see {@link
+   * dev.stele.client.replica.ReplicaBuilder#maxBytes}.
    *
-   * @throws IllegalArgumentException if it is less than {@link dev.stele.client.replica.ReplicaBuilder#MIN_BYTES}
+   * @throws IllegalArgumentException if it is less than {@link
+   *     dev.stele.client.replica.ReplicaBuilder#MIN_BYTES}
    */
   InformerBuilder maxBytes(long bytes);
 

@@ -9,22 +9,22 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * All facts of an {@link Informer} at one revision. It is immutable, so all reads from it are consistent. Thread-safe,
- * without locks.
+ * All facts of an {@link Informer} at one revision. It is immutable, so all reads from it are
+ * consistent. Thread-safe, without locks.
  */
 public interface InformerView extends ReplicaView {
   /**
    * {@inheritDoc}
    *
-   * @throws IllegalArgumentException if the informer does not select the key, or the body cannot be decoded; see {@link
-   *     #unreadable}
+   * @throws IllegalArgumentException if the informer does not select the key, or the body cannot be
+   *     decoded; see {@link #unreadable}
    */
   @Override
   <T> Optional<Fact<T>> get(FactKey<T> key);
 
   /**
-   * Returns the facts of a kind with this name prefix, in key order. Undecodable facts are omitted; see {@link
-   * #unreadable}.
+   * Returns the facts of a kind with this name prefix, in key order. Undecodable facts are omitted;
+   * see {@link #unreadable}.
    */
   @Override
   <T> List<Fact<T>> list(FactKind<T> kind, String namePrefix);
@@ -37,8 +37,8 @@ public interface InformerView extends ReplicaView {
   <T> List<Fact<T>> by(Index<T> index, String value);
 
   /**
-   * Facts that cannot be decoded as the selected kind, or for which an index function threw, in key order. They exist,
-   * so do not treat them as absent or deleted.
+   * Facts that cannot be decoded as the selected kind, or for which an index function threw, in key
+   * order. They exist, so do not treat them as absent or deleted.
    */
   List<Unreadable> unreadable();
 }

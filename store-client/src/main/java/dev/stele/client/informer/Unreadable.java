@@ -4,7 +4,8 @@ package dev.stele.client.informer;
 import dev.stele.client.FactKey;
 
 /**
- * A fact that exists but cannot be decoded or indexed, for example because a newer program wrote it.
+ * A fact that exists but cannot be decoded or indexed, for example because a newer program wrote
+ * it.
  *
  * @param key the fact's key
  * @param revision its mod revision

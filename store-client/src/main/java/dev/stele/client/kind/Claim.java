@@ -9,7 +9,8 @@ import java.util.Objects;
  * @param owner empty if it has no owner
  * @param epoch the claim epoch, incremented for each new owner; unsigned 64 bits
  * @param state the claim's state
- * @param drainMillis how long the drain may take, as timed by the leader from its start; 0 unless the claim is draining
+ * @param drainMillis how long the drain may take, as timed by the leader from its start; 0 unless
+ *     the claim is draining
  */
 public record Claim(String owner, long epoch, State state, long drainMillis) {
   public Claim {

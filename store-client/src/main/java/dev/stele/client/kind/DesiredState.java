@@ -4,8 +4,8 @@ package dev.stele.client.kind;
 import java.util.Objects;
 
 /**
- * What should run. The specification itself is stored elsewhere; the fact holds its digest and its location, so that
- * the two change atomically.
+ * What should run. The specification itself is stored elsewhere; the fact holds its digest and its
+ * location, so that the two change atomically.
  *
  * @param replicas 0 to 2^32 - 1
  * @param paused whether controllers must not act on it

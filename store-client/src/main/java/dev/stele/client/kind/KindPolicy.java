@@ -5,17 +5,18 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * A kind's policy: the body of the fact {@code kind/<name>}. Write such a fact to create a kind of your own. A built-in
- * kind has {@link #builtIn()} until you write one. The server rejects a policy that contradicts itself, or that
- * existing facts of the kind violate.
+ * A kind's policy: the body of the fact {@code kind/<name>}. Write such a fact to create a kind of
+ * your own. A built-in kind has {@link #builtIn()} until you write one. The server rejects a policy
+ * that contradicts itself, or that existing facts of the kind violate.
  *
  * @param bodyType the type of the bodies; cannot change while the kind has facts
  * @param maxBodyBytes the maximum body size, 0 to 262,144 bytes
  * @param maxFacts the maximum number of facts, at least 1
  * @param budget the rate limit for writes; empty: no limit
- * @param jsonSchema a schema that bodies must satisfy when they are written; only for {@link BodyType#JSON}; empty:
- *     none
- * @param onLeaseLoss what happens to a fact when the lease that it is bound to ends; empty: {@link LeaseLoss#standard}
+ * @param jsonSchema a schema that bodies must satisfy when they are written; only for {@link
+ *     BodyType#JSON}; empty: none
+ * @param onLeaseLoss what happens to a fact when the lease that it is bound to ends; empty: {@link
+ *     LeaseLoss#standard}
  */
 public record KindPolicy(
     BodyType bodyType,
@@ -115,7 +116,10 @@ public record KindPolicy(
     DELETE,
     /** The health of a {@link Member} becomes LOST, and it is unbound from the lease. */
     MARK_LOST,
-    /** A {@link Claim} becomes RETIRED and is unbound from the lease. It keeps its last owner's name, for reference. */
+    /**
+     * A {@link Claim} becomes RETIRED and is unbound from the lease. It keeps its last owner's
+     * name, for reference.
+     */
     RETIRE,
     /** A {@link Claim} becomes IDLE, without an owner, and is unbound from the lease. */
     IDLE,
@@ -133,8 +137,8 @@ public record KindPolicy(
   }
 
   /**
-   * A kind's rate limit for writes. The leader enforces it: a write over the limit fails with {@link
-   * dev.stele.client.error.Reason#OVER_BUDGET}, and changes nothing.
+   * A kind's rate limit for writes. The leader enforces it: a write over the limit fails with
+   * {@link dev.stele.client.error.Reason#OVER_BUDGET}, and changes nothing.
    *
    * @param perSecond the sustained writes per second, 1 to 1,000,000
    * @param burst the burst size, 1 to 1,000,000

@@ -9,7 +9,8 @@ import java.util.Objects;
  *
  * @param address {@code host:port}
  * @param incarnation increases each time the member registers again; unsigned 64 bits
- * @param capacity for example {@code cpuMillis}, {@code memoryBytes}, {@code slots}; unsigned 64 bits each
+ * @param capacity for example {@code cpuMillis}, {@code memoryBytes}, {@code slots}; unsigned 64
+ *     bits each
  * @param health as reported by the member or by a monitor
  * @param labels for selection by operators and controllers
  */

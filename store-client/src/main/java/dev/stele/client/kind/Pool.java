@@ -48,8 +48,7 @@ public record Pool(Loss onLoss, long maxOwned, long maxOwnedPerOwner, Range rang
   public record Addresses(String first, String last) implements Range {}
 
   /**
-   * All IPv4 networks of this {@code prefixLength} within {@code network}, for example
-   * 10.0.0.0/16.
+   * All IPv4 networks of this {@code prefixLength} within {@code network}, for example 10.0.0.0/16.
    */
   public record Subnets(String network, int prefixLength) implements Range {}
 }

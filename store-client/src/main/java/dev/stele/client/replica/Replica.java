@@ -7,8 +7,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * An in-memory copy of facts. It can start from a file, follows the store's changes, and stays readable during an
- * outage of any length. Thread-safe; reads take no lock and send no request.
+ * An in-memory copy of facts. It can start from a file, follows the store's changes, and stays
+ * readable during an outage of any length. Thread-safe; reads take no lock and send no request.
  *
  * <pre>{@code
  * Replica replica = client.replica(Selector.prefix("desired/")).cache(Path.of("/var/lib/agent")).start();
@@ -20,8 +20,9 @@ public interface Replica extends AutoCloseable {
   /**
    * Waits until a state is loaded.
    *
-   * @throws dev.stele.client.error.UnavailableException if none is loaded within {@code atMost}, or if the thread is
-   *     interrupted (its interrupt status stays set); the message says what was tried
+   * @throws dev.stele.client.error.UnavailableException if none is loaded within {@code atMost}, or
+   *     if the thread is interrupted (its interrupt status stays set); the message says what was
+   *     tried
    */
   void awaitReady(Duration atMost);
 
@@ -68,8 +69,8 @@ public interface Replica extends AutoCloseable {
   ReplicaStatus status();
 
   /**
-   * Stops following the store and writes the last state to the disk copy, if there is one. Existing views stay
-   * readable.
+   * Stops following the store and writes the last state to the disk copy, if there is one. Existing
+   * views stay readable.
    */
   @Override
   void close();

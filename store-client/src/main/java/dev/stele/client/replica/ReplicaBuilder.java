@@ -15,9 +15,9 @@ public interface ReplicaBuilder {
   int MAX_PLACES = 8;
 
   /**
-   * Starts from a published snapshot from this place if there is no recent disk copy. The replica also falls back to it
-   * if the changes that it needs are compacted. You can name several places; the first one with a usable snapshot is
-   * used. The replica does not close the place.
+   * Starts from a published snapshot from this place if there is no recent disk copy. The replica
+   * also falls back to it if the changes that it needs are compacted. You can name several places;
+   * the first one with a usable snapshot is used. The replica does not close the place.
    *
    * @throws IllegalStateException if there are {@link #MAX_PLACES} already
    */
@@ -31,8 +31,9 @@ public interface ReplicaBuilder {
   ReplicaBuilder cache(Path directory);
 
   /**
-   * Validates each new state before the replica switches to it. While the validator runs, only the newest pending state
-   * is kept. An exception counts as a refusal. The function runs on one of the client's threads and may block.
+   * Validates each new state before the replica switches to it. While the validator runs, only the
+   * newest pending state is kept. An exception counts as a refusal. The function runs on one of the
+   * client's threads and may block.
    */
   ReplicaBuilder validator(Function<? super ReplicaView, Verdict> validator);
 
@@ -46,18 +47,19 @@ public interface ReplicaBuilder {
   ReplicaBuilder name(String name);
 
   /**
-   * Sets the interval of progress notifications while nothing changes: 100 ms to 1 h; 10 s by default. Between two
-   * notifications the state's age increases, so choose a shorter interval than the {@link Staleness} that you allow.
+   * Sets the interval of progress notifications while nothing changes: 100 ms to 1 h; 10 s by
+   * default. Between two notifications the state's age increases, so choose a shorter interval than
+   * the {@link Staleness} that you allow.
    *
    * @throws IllegalArgumentException if it is out of that range
    */
   ReplicaBuilder progressEvery(Duration interval);
 
   /**
-   * Sets the memory limit for the facts, in bytes; by default a quarter of the heap. Each fact takes about 200 bytes,
-   * its body, and its key twice. While a new state is built, both the old and the new one are in memory, and the limit
-   * applies to each. A state that is too large is rejected: the replica keeps its current state, and its status shows
-   * the problem.
+   * Sets the memory limit for the facts, in bytes; by default a quarter of the heap. Each fact
+   * takes about 200 bytes, its body, and its key twice. While a new state is built, both the old
+   * and the new one are in memory, and the limit applies to each. A state that is too large is
+   * rejected: the replica keeps its current state, and its status shows the problem.
    *
    * @throws IllegalArgumentException if it is less than {@link #MIN_BYTES}
    */

@@ -11,8 +11,8 @@ import java.util.Optional;
  * @param state the current state; empty until one is loaded
  * @param refused the newest state, if the validator refused it
  * @param trouble why the replica is not updating, human-readable; empty while it follows the store
- * @param passedOver the files that were skipped as unusable when the replica last needed one, each with the cause; the
- *     last {@link #MAX_PASSED_OVER}
+ * @param passedOver the files that were skipped as unusable when the replica last needed one, each
+ *     with the cause; the last {@link #MAX_PASSED_OVER}
  */
 public record ReplicaStatus(
     Optional<State> state,

@@ -17,7 +17,9 @@ public interface ReplicaView extends Iterable<Fact<byte[]>> {
   /** The cluster that the facts are from. */
   String clusterId();
 
-  /** The cluster epoch, incremented by a restore. Revisions of different epochs are not comparable. */
+  /**
+   * The cluster epoch, incremented by a restore. Revisions of different epochs are not comparable.
+   */
   long epoch();
 
   /** The revision of all facts. */
@@ -30,9 +32,9 @@ public interface ReplicaView extends Iterable<Fact<byte[]>> {
   ReplicaSource source();
 
   /**
-   * The staleness: the time since this state was last known to be current; never negative. It increases with time and
-   * resets when the store confirms that nothing has changed. The age of a file is computed from the wall clocks of its
-   * writer and this machine.
+   * The staleness: the time since this state was last known to be current; never negative. It
+   * increases with time and resets when the store confirms that nothing has changed. The age of a
+   * file is computed from the wall clocks of its writer and this machine.
    */
   Duration age();
 

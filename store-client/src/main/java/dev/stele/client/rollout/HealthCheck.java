@@ -8,11 +8,13 @@ import dev.stele.client.replica.Verdict;
 @FunctionalInterface
 public interface HealthCheck {
   /**
-   * Checks a ring whose watchers have applied the new body. It is called about every second, one call at a time, until
-   * a call that started after the bake time accepts. A refusal rolls back all rings.
+   * Checks a ring whose watchers have applied the new body. It is called about every second, one
+   * call at a time, until a call that started after the bake time accepts. A refusal rolls back all
+   * rings.
    *
-   * <p>It may block, and is interrupted after a minute. If it throws or returns null, the bake restarts and it is
-   * called again. The time of calls that fail, or have not returned yet, counts toward the plan's deadline.
+   * <p>It may block, and is interrupted after a minute. If it throws or returns null, the bake
+   * restarts and it is called again. The time of calls that fail, or have not returned yet, counts
+   * toward the plan's deadline.
    */
   Verdict check(Step step) throws Exception;
 

@@ -6,8 +6,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * A document in the store, parsed into your program's settings and kept at the last valid version. {@link #get} reads
- * from memory, and works during an outage.
+ * A document in the store, parsed into your program's settings and kept at the last valid version.
+ * {@link #get} reads from memory, and works during an outage.
  *
  * <pre>{@code
  * LiveConfig<Settings> config = store.config(Keys.config("app/all"), Settings::parse)
@@ -27,8 +27,8 @@ public interface LiveConfig<T> extends AutoCloseable {
   /**
    * Waits until settings are loaded.
    *
-   * @throws dev.stele.client.error.UnavailableException if none are loaded within {@code atMost}, or the thread is
-   *     interrupted (its interrupt status stays set); the message has the cause
+   * @throws dev.stele.client.error.UnavailableException if none are loaded within {@code atMost},
+   *     or the thread is interrupted (its interrupt status stays set); the message has the cause
    */
   void awaitReady(Duration atMost);
 
@@ -40,8 +40,8 @@ public interface LiveConfig<T> extends AutoCloseable {
   T get();
 
   /**
-   * The time since the settings were last known to be current. It increases while the store is unavailable, and while a
-   * newer version is refused.
+   * The time since the settings were last known to be current. It increases while the store is
+   * unavailable, and while a newer version is refused.
    *
    * @throws dev.stele.client.error.UnavailableException if none are loaded yet
    */

@@ -33,8 +33,8 @@ public interface LiveConfigBuilder<T> {
   }
 
   /**
-   * Reports accepted and refused versions under this watcher name, for {@code stele applied} and {@link
-   * dev.stele.client.Cluster#awaitApplied}. Only one process at a time can use a name.
+   * Reports accepted and refused versions under this watcher name, for {@code stele applied} and
+   * {@link dev.stele.client.Cluster#awaitApplied}. Only one process at a time can use a name.
    *
    * @param watcher 1 to 120 letters, digits, {@code -}, {@code _}, {@code .} and {@code /}
    * @throws IllegalArgumentException if the name is invalid
@@ -42,15 +42,16 @@ public interface LiveConfigBuilder<T> {
   LiveConfigBuilder<T> named(String watcher);
 
   /**
-   * Keeps a copy in this directory, which is created if it is missing, so that the next process can start during an
-   * outage.
+   * Keeps a copy in this directory, which is created if it is missing, so that the next process can
+   * start during an outage.
    */
   LiveConfigBuilder<T> cache(Path directory);
 
   /**
-   * Sets a callback that receives new settings, including the first, before {@link LiveConfig#get} returns them. If it
-   * throws, the new settings are refused, and it is called again with the previous ones. Calls are made one at a time
-   * and may block. Refused settings are retried after a minute, in case the failure was temporary.
+   * Sets a callback that receives new settings, including the first, before {@link LiveConfig#get}
+   * returns them. If it throws, the new settings are refused, and it is called again with the
+   * previous ones. Calls are made one at a time and may block. Refused settings are retried after a
+   * minute, in case the failure was temporary.
    */
   LiveConfigBuilder<T> onChange(Change<? super T> change);
 

@@ -10,8 +10,8 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * The rings that receive a new body, in order, and the conditions for advancing to the next ring. A ring is a fact,
- * together with the named watchers that read exactly that fact. Immutable.
+ * The rings that receive a new body, in order, and the conditions for advancing to the next ring. A
+ * ring is a fact, together with the named watchers that read exactly that fact. Immutable.
  *
  * <pre>{@code
  * Plan.first(Keys.config("app/canary"), 2)
@@ -21,8 +21,8 @@ import java.util.Set;
  *
  * @param rings in rollout order
  * @param bake how long each ring must run the new body without interruption
- * @param deadline how long the required watchers can take to apply it. Time during which the store cannot report their
- *     progress does not count
+ * @param deadline how long the required watchers can take to apply it. Time during which the store
+ *     cannot report their progress does not count
  * @param late what happens after the deadline
  * @param <T> the type of the rings' bodies
  */
@@ -42,8 +42,8 @@ public record Plan<T>(List<Ring<T>> rings, Duration bake, Duration deadline, Lat
   /**
    * Validates the plan.
    *
-   * @throws IllegalArgumentException if there are no rings, more than {@link #MAX_RINGS}, duplicate rings, or rings of
-   *     different kinds; or if a duration is out of range
+   * @throws IllegalArgumentException if there are no rings, more than {@link #MAX_RINGS}, duplicate
+   *     rings, or rings of different kinds; or if a duration is out of range
    */
   public Plan {
     rings = List.copyOf(rings);
@@ -78,15 +78,20 @@ public record Plan<T>(List<Ring<T>> rings, Duration bake, Duration deadline, Lat
    * A fact that watchers read.
    *
    * @param key the fact's key. The rollout creates the fact if it does not exist
-   * @param watchers how many watchers must apply it, 1 to {@link #MAX_WATCHERS}. This is an absolute number, because
-   *     the store may know only a few of the watchers after a restart
+   * @param watchers how many watchers must apply it, 1 to {@link #MAX_WATCHERS}. This is an
+   *     absolute number, because the store may know only a few of the watchers after a restart
    */
   public record Ring<T>(FactKey<T> key, int watchers) {
     public Ring {
       Objects.requireNonNull(key, "key");
       if (watchers < 1 || watchers > MAX_WATCHERS) {
         throw new IllegalArgumentException(
-            "the number of watchers for " + key + " must be between 1 and " + MAX_WATCHERS + ", but is " + watchers);
+            "the number of watchers for "
+                + key
+                + " must be between 1 and "
+                + MAX_WATCHERS
+                + ", but is "
+                + watchers);
       }
     }
   }

@@ -8,8 +8,9 @@ import dev.stele.client.replica.Verdict;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Delivers a new body to one ring of watchers at a time, and rolls back if a watcher refuses it. A rollout advances
- * only when enough watchers report that they have applied the body; silence never counts as success.
+ * Delivers a new body to one ring of watchers at a time, and rolls back if a watcher refuses it. A
+ * rollout advances only when enough watchers report that they have applied the body; silence never
+ * counts as success.
  *
  * <pre>{@code
  * Controller rollouts = store.rollouts().start(); // in one process or more
@@ -17,21 +18,25 @@ import java.util.concurrent.CompletableFuture;
  *     Plan.first(Keys.config("app/canary"), 2).then(Keys.config("app/all"), 40).bake(Duration.ofMinutes(5)));
  * }</pre>
  *
- * <p>Watchers take part when they have a name and read exactly the ring's fact: {@link LiveConfig}, a {@link
- * dev.stele.client.replica.Replica} of {@link dev.stele.client.Selector#key}, and {@code stele replica run --key}.
+ * <p>Watchers take part when they have a name and read exactly the ring's fact: {@link LiveConfig},
+ * a {@link dev.stele.client.replica.Replica} of {@link dev.stele.client.Selector#key}, and {@code
+ * stele replica run --key}.
  *
- * <p>The fact {@code rollout/NAME} holds a rollout's progress. Any caller that can write it controls the rollout by
- * setting its phase, as {@link #pause}, {@link #resume} and {@link #abort} do. Thread-safe; no method blocks.
+ * <p>The fact {@code rollout/NAME} holds a rollout's progress. Any caller that can write it
+ * controls the rollout by setting its phase, as {@link #pause}, {@link #resume} and {@link #abort}
+ * do. Thread-safe; no method blocks.
  */
 public interface Rollouts {
   /** The maximum size of the new body, and of a ring's previous body. */
   int MAX_BODY_BYTES = 180 * 1024;
 
   /**
-   * Begins a rollout. A process that has called {@link #start} runs it; until there is one, it stays PENDING.
+   * Begins a rollout. A process that has called {@link #start} runs it; until there is one, it
+   * stays PENDING.
    *
-   * <p>Fails with {@link dev.stele.client.error.AlreadyExistsException}, and changes nothing, if an active rollout has
-   * the same name or uses one of the plan's rings. The name of a finished rollout can be reused.
+   * <p>Fails with {@link dev.stele.client.error.AlreadyExistsException}, and changes nothing, if an
+   * active rollout has the same name or uses one of the plan's rings. The name of a finished
+   * rollout can be reused.
    *
    * @throws IllegalArgumentException if the body is larger than {@link #MAX_BODY_BYTES}
    */
@@ -44,10 +49,11 @@ public interface Rollouts {
   CompletableFuture<Fact<Rollout>> resume(String name);
 
   /**
-   * Rolls back all rings, the newest first. A ring that another writer has changed meanwhile is left as it is.
+   * Rolls back all rings, the newest first. A ring that another writer has changed meanwhile is
+   * left as it is.
    *
-   * <p>Like {@link #pause} and {@link #resume}, it changes nothing if the rollout has finished, and fails with {@link
-   * dev.stele.client.error.NotFoundException} if the rollout does not exist.
+   * <p>Like {@link #pause} and {@link #resume}, it changes nothing if the rollout has finished, and
+   * fails with {@link dev.stele.client.error.NotFoundException} if the rollout does not exist.
    *
    * @param reason human-readable
    */
@@ -59,11 +65,11 @@ public interface Rollouts {
   }
 
   /**
-   * Runs rollouts, in one process at a time. Start it in any number of processes. When another process takes over, the
-   * current ring's bake time restarts.
+   * Runs rollouts, in one process at a time. Start it in any number of processes. When another
+   * process takes over, the current ring's bake time restarts.
    *
-   * @param namePrefix selects the rollouts; empty, or ending with {@code /}. Prefixes should not overlap, because each
-   *     has its own check
+   * @param namePrefix selects the rollouts; empty, or ending with {@code /}. Prefixes should not
+   *     overlap, because each has its own check
    * @throws IllegalArgumentException if the prefix is not empty and does not end with {@code /}
    */
   Controller start(String namePrefix, HealthCheck check);

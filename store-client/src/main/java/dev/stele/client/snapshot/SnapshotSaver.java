@@ -71,16 +71,16 @@ public final class SnapshotSaver {
   }
 
   /**
-   * Saves all kinds. Only such a snapshot can be restored. It includes any permissions, and the caller needs the role
-   * {@code backup} or {@code admin} in mode {@code enforce}.
+   * Saves all kinds. Only such a snapshot can be restored. It includes any permissions, and the
+   * caller needs the role {@code backup} or {@code admin} in mode {@code enforce}.
    */
   public static SnapshotSaver of(StoreClient store) {
     return new SnapshotSaver(store, ReadMode.linearizable(), List.of(), facts -> {}, Instant::now);
   }
 
   /**
-   * Saves the responding node's local state, which works without a quorum. Writes that other nodes have acknowledged
-   * may be missing.
+   * Saves the responding node's local state, which works without a quorum. Writes that other nodes
+   * have acknowledged may be missing.
    */
   public SnapshotSaver local() {
     return new SnapshotSaver(store, ReadMode.local(), kinds, progress, wallClock);

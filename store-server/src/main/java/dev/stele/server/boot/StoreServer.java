@@ -44,9 +44,10 @@ import org.slf4j.LoggerFactory;
  * }
  * }</pre>
  *
- * <p>Thread-safe. The node installs no signal handlers or shutdown hooks, and its threads are daemons: close it before
- * the program exits. If it cannot continue safely, for example because its disk fails, it stops, and the program
- * continues. {@link #whenStopped} and {@link #fault} report the cause. Restart it on the same data directory.
+ * <p>Thread-safe. The node installs no signal handlers or shutdown hooks, and its threads are
+ * daemons: close it before the program exits. If it cannot continue safely, for example because its
+ * disk fails, it stops, and the program continues. {@link #whenStopped} and {@link #fault} report
+ * the cause. Restart it on the same data directory.
  */
 public final class StoreServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StoreServer.class);
@@ -77,10 +78,11 @@ public final class StoreServer implements AutoCloseable {
   /**
    * How a node integrates with its host program and the network.
    *
-   * @param faults notified if the node cannot continue; empty: the node stops and records the cause in {@link
-   *     StoreServer#fault}
+   * @param faults notified if the node cannot continue; empty: the node stops and records the cause
+   *     in {@link StoreServer#fault}
    * @param network carries messages and calls; tests use it to cut links and pause nodes
-   * @param applied wraps the store that entries are applied to; tests use it to make a node's state diverge
+   * @param applied wraps the store that entries are applied to; tests use it to make a node's state
+   *     diverge
    */
   public record Options(
       Optional<FaultPolicy> faults,
@@ -117,8 +119,8 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * Starts a node. Blocks on disk I/O, and returns once the node listens, which may be before there is a leader: see
-   * {@link #awaitReady}.
+   * Starts a node. Blocks on disk I/O, and returns once the node listens, which may be before there
+   * is a leader: see {@link #awaitReady}.
    *
    * @throws DataDirectoryException if the data directory does not belong to this node
    * @throws StartException if a component cannot be opened, for example because a port is in use
@@ -229,8 +231,8 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * Writes a permission with this node's own full access, to bootstrap a cluster that enforces authorization. Works
-   * only on the leader.
+   * Writes a permission with this node's own full access, to bootstrap a cluster that enforces
+   * authorization. Works only on the leader.
    *
    * @param name the name of the {@code stele-auth} fact, such as {@code grant/admin}
    * @param body its lines, such as {@code name spiffe://prod/client/alice} and {@code role admin}
@@ -263,8 +265,8 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * Waits until this node is ready: the cluster is formed, it has a leader with a quorum, and this node has applied
-   * everything that was committed before the call.
+   * Waits until this node is ready: the cluster is formed, it has a leader with a quorum, and this
+   * node has applied everything that was committed before the call.
    *
    * @return false on timeout, or if the node stopped
    */
@@ -307,8 +309,8 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * Completes once the node has stopped: with the failure that stopped it, or empty after a requested stop. Dependent
-   * stages run on the thread that stopped the node.
+   * Completes once the node has stopped: with the failure that stopped it, or empty after a
+   * requested stop. Dependent stages run on the thread that stopped the node.
    */
   public CompletionStage<Optional<NodeFault>> whenStopped() {
     return end.minimalCompletionStage();
@@ -320,9 +322,9 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * Stops gracefully: transfers leadership, waits for requests in flight, and flushes the store. Each of the first two
-   * steps takes at most about {@code node.stop-timeout}. Returns when the node has stopped, even if another thread
-   * stopped it.
+   * Stops gracefully: transfers leadership, waits for requests in flight, and flushes the store.
+   * Each of the first two steps takes at most about {@code node.stop-timeout}. Returns when the
+   * node has stopped, even if another thread stopped it.
    */
   @Override
   public void close() {
@@ -330,8 +332,8 @@ public final class StoreServer implements AutoCloseable {
   }
 
   /**
-   * Stops like a killed process, without a leadership transfer or a flush. For tests and failures. No acknowledged
-   * write is lost.
+   * Stops like a killed process, without a leadership transfer or a flush. For tests and failures.
+   * No acknowledged write is lost.
    */
   public void kill() {
     stop("at once", NodeComponents::kill);

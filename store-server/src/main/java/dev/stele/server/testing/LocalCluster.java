@@ -41,9 +41,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster whose nodes all run in this JVM, on free loopback ports and in a temporary directory. They communicate over
- * the network like separate processes. By default, an unresponsive leader is replaced after 1 to 2 s. That is longer
- * than usual, because a busy machine delays messages.
+ * A cluster whose nodes all run in this JVM, on free loopback ports and in a temporary directory.
+ * They communicate over the network like separate processes. By default, an unresponsive leader is
+ * replaced after 1 to 2 s. That is longer than usual, because a busy machine delays messages.
  *
  * <p>Only one thread at a time may start and stop nodes. Any thread may call the other methods.
  */
@@ -82,8 +82,9 @@ public final class LocalCluster implements AutoCloseable {
   /**
    * Starts 1 to 9 nodes, which are named n0, n1, and so on. Returns when all of them are ready.
    *
-   * @param settings configuration keys and values for every node. The cluster itself sets addresses, ids and the data
-   *     directory, and creates certificates if {@code tls.mode} is given
+   * @param settings configuration keys and values for every node. The cluster itself sets
+   *     addresses, ids and the data directory, and creates certificates if {@code tls.mode} is
+   *     given
    * @throws StartException if not all nodes are ready within {@link #START_TIMEOUT}
    */
   public static LocalCluster start(int nodes, Map<String, String> settings)
@@ -190,16 +191,16 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /**
-   * Issues a certificate for the client {@code name}, for a cluster whose {@code tls.mode} is {@code allow} or {@code
-   * require}.
+   * Issues a certificate for the client {@code name}, for a cluster whose {@code tls.mode} is
+   * {@code allow} or {@code require}.
    */
   public TlsFiles client(String name) {
     return LocalConfigs.certificates(directory, settings).client(name);
   }
 
   /**
-   * Issues a certificate like {@link #client(String)}, and grants the client exactly these rules. They take effect if
-   * {@code cluster.auth} is {@code enforce}.
+   * Issues a certificate like {@link #client(String)}, and grants the client exactly these rules.
+   * They take effect if {@code cluster.auth} is {@code enforce}.
    *
    * @param rules at least one, such as {@code read desired/} or {@code write desired/prod/}
    * @throws IllegalArgumentException if the store does not accept a rule
@@ -209,7 +210,9 @@ public final class LocalCluster implements AutoCloseable {
     return client(name, name);
   }
 
-  /** Issues a certificate like {@link #client(String)}, for a client with the role {@code admin}. */
+  /**
+   * Issues a certificate like {@link #client(String)}, for a client with the role {@code admin}.
+   */
   public TlsFiles admin(String name) throws InterruptedException {
     return client(name, Permissions.ADMIN);
   }
@@ -351,8 +354,8 @@ public final class LocalCluster implements AutoCloseable {
   }
 
   /**
-   * Stops a node like a killed process, even if it is paused. Requests in flight at the node are lost. Does nothing if
-   * the node is down.
+   * Stops a node like a killed process, even if it is paused. Requests in flight at the node are
+   * lost. Does nothing if the node is down.
    */
   public void kill(int node) {
     StoreServer server = places.get(node).running().getAndSet(null);

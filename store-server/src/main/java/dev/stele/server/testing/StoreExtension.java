@@ -92,7 +92,10 @@ public final class StoreExtension
       return this;
     }
 
-    /** Requires TLS and enforces authorization: see {@link StoreExtension#client} and {@link StoreExtension#admin}. */
+    /**
+     * Requires TLS and enforces authorization: see {@link StoreExtension#client} and {@link
+     * StoreExtension#admin}.
+     */
     public Builder secure() {
       return set("tls.mode", "require").set("cluster.auth", "enforce");
     }
@@ -191,8 +194,8 @@ public final class StoreExtension
   }
 
   /**
-   * The TLS files for a client of a {@link Builder#secure secure} cluster with exactly these rules, such as {@code read
-   * desired/}: see {@link LocalCluster#client(String, List)}.
+   * The TLS files for a client of a {@link Builder#secure secure} cluster with exactly these rules,
+   * such as {@code read desired/}: see {@link LocalCluster#client(String, List)}.
    */
   public TlsFiles client(String name, String... rules) throws InterruptedException {
     return cluster().client(name, List.of(rules));

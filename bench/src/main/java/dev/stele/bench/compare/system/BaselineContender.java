@@ -201,7 +201,7 @@ public final class BaselineContender implements Contender {
     public int leader() throws IOException {
       int leader = findLeader();
       if (leader < 0) {
-        throw new IOException("no node leads");
+        throw new IOException("there is no leader");
       }
       return leader;
     }
@@ -223,7 +223,7 @@ public final class BaselineContender implements Contender {
 
     @Override
     public void startAgain(int node) throws IOException {
-      throw new IOException("a baseline stores nothing, so it can't be restarted");
+      throw new IOException("a baseline stores nothing, so it cannot be restarted");
     }
 
     @Override

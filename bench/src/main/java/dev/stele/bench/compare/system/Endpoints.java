@@ -59,7 +59,7 @@ public record Endpoints(List<String> addresses, Optional<Path> certificate) {
           .keyManager(own.toFile(), key(own).toFile())
           .build();
     } catch (SSLException e) {
-      throw new IllegalStateException("can't use the certificate " + own, e);
+      throw new IllegalStateException("cannot use the certificate " + own, e);
     }
   }
 

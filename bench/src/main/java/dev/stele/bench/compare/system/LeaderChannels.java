@@ -215,7 +215,7 @@ public final class LeaderChannels<S> implements AutoCloseable {
     public void onCompleted() {
       M answer = message;
       if (answer == null) {
-        completeExceptionally(new IllegalStateException("the call ended without an answer"));
+        completeExceptionally(new IllegalStateException("the call ended without a response"));
         return;
       }
       try {
@@ -253,8 +253,7 @@ public final class LeaderChannels<S> implements AutoCloseable {
           }
         }
         if (System.nanoTime() - endNanos > 0) {
-          throw new IOException(
-              "no node of " + system + " leads after " + BOUND.toSeconds() + " s");
+          throw new IOException(system + " has no leader after " + BOUND.toSeconds() + " s");
         }
         LockSupport.parkNanos(POLL_NANOS);
       }

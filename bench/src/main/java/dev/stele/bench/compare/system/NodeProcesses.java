@@ -75,7 +75,8 @@ public final class NodeProcesses implements AutoCloseable {
    */
   public synchronized void start(int node) throws IOException {
     if (closed || isAlive(node)) {
-      throw new IOException(launches.get(node).name() + (closed ? " is closed" : " runs already"));
+      throw new IOException(
+          launches.get(node).name() + (closed ? " is closed" : " is already running"));
     }
     Launch launch = launches.get(node);
     Files.createDirectories(launch.directory());
@@ -145,7 +146,7 @@ public final class NodeProcesses implements AutoCloseable {
     while (!check.holds()) {
       Launch launch = launches.get(node);
       if (!isAlive(node)) {
-        throw new IOException(launch.name() + " has ended" + tail(launch.log()));
+        throw new IOException(launch.name() + " has exited" + tail(launch.log()));
       }
       if (System.nanoTime() - endNanos > 0) {
         throw new IOException(
@@ -158,7 +159,7 @@ public final class NodeProcesses implements AutoCloseable {
   private static String tail(Path log) throws IOException {
     List<String> lines = Files.exists(log) ? Files.readAllLines(log) : List.of();
     List<String> last = lines.subList(Math.max(0, lines.size() - TAIL_LINES), lines.size());
-    return "; the end of " + log + ":\n" + String.join("\n", last);
+    return "; the last lines of " + log + ":\n" + String.join("\n", last);
   }
 
   private synchronized void endAll() {
@@ -244,9 +245,9 @@ public final class NodeProcesses implements AutoCloseable {
         Process process = builder.start();
         process.getOutputStream().close();
         String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        return said.lines().findFirst().orElse("says nothing");
+        return said.lines().findFirst().orElse("no response");
       } catch (IOException e) {
-        return "can't be asked: " + e.getMessage();
+        return "unreachable: " + e.getMessage();
       }
     }
 

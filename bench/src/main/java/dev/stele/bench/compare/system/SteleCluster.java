@@ -149,7 +149,7 @@ public final class SteleCluster implements Cluster {
         grant(client, plan.admin().uri());
       }
     } catch (CompletionException e) {
-      throw new IOException("can't prepare the cluster", e.getCause());
+      throw new IOException("cannot prepare the cluster", e.getCause());
     }
   }
 
@@ -325,7 +325,8 @@ public final class SteleCluster implements Cluster {
       return launcher().isPresent()
           ? Optional.empty()
           : Optional.of(
-              "STELE_LAUNCHER names no script: servers are started through the script 'stele'");
+              "STELE_LAUNCHER is not set: run this command through the 'stele' launcher"
+                  + " script");
     }
 
     @Override
@@ -350,7 +351,7 @@ public final class SteleCluster implements Cluster {
         settings.add("JVM flags: " + String.join(" ", SteleCluster.flags(command)));
       }
       if (way.isSecure()) {
-        settings.add("tls.mode: require; clients show certificates");
+        settings.add("tls.mode: require; clients present certificates");
       }
       if (way == Way.PERMISSIONS) {
         settings.add("cluster.auth: enforce; the load's role: " + RULES.replace("\n", ", "));
@@ -388,7 +389,7 @@ public final class SteleCluster implements Cluster {
     @Override
     public Driver connect(Cluster running, int connections) throws IOException {
       if (!(running instanceof SteleCluster servers)) {
-        throw new IllegalArgumentException("this is no cluster of Stele");
+        throw new IllegalArgumentException("not a Stele cluster");
       }
       command = servers.command();
       return servers.connect(way, connections);

@@ -371,7 +371,7 @@ public final class ZooKeeperCluster implements Cluster {
           return stat.getCzxid();
         } catch (KeeperException e) {
           if (attempt == TRIES) {
-            throw new IOException("can't write a mark", e);
+            throw new IOException("cannot write a marker", e);
           }
           Thread.sleep(PAUSE_MILLIS);
         }

@@ -9,7 +9,10 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Base64;
 
-/** The checksum that is sent with an object. The object store rejects an upload that does not match it. */
+/**
+ * The checksum that is sent with an object. The object store rejects an upload that does not match
+ * it.
+ */
 public enum Checksum {
   /** In the header {@code x-amz-checksum-sha256}. */
   SHA256("SHA-256"),

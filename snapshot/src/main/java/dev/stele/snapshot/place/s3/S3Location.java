@@ -14,7 +14,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A parsed {@code s3://bucket/prefix?endpoint=…&region=…&path-style=…&checksum=…}. Independent of the AWS SDK.
+ * A parsed {@code s3://bucket/prefix?endpoint=…&region=…&path-style=…&checksum=…}. Independent of
+ * the AWS SDK.
  *
  * @param prefix the prefix of all keys; empty, or ending with a slash
  * @param endpoint empty: Amazon S3
@@ -46,8 +47,7 @@ public record S3Location(
    */
   public static S3Location parse(String location) {
     if (!location.regionMatches(true, 0, START, 0, START.length())) {
-      throw new IllegalArgumentException(
-          "an S3 place must have the form s3://bucket/prefix");
+      throw new IllegalArgumentException("an S3 place must have the form s3://bucket/prefix");
     }
     String[] parts = location.substring(START.length()).split("\\?", 2);
     String[] path = parts[0].split("/", 2);
@@ -67,7 +67,8 @@ public record S3Location(
     if (name.contains("@")) {
       // Do not repeat the text in the message: it may be a secret.
       throw new IllegalArgumentException(
-          "the place must not contain credentials: provide them to the AWS SDK, for example" + " in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+          "the place must not contain credentials: provide them to the AWS SDK, for example"
+              + " in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
     }
     if (!BUCKET.matcher(name).matches()) {
       throw new IllegalArgumentException("'" + name + "' is not a valid bucket name");
@@ -78,7 +79,8 @@ public record S3Location(
   private static String prefix(String path) {
     String prefix = path.replaceAll("^/+|/+$", "");
     if (prefix.getBytes(StandardCharsets.UTF_8).length > MAX_PREFIX_BYTES) {
-      throw new IllegalArgumentException("the prefix is longer than " + MAX_PREFIX_BYTES + " bytes");
+      throw new IllegalArgumentException(
+          "the prefix is longer than " + MAX_PREFIX_BYTES + " bytes");
     }
     return prefix.isEmpty() ? "" : prefix + "/";
   }
@@ -127,7 +129,8 @@ public record S3Location(
       return own;
     }
     if (!value.equals("true") && !value.equals("false")) {
-      throw new IllegalArgumentException("path-style must be true or false, but is '" + value + "'");
+      throw new IllegalArgumentException(
+          "path-style must be true or false, but is '" + value + "'");
     }
     return value.equals("true");
   }
@@ -137,7 +140,8 @@ public record S3Location(
       case "sha256" -> Checksum.SHA256;
       case "md5" -> Checksum.MD5;
       default ->
-          throw new IllegalArgumentException("checksum must be sha256 or md5, but is '" + name + "'");
+          throw new IllegalArgumentException(
+              "checksum must be sha256 or md5, but is '" + name + "'");
     };
   }
 

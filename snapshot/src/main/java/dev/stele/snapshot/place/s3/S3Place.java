@@ -48,8 +48,8 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.utils.AttributeMap;
 
 /**
- * A bucket, or a prefix in one, in an S3-compatible object store. An object appears only when it is complete and its
- * checksum matches. The pointer is the object {@code latest}.
+ * A bucket, or a prefix in one, in an S3-compatible object store. An object appears only when it is
+ * complete and its checksum matches. The pointer is the object {@code latest}.
  */
 public final class S3Place implements SnapshotPlace {
   /** The maximum file size that S3 accepts in one request. */
@@ -184,7 +184,10 @@ public final class S3Place implements SnapshotPlace {
     http.close();
   }
 
-  /** The text form, including the endpoint, because bucket names are unique only within one object store. */
+  /**
+   * The text form, including the endpoint, because bucket names are unique only within one object
+   * store.
+   */
   @Override
   public String toString() {
     return location
@@ -352,7 +355,8 @@ public final class S3Place implements SnapshotPlace {
           .orElseThrow(
               () ->
                   new IllegalStateException(
-                      "s3:// needs an HTTP client of the AWS SDK on the class path, for" + " example software.amazon.awssdk:apache5-client"));
+                      "s3:// needs an HTTP client of the AWS SDK on the class path, for"
+                          + " example software.amazon.awssdk:apache5-client"));
     }
   }
 
@@ -384,7 +388,9 @@ public final class S3Place implements SnapshotPlace {
      */
     private static String noCredentials(String message) {
       int reasons = message.indexOf(") : [");
-      return "no credentials were found. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or" + " fix the intended credentials provider: " + (reasons < 0 ? message : message.substring(reasons + 4));
+      return "no credentials were found. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or"
+          + " fix the intended credentials provider: "
+          + (reasons < 0 ? message : message.substring(reasons + 4));
     }
   }
 }

@@ -240,7 +240,11 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     }
     if (rpcCall.monotonic() && header.getRevision() < seenBefore) {
       String message =
-          "a linearizable read returned revision " + header.getRevision() + " after revision " + seenBefore + " was seen";
+          "a linearizable read returned revision "
+              + header.getRevision()
+              + " after revision "
+              + seenBefore
+              + " was seen";
       return new CorruptException(Reason.CORRUPT, message + " (" + endpoint + ")", null, null);
     }
     return null;

@@ -38,7 +38,8 @@ public final class WriteQueue {
   /** How often the queue looks for writes whose time is over. They end up to this late. */
   private static final long SWEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-  private static final String NO_HELLO = "timed out opening a session: no node that has joined the cluster responded";
+  private static final String NO_HELLO =
+      "timed out opening a session: no node that has joined the cluster responded";
 
   private static final RpcCall<HelloRequest, HelloResponse, HelloResponse> HELLO =
       RpcMethod.hello(Route.LEADER);
@@ -81,7 +82,8 @@ public final class WriteQueue {
     }
     if (waitingCount.incrementAndGet() > MAX_WAITING_WRITES) {
       waitingCount.decrementAndGet();
-      write.refused(full("the client's write queue is full: " + MAX_WAITING_WRITES + " writes are queued"));
+      write.refused(
+          full("the client's write queue is full: " + MAX_WAITING_WRITES + " writes are queued"));
       return null;
     }
     arrived.add(write);

@@ -72,7 +72,8 @@ public final class BodyCodecs {
       try {
         return fromMessage(parser.parseFrom(bytes));
       } catch (InvalidProtocolBufferException e) {
-        throw new IllegalArgumentException("body is not a valid message of its kind: " + e.getMessage(), e);
+        throw new IllegalArgumentException(
+            "body is not a valid message of its kind: " + e.getMessage(), e);
       }
     }
   }

@@ -129,7 +129,8 @@ public final class Responses {
       case LIST ->
           new OperationResult.Listed(
               facts(Keys::raw, message.getList().getFactsList()), message.getList().getMore());
-      case RESULT_NOT_SET -> throw new IllegalArgumentException("a transaction operation has no result");
+      case RESULT_NOT_SET ->
+          throw new IllegalArgumentException("a transaction operation has no result");
     };
   }
 

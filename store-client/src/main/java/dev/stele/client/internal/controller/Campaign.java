@@ -140,7 +140,14 @@ final class Campaign {
   static Duration checkTtl(Duration ttl) {
     if (ttl.compareTo(SHORTEST_TTL) < 0 || ttl.compareTo(LONGEST_TTL) > 0) {
       throw new IllegalArgumentException(
-          "ttl must be between " + SHORTEST_TTL + " and " + LONGEST_TTL + ", but is " + ttl + "; the default is " + ElectorBuilder.DEFAULT_TTL);
+          "ttl must be between "
+              + SHORTEST_TTL
+              + " and "
+              + LONGEST_TTL
+              + ", but is "
+              + ttl
+              + "; the default is "
+              + ElectorBuilder.DEFAULT_TTL);
     }
     return ttl;
   }

@@ -177,7 +177,8 @@ final class DefaultController<T> implements Controller {
   @Override
   public boolean settle(String name, String action, Seen seen) throws InterruptedException {
     if (seen == Seen.UNKNOWN) {
-      throw new IllegalArgumentException("an effect must be settled as DONE or NOT_DONE, not UNKNOWN");
+      throw new IllegalArgumentException(
+          "an effect must be settled as DONE or NOT_DONE, not UNKNOWN");
     }
     EffectLog log = context.spec().effects().orElseThrow(DefaultPass::noEffects);
     return context.threads().await(log.settle(context.facts(), name, action, seen));

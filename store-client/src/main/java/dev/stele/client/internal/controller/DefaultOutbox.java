@@ -87,7 +87,11 @@ final class DefaultOutbox implements Outbox {
   private static LimitExceededException full() {
     return new LimitExceededException(
         Reason.LIMIT_REACHED,
-        "the outbox is full: it queues at most " + MAX_WRITES + " writes and " + MAX_BYTES + " bytes",
+        "the outbox is full: it queues at most "
+            + MAX_WRITES
+            + " writes and "
+            + MAX_BYTES
+            + " bytes",
         null,
         null);
   }

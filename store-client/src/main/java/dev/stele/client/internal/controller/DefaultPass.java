@@ -83,7 +83,9 @@ final class DefaultPass<T> implements Pass<T> {
   private void check() {
     if (over) {
       throw new IllegalStateException(
-          "this reconciliation of " + key + " has ended: do not use a Pass after the reconciler returns");
+          "this reconciliation of "
+              + key
+              + " has ended: do not use a Pass after the reconciler returns");
     }
   }
 
@@ -161,7 +163,9 @@ final class DefaultPass<T> implements Pass<T> {
       return view.get(Keys.raw(target.text())).map(Standing::of).orElse(Standing.ABSENT);
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(
-          "the controller does not select " + target + ": add it with owns or wakes, or write it through facts()",
+          "the controller does not select "
+              + target
+              + ": add it with owns or wakes, or write it through facts()",
           e);
     }
   }
@@ -185,8 +189,7 @@ final class DefaultPass<T> implements Pass<T> {
   }
 
   static IllegalStateException noEffects() {
-    return new IllegalStateException(
-        "effects are not enabled: call ControllerBuilder.effects");
+    return new IllegalStateException("effects are not enabled: call ControllerBuilder.effects");
   }
 
   @Override
@@ -195,7 +198,9 @@ final class DefaultPass<T> implements Pass<T> {
     EffectLog log = effects.orElseThrow(DefaultPass::noEffects);
     Fact<T> wanted =
         fact.orElseThrow(
-            () -> new IllegalStateException("cannot run an effect for " + key + ": the fact does not exist"));
+            () ->
+                new IllegalStateException(
+                    "cannot run an effect for " + key + ": the fact does not exist"));
     FactKey<String> record = log.key(key.name(), action);
     Optional<Entry> last = lastTry(record, action, effect);
     Optional<Entry> same = last.filter(entry -> entry.revision() == wanted.modRevision());

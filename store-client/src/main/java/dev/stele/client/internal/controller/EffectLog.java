@@ -128,7 +128,11 @@ final class EffectLog {
 
     ParkedException(String action, String id) {
       super(
-          "the outcome of the effect " + action + " with id " + id + " is unknown: check it, then call Controller.settle");
+          "the outcome of the effect "
+              + action
+              + " with id "
+              + id
+              + " is unknown: check it, then call Controller.settle");
     }
   }
 }

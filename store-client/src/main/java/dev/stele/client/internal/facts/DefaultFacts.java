@@ -104,7 +104,8 @@ public final class DefaultFacts implements Facts {
   public <T> CompletableFuture<Page<T>> list(
       FactKind<T> kind, String namePrefix, ListOptions options) {
     if (options.keysOnly()) {
-      throw new IllegalArgumentException("a typed list always has bodies: use raw() to list only keys");
+      throw new IllegalArgumentException(
+          "a typed list always has bodies: use raw() to list only keys");
     }
     Selector selector = Selector.prefix(kind.name() + "/" + namePrefix);
     return list(selector, Responses.keysOf(kind), options);

@@ -100,7 +100,8 @@ final class DefaultLeaseHandle implements LeaseHandle {
                 LOG.atError()
                     .setCause(failure)
                     .log(
-                        "cannot notify the listeners of a lease because of a bug in this" + " client"));
+                        "cannot notify the listeners of a lease because of a bug in this"
+                            + " client"));
     Told told = new Told(listener, serialExecutor);
     renewer.execute(
         () -> {
@@ -167,7 +168,8 @@ final class DefaultLeaseHandle implements LeaseHandle {
       threads.tasks().execute(task);
     } catch (RejectedExecutionException full) {
       forget(task);
-      String message = "this client already runs the maximum of " + TaskThreads.MAX_TASKS + " lease tasks";
+      String message =
+          "this client already runs the maximum of " + TaskThreads.MAX_TASKS + " lease tasks";
       task.completeExceptionally(
           new LimitExceededException(Reason.LIMIT_REACHED, message, null, null));
     }

@@ -290,8 +290,7 @@ final class LeaseRenewer {
           held.renewAt(soon);
         }
       }
-      case OUTCOME_NOT_SET ->
-          held.deadline().troubled("the renewal response has an unknown type");
+      case OUTCOME_NOT_SET -> held.deadline().troubled("the renewal response has an unknown type");
     }
     look(held);
   }

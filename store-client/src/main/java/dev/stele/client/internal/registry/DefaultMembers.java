@@ -262,7 +262,10 @@ public final class DefaultMembers implements Members {
     MemberWait<R> start(String prefix, Duration timeout, Watches watches, Scheduler scheduler) {
       if (timeout.isNegative() || timeout.compareTo(LeaseOptions.MAX_DURATION) > 0) {
         throw new IllegalArgumentException(
-            "timeout must be between zero and " + LeaseOptions.MAX_DURATION + ", but is " + timeout);
+            "timeout must be between zero and "
+                + LeaseOptions.MAX_DURATION
+                + ", but is "
+                + timeout);
       }
       Watch watch = PrefixCache.follow(watches, Kinds.MEMBER, prefix, this);
       whenComplete((members, failure) -> watch.close());
@@ -273,7 +276,8 @@ public final class DefaultMembers implements Members {
     private void timeIsUp(Duration timeout) {
       String why = trouble.isEmpty() ? "" : "; last error: " + trouble;
       completeExceptionally(
-          new TimeoutException("the members did not reach the expected state within " + timeout + why));
+          new TimeoutException(
+              "the members did not reach the expected state within " + timeout + why));
     }
 
     @Override

@@ -155,7 +155,11 @@ final class MemberRpc {
     static List<ReportOutcome> outcomes(int reports, ReportMembersResponse answer) {
       if (answer.getOutcomesCount() != reports) {
         throw new IllegalArgumentException(
-            "the response has " + answer.getOutcomesCount() + " outcomes for " + reports + " reports");
+            "the response has "
+                + answer.getOutcomesCount()
+                + " outcomes for "
+                + reports
+                + " reports");
       }
       return answer.getOutcomesList().stream().map(MemberMessages::outcome).toList();
     }

@@ -74,7 +74,8 @@ public final class Informers implements AutoCloseable {
     @Override
     public InformerBuilder select(FactKind<?> kind, String namePrefix) {
       if (selected.size() == MAX_SELECTIONS) {
-        throw new IllegalStateException("an informer can have at most " + MAX_SELECTIONS + " selections");
+        throw new IllegalStateException(
+            "an informer can have at most " + MAX_SELECTIONS + " selections");
       }
       selected.put(kind.name() + "/" + namePrefix, kind);
       return this;

@@ -22,7 +22,9 @@ record MemoryLimit(long maxBytes) {
           Reason.LIMIT_REACHED,
           String.format(
               Locale.ROOT,
-              "the selected facts need more memory than the %d bytes that maxBytes allows:" + " select fewer facts, or raise maxBytes, which defaults to a quarter of the" + " heap",
+              "the selected facts need more memory than the %d bytes that maxBytes allows:"
+                  + " select fewer facts, or raise maxBytes, which defaults to a quarter of the"
+                  + " heap",
               maxBytes),
           null,
           null);

@@ -75,7 +75,11 @@ final class RevisionWaits {
     void end(InformerView view) {
       if (isLost(view)) {
         String message =
-            "revision " + revision + " is from epoch " + history.getEpoch() + ", and the store has since been restored";
+            "revision "
+                + revision
+                + " is from epoch "
+                + history.getEpoch()
+                + ", and the store has since been restored";
         future.completeExceptionally(new WrongEpochException(message, null));
       } else {
         future.complete(view);
@@ -95,7 +99,9 @@ final class RevisionWaits {
         wait.future.completeExceptionally(
             new LimitExceededException(
                 Reason.LIMIT_REACHED,
-                "this informer already has the maximum of " + Informer.MAX_WAITING + " pending futures",
+                "this informer already has the maximum of "
+                    + Informer.MAX_WAITING
+                    + " pending futures",
                 null,
                 null));
       } else {

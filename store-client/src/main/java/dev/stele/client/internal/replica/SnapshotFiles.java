@@ -220,7 +220,9 @@ final class SnapshotFiles {
       boolean all = selection.isWithin(header);
       if (!all) {
         problems.passOver(
-            PublishedSnapshot.of(header).name() + ": it contains only the kinds " + String.join(", ", header.kinds()));
+            PublishedSnapshot.of(header).name()
+                + ": it contains only the kinds "
+                + String.join(", ", header.kinds()));
       }
       return all;
     }

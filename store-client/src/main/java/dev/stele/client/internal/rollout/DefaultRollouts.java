@@ -51,7 +51,10 @@ public final class DefaultRollouts implements Rollouts {
     byte[] bytes = plan.rings().get(0).key().kind().codec().encode(body);
     if (bytes.length > MAX_BODY_BYTES) {
       throw new IllegalArgumentException(
-          "the body of a rollout must be at most " + MAX_BODY_BYTES + " bytes, but is " + bytes.length);
+          "the body of a rollout must be at most "
+              + MAX_BODY_BYTES
+              + " bytes, but is "
+              + bytes.length);
     }
     List<Ring<byte[]>> rings = new ArrayList<>();
     plan.rings()
@@ -129,7 +132,10 @@ public final class DefaultRollouts implements Rollouts {
         String message =
             i == 0
                 ? "the rollout " + name + " is still in progress"
-                : ring + " is in use by the rollout " + StoredRing.parse(record.get().body()).rollout() + " until that finishes";
+                : ring
+                    + " is in use by the rollout "
+                    + StoredRing.parse(record.get().body()).rollout()
+                    + " until that finishes";
         return new AlreadyExistsException(message, null, record.get().modRevision());
       }
     }

@@ -150,7 +150,11 @@ final class RolloutPass {
    */
   private Next taken(HeldRing ring, long standing) throws InterruptedException {
     String why =
-        "another writer changed " + ring.key() + " at revision " + standing + ": resume to overwrite it, or abort";
+        "another writer changed "
+            + ring.key()
+            + " at revision "
+            + standing
+            + ": resume to overwrite it, or abort";
     return write(
         ring,
         standing,
@@ -183,7 +187,10 @@ final class RolloutPass {
             RolloutRecords.ringKey(ring.key()), StoredRing.waits(pass.key().name()).text()));
     if (standing != ring.revision()) {
       String why =
-          rollout().body().reason() + "; " + ring.key() + " was not rolled back, because another writer changed it";
+          rollout().body().reason()
+              + "; "
+              + ring.key()
+              + " was not rolled back, because another writer changed it";
       writes.add(Operation.put(pass.key(), status(Phase.FAILED, why)));
     } else if (ring.state().state() == RingState.WRITTEN) {
       writes.add(

@@ -268,7 +268,13 @@ public final class RolloutSteps implements Reconciler<Rollout> {
             .filter(watcher -> watcher.state() == AppliedReport.State.REFUSED)
             .findFirst()
             .map(
-                one -> ", " + one.name() + " has refused since revision " + one.refused() + ": " + one.refusal())
+                one ->
+                    ", "
+                        + one.name()
+                        + " has refused since revision "
+                        + one.refused()
+                        + ": "
+                        + one.refusal())
             .orElse("");
     return (applied < ring.watchers() ? "only " : "")
         + applied

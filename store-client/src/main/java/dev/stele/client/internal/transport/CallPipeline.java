@@ -95,7 +95,10 @@ public final class CallPipeline {
     if (calls.incrementAndGet() > MAX_CALLS) {
       calls.decrementAndGet();
       call.stage = Stage.ENDED;
-      String message = "this client already has the maximum of " + MAX_CALLS + " calls in flight to one endpoint";
+      String message =
+          "this client already has the maximum of "
+              + MAX_CALLS
+              + " calls in flight to one endpoint";
       call.failed(
           CallFailure.last(new LimitExceededException(Reason.OVERLOADED, message, null, null)));
       return;
@@ -245,7 +248,10 @@ public final class CallPipeline {
       call.failed(
           CallFailure.last(
               new InvalidRequestException(
-                  Reason.INVALID_FIELD, "the request is larger than " + CALL_MAX_BYTES + " bytes", null, null)));
+                  Reason.INVALID_FIELD,
+                  "the request is larger than " + CALL_MAX_BYTES + " bytes",
+                  null,
+                  null)));
       return false;
     }
     return true;

@@ -286,7 +286,9 @@ public final class EndpointConnection {
           call.answered(ResponseHeader.getDefaultInstance(), received);
         } else {
           Status failure =
-              status.isOk() ? Status.INTERNAL.withDescription("the call succeeded without a response") : status;
+              status.isOk()
+                  ? Status.INTERNAL.withDescription("the call succeeded without a response")
+                  : status;
           call.ended(failure, trailers, sent);
         }
       } catch (RuntimeException | Error e) {

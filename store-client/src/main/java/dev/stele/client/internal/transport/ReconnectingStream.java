@@ -228,7 +228,8 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
       call.halfClose();
       stream
           .scheduler()
-          .schedule(GOODBYE_NANOS, () -> stream.execute(() -> cancel("the stream is no longer needed")));
+          .schedule(
+              GOODBYE_NANOS, () -> stream.execute(() -> cancel("the stream is no longer needed")));
     }
 
     void cancel(String why) {
@@ -260,7 +261,13 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
         return true;
       }
       String message =
-          "the stream is from cluster " + header.getClusterId() + ", epoch " + header.getEpoch() + " (" + endpoint + ")";
+          "the stream is from cluster "
+              + header.getClusterId()
+              + ", epoch "
+              + header.getEpoch()
+              + " ("
+              + endpoint
+              + ")";
       stream.broken(this, CallFailure.last(new WrongEpochException(message, "header")));
       return false;
     }

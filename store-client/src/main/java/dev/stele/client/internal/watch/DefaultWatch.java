@@ -151,7 +151,10 @@ final class DefaultWatch implements Watch {
     checkReport(revision);
     if (reason.isEmpty() || reason.length() > AppliedReports.MAX_REASON) {
       throw new IllegalArgumentException(
-          "the reason must be 1 to " + AppliedReports.MAX_REASON + " characters long, but has " + reason.length());
+          "the reason must be 1 to "
+              + AppliedReports.MAX_REASON
+              + " characters long, but has "
+              + reason.length());
     }
     reports.refused(revision, reason);
     connection.execute(watch::sendReports);
@@ -164,7 +167,10 @@ final class DefaultWatch implements Watch {
     long most = Math.max(position, handing);
     if (revision < 1 || revision > most) {
       throw new IllegalArgumentException(
-          "cannot report revision " + revision + ": it must be between 1 and the last delivered revision, " + most);
+          "cannot report revision "
+              + revision
+              + ": it must be between 1 and the last delivered revision, "
+              + most);
     }
   }
 

@@ -40,7 +40,8 @@ final class DefaultWatchBuilder implements WatchBuilder {
   @Override
   public WatchBuilder from(long revision) {
     if (revision < 1) {
-      throw new IllegalArgumentException("the start revision must be at least 1, but is " + revision);
+      throw new IllegalArgumentException(
+          "the start revision must be at least 1, but is " + revision);
     }
     start = new Start.From(revision);
     return this;
@@ -111,7 +112,12 @@ final class DefaultWatchBuilder implements WatchBuilder {
   static void checkProgress(Duration interval) {
     if (interval.compareTo(MIN_PROGRESS) < 0 || interval.compareTo(MAX_PROGRESS) > 0) {
       throw new IllegalArgumentException(
-          "the progress interval must be between " + MIN_PROGRESS + " and " + MAX_PROGRESS + ", but is " + interval);
+          "the progress interval must be between "
+              + MIN_PROGRESS
+              + " and "
+              + MAX_PROGRESS
+              + ", but is "
+              + interval);
     }
   }
 
@@ -131,7 +137,10 @@ final class DefaultWatchBuilder implements WatchBuilder {
   static void checkName(String watcher) {
     if (!NAME.matcher(watcher).matches()) {
       throw new IllegalArgumentException(
-          "the watcher name must be 1 to 120 letters, digits, '-', '_', '.' and '/', but is" + " '" + watcher + "'");
+          "the watcher name must be 1 to 120 letters, digits, '-', '_', '.' and '/', but is"
+              + " '"
+              + watcher
+              + "'");
     }
   }
 

@@ -111,10 +111,15 @@ final class EventSequence {
       throw broken("an initial page that was not requested, or that follows the last one");
     }
     if (anyPage && message.getRevision() != pagesRevision) {
-      throw broken("an initial page at revision " + message.getRevision() + " after one at revision " + pagesRevision);
+      throw broken(
+          "an initial page at revision "
+              + message.getRevision()
+              + " after one at revision "
+              + pagesRevision);
     }
     if (message.getRevision() < received) {
-      throw broken("an initial state at revision " + message.getRevision() + " after revision " + received);
+      throw broken(
+          "an initial state at revision " + message.getRevision() + " after revision " + received);
     }
     List<Fact<byte[]>> facts = new ArrayList<>(message.getFactsCount());
     for (dev.stele.proto.v1.Fact fact : message.getFactsList()) {
@@ -139,7 +144,11 @@ final class EventSequence {
     }
     lastKey = fact.getKey();
     if (fact.getModRevision() > revision) {
-      throw broken("a fact with revision " + fact.getModRevision() + " in an initial state at revision " + revision);
+      throw broken(
+          "a fact with revision "
+              + fact.getModRevision()
+              + " in an initial state at revision "
+              + revision);
     }
     return Responses.rawFact(fact);
   }
@@ -175,7 +184,8 @@ final class EventSequence {
         throw broken("revision " + revision + " after " + received);
       }
       if (toSkip > 0 && revision != partialRevision) {
-        throw broken("revision " + revision + " arrived before the rest of revision " + partialRevision);
+        throw broken(
+            "revision " + revision + " arrived before the rest of revision " + partialRevision);
       }
       open = revision;
     }
@@ -229,7 +239,10 @@ final class EventSequence {
     dev.stele.proto.v1.Fact previous = event.getPrevious();
     if (!previous.getKey().equals(event.getFact().getKey())
         || previous.getModRevision() >= revision) {
-      throw broken("the previous fact of an event at revision " + revision + " has another key, or is not older");
+      throw broken(
+          "the previous fact of an event at revision "
+              + revision
+              + " has another key, or is not older");
     }
     return Responses.rawFact(previous);
   }
@@ -238,13 +251,20 @@ final class EventSequence {
   List<Delivery> progress(dev.stele.proto.v1.WatchProgress message, String node) {
     long revision = message.getRevision();
     if (initial || split) {
-      throw broken("a progress notification at " + revision + " within an incomplete revision or initial state");
+      throw broken(
+          "a progress notification at "
+              + revision
+              + " within an incomplete revision or initial state");
     }
     if (revision < received) {
       throw broken("a progress notification at " + revision + " after revision " + received);
     }
     if (toSkip > 0 && revision >= partialRevision) {
-      throw broken("a progress notification at " + revision + " before the rest of revision " + partialRevision);
+      throw broken(
+          "a progress notification at "
+              + revision
+              + " before the rest of revision "
+              + partialRevision);
     }
     received = revision;
     return List.of(new Delivery.Mark(new WatchProgress(revision, message.getLeaderKnown(), node)));

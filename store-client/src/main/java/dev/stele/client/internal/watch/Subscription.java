@@ -212,7 +212,8 @@ public final class Subscription {
     if (origin == null) {
       origin = here;
     } else if (!origin.equals(here)) {
-      throw new WrongEpochException("the watch started in " + origin + ", but this node is in " + here, "header");
+      throw new WrongEpochException(
+          "the watch started in " + origin + ", but this node is in " + here, "header");
     }
     sequence.created(message.getCreated().getNextRevision());
     created = true;
@@ -291,7 +292,11 @@ public final class Subscription {
         .addKeyValue("watcher", spec.name())
         .addKeyValue("reason", problem.getMessage())
         .log(
-            endpoint + " rejected the report of watcher " + spec.name() + ": " + problem.getMessage());
+            endpoint
+                + " rejected the report of watcher "
+                + spec.name()
+                + ": "
+                + problem.getMessage());
     handle.reportRefused(problem);
   }
 

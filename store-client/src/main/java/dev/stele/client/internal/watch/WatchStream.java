@@ -225,7 +225,9 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
     if (silent != null && leastNanos <= 0) {
       silent.wasSilent();
       silent(
-          "watch timed out: no progress notification arrived, although one is due every " + silent.intervalMillis() + " ms");
+          "watch timed out: no progress notification arrived, although one is due every "
+              + silent.intervalMillis()
+              + " ms");
       return;
     }
     check(Math.max(MIN_CHECK_NANOS, Math.min(leastNanos, Subscription.MIN_PATIENCE_NANOS / 2)));

@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Builds the configuration of an embedded node, starting from the defaults. Unless {@code cluster.nodes} is set, the
- * node forms a single-node cluster. Not thread-safe.
+ * Builds the configuration of an embedded node, starting from the defaults. Unless {@code
+ * cluster.nodes} is set, the node forms a single-node cluster. Not thread-safe.
  */
 public final class ConfigBuilder {
   /** The last port that leaves room for two more. */
@@ -24,8 +24,8 @@ public final class ConfigBuilder {
   }
 
   /**
-   * Sets three consecutive loopback ports: {@code first} for clients, the next for Raft, and the third for metrics and
-   * health. 1 to 65533; 7400 by default.
+   * Sets three consecutive loopback ports: {@code first} for clients, the next for Raft, and the
+   * third for metrics and health. 1 to 65533; 7400 by default.
    *
    * @throws ConfigException if it is out of range
    */

@@ -17,8 +17,8 @@ import java.util.Optional;
 import java.util.SortedMap;
 
 /**
- * The configuration of one node. Every instance is valid: the constructors throw {@link ConfigException} for values
- * that are out of range or inconsistent.
+ * The configuration of one node. Every instance is valid: the constructors throw {@link
+ * ConfigException} for values that are out of range or inconsistent.
  */
 public record StoreConfig(
     Cluster cluster,
@@ -145,7 +145,8 @@ public record StoreConfig(
   /**
    * This node's settings.
    *
-   * @param maxFeatureLevel the highest feature level that it advertises; 0: the highest that it supports
+   * @param maxFeatureLevel the highest feature level that it advertises; 0: the highest that it
+   *     supports
    */
   public record Node(String id, Path dataDir, Duration stopTimeout, int maxFeatureLevel) {
     public Node {

@@ -13,50 +13,77 @@ import java.util.Map;
  * explains the same table.
  */
 public enum ErrorTable {
-  INVALID_FIELD(Status.Code.INVALID_ARGUMENT, false, 0, "fix the request; `field` names the place"),
-  BODY_TOO_LARGE(Status.Code.INVALID_ARGUMENT, false, 0, "fix the request"),
-  UNKNOWN_KIND(Status.Code.INVALID_ARGUMENT, false, 0, "fix the request"),
+  INVALID_FIELD(
+      Status.Code.INVALID_ARGUMENT, false, 0, "fix the request; `field` names the invalid part"),
+  BODY_TOO_LARGE(Status.Code.INVALID_ARGUMENT, false, 0, "send less, or raise the kind's limit"),
+  UNKNOWN_KIND(Status.Code.INVALID_ARGUMENT, false, 0, "fix the key, or declare the kind"),
   COMPARE_FAILED(
-      Status.Code.FAILED_PRECONDITION, false, 0, "read again, decide again; see `revision`"),
-  ALREADY_EXISTS(Status.Code.ALREADY_EXISTS, false, 0, "read again, decide again; see `revision`"),
-  NOT_FOUND(Status.Code.NOT_FOUND, false, 0, "read again, decide again"),
-  FENCED(Status.Code.FAILED_PRECONDITION, false, 0, "stop acting: another holder has the lease"),
-  LEASE_HELD(Status.Code.FAILED_PRECONDITION, false, 0, "wait, or ask who holds it"),
-  COMPACTED(Status.Code.OUT_OF_RANGE, false, 0, "start from initial state; see `floor`"),
+      Status.Code.FAILED_PRECONDITION,
+      false,
+      0,
+      "read the current state before retrying; see `revision`"),
+  ALREADY_EXISTS(
+      Status.Code.ALREADY_EXISTS,
+      false,
+      0,
+      "read the current state before retrying; see `revision`"),
+  NOT_FOUND(Status.Code.NOT_FOUND, false, 0, "check the name; it may have been deleted"),
+  FENCED(
+      Status.Code.FAILED_PRECONDITION,
+      false,
+      0,
+      "stop acting: the lease, claim, incarnation or watcher name is no longer yours"),
+  LEASE_HELD(
+      Status.Code.FAILED_PRECONDITION, false, 0, "wait for the lease or claim; see `holder`"),
+  COMPACTED(Status.Code.OUT_OF_RANGE, false, 0, "restart from the initial state; see `floor`"),
   WRONG_EPOCH(
-      Status.Code.FAILED_PRECONDITION, false, 0, "drop caches and start from initial state"),
-  KIND_FULL(Status.Code.RESOURCE_EXHAUSTED, false, 1_000, "back off; delete what is not needed"),
-  STORE_FULL(Status.Code.RESOURCE_EXHAUSTED, false, 1_000, "back off; delete what is not needed"),
-  OVER_BUDGET(Status.Code.RESOURCE_EXHAUSTED, false, 1_000, "back off"),
-  OVERLOADED(Status.Code.RESOURCE_EXHAUSTED, false, 100, "back off"),
+      Status.Code.FAILED_PRECONDITION,
+      false,
+      0,
+      "check the endpoints; after a restore, drop caches and restart from the initial state"),
+  KIND_FULL(
+      Status.Code.RESOURCE_EXHAUSTED, false, 1_000, "delete facts, or raise the kind's limit"),
+  STORE_FULL(
+      Status.Code.RESOURCE_EXHAUSTED, false, 1_000, "delete facts; with DISK_LOW, free disk space"),
+  OVER_BUDGET(Status.Code.RESOURCE_EXHAUSTED, false, 1_000, "retry with backoff, at a lower rate"),
+  OVERLOADED(Status.Code.RESOURCE_EXHAUSTED, false, 100, "retry with backoff"),
   NOT_LEADER(
       Status.Code.UNAVAILABLE, false, 50, "retry at the leader; see `leader`, `leaderEndpoint`"),
-  NO_QUORUM(Status.Code.UNAVAILABLE, false, 200, "retry elsewhere"),
+  NO_QUORUM(Status.Code.UNAVAILABLE, false, 200, "retry at another node"),
   OUTCOME_UNKNOWN(
-      Status.Code.UNAVAILABLE, true, 0, "retry under the same session and sequence, or read"),
-  SESSION_EXPIRED(Status.Code.FAILED_PRECONDITION, true, 0, "find out by reading"),
-  UNAUTHENTICATED(Status.Code.UNAUTHENTICATED, false, 0, "show a valid certificate or token"),
-  FORBIDDEN(Status.Code.PERMISSION_DENIED, false, 0, "have an admin grant a role that allows it"),
-  SEQUENCE_REUSED(Status.Code.INVALID_ARGUMENT, false, 0, "fix the request"),
-  REPLY_TOO_LARGE(Status.Code.INVALID_ARGUMENT, false, 0, "ask for less at a time"),
-  SEQUENCE_TOO_OLD(Status.Code.FAILED_PRECONDITION, true, 0, "find out by reading"),
-  WINDOW_FULL(Status.Code.RESOURCE_EXHAUSTED, false, 50, "finish something, then retry"),
-  LIMIT_REACHED(Status.Code.RESOURCE_EXHAUSTED, false, 0, "do less at a time"),
+      Status.Code.UNAVAILABLE,
+      true,
+      0,
+      "retry with the same session and sequence, or read to find out"),
+  SESSION_EXPIRED(Status.Code.FAILED_PRECONDITION, true, 0, "read to find out"),
+  UNAUTHENTICATED(Status.Code.UNAUTHENTICATED, false, 0, "present a valid certificate or token"),
+  FORBIDDEN(
+      Status.Code.PERMISSION_DENIED, false, 0, "ask an admin to grant a role, or to lift a denial"),
+  SEQUENCE_REUSED(
+      Status.Code.INVALID_ARGUMENT, false, 0, "use a new sequence number for each write"),
+  REPLY_TOO_LARGE(Status.Code.INVALID_ARGUMENT, false, 0, "read less in one transaction"),
+  SEQUENCE_TOO_OLD(Status.Code.FAILED_PRECONDITION, true, 0, "read to find out"),
+  WINDOW_FULL(Status.Code.RESOURCE_EXHAUSTED, false, 50, "wait for writes in flight, then retry"),
+  LIMIT_REACHED(
+      Status.Code.RESOURCE_EXHAUSTED,
+      false,
+      0,
+      "split the request or free capacity; the message names the limit"),
   CORRUPT(
       Status.Code.DATA_LOSS,
       false,
       0,
-      "a node's state is in doubt: see docs/operations/corruption.md"),
+      "a node's state may be corrupt; see docs/operations/corruption.md"),
   POOL_EXHAUSTED(
       Status.Code.RESOURCE_EXHAUSTED,
       false,
       1_000,
-      "wait for a claim to be given back, or add some"),
+      "wait for a claim to be released, or add items"),
   UNSAFE_CHANGE(
       Status.Code.FAILED_PRECONDITION,
       false,
       0,
-      "bring the voters that are down back, or add one, first");
+      "fix the cause in the message, such as an unreachable voter, then retry");
 
   private static final Map<Reason, ErrorTable> BY_REASON = byReason();
 

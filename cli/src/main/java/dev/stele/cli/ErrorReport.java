@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.output.Json;
+import dev.stele.cli.output.OutputOption.OutputFormat;
+import dev.stele.cli.output.Results;
+import dev.stele.cli.output.Table.Printable;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.SteleException;
+import dev.stele.client.error.UnavailableException;
+import dev.stele.server.boot.DataDirectoryException;
+import dev.stele.server.boot.StartException;
+import dev.stele.server.boot.config.ConfigException;
+import dev.stele.server.restore.SnapshotRestore.RestoreException;
+import dev.stele.snapshot.SnapshotException;
+import dev.stele.tls.CertificateProblem;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import org.jspecify.annotations.Nullable;
+
+/** Reports a failed command on standard error, with advice. */
+final class ErrorReport {
+  private static final Ending INVALID_CONFIG =
+      Ending.of(Reason.INVALID_FIELD)
+          .withAdvice("Nothing was changed. See docs/reference/configuration.md.");
+  private static final Ending INVALID_SNAPSHOT =
+      Ending.of(Reason.INVALID_FIELD)
+          .withAdvice("Use another snapshot. 'stele snapshot verify FILE' checks one.");
+  private static final Ending INTERNAL_ERROR =
+      Ending.of(Reason.OUTCOME_UNKNOWN)
+          .withAdvice(
+              "This is a bug in Stele. If the command writes, read to find out whether it did.");
+
+  private final Terminal terminal;
+  private final List<String> arguments;
+
+  /** Of the command with these arguments. */
+  ErrorReport(Terminal terminal, List<String> arguments) {
+    this.terminal = terminal;
+    this.arguments = arguments;
+  }
+
+  /**
+   * The exit code of a command that has ended with {@code code}, once its output is written. It may
+   * have done what it was asked for, and nobody was told.
+   */
+  int afterOutput(int code) {
+    Optional<String> lost = Results.lost(terminal.out());
+    return lost.isPresent() && code == ExitCode.OK
+        ? report(CliException.outputLost(lost.get()))
+        : code;
+  }
+
+  /** Reports the failure and gives the exit code for it. */
+  int report(Throwable thrown) {
+    Throwable failure = unwrapped(thrown);
+    if (failure instanceof SteleException refused) {
+      return report(
+          refused instanceof UnavailableException && CertificateProblem.explain(refused).isPresent()
+              ? Ending.TLS_FAILED
+              : Ending.of(refused.reason()),
+          refused.getMessage(),
+          refused.field().orElse(null),
+          refused.mayHaveHappened());
+    }
+    if (failure instanceof CliException own) {
+      boolean happened = own.ending().exitCode() == ExitCode.UNKNOWN;
+      String message = String.valueOf(own.getMessage());
+      return report(own.ending(), message, own.field().orElse(null), happened);
+    }
+    if (failure instanceof ConfigException config) {
+      String message = String.valueOf(config.getMessage());
+      String key = config.problems().get(0).keys().get(0);
+      return report(INVALID_CONFIG, message, key, false);
+    }
+    if (failure instanceof StartException start) {
+      return notStarted(start);
+    }
+    if (failure instanceof SnapshotException
+        || failure instanceof RestoreException
+        || failure instanceof CertificateProblem) {
+      String message =
+          failure instanceof CertificateProblem ? failure.getMessage() : causes(failure);
+      Ending ending =
+          failure instanceof SnapshotException ? INVALID_SNAPSHOT : Ending.of(Reason.INVALID_FIELD);
+      return report(ending, String.valueOf(message), null, false);
+    }
+    if (failure instanceof IOException || failure instanceof UncheckedIOException) {
+      IOException file =
+          failure instanceof UncheckedIOException wrapped
+              ? wrapped.getCause()
+              : (IOException) failure;
+      return report(Ending.FILE_FAILED, FileProblem.of(file), null, false);
+    }
+    failure.printStackTrace(terminal.err());
+    String message = "internal error: " + failure;
+    return report(INTERNAL_ERROR, message, null, true);
+  }
+
+  /** The node did not start. Its message says what to do, so no advice follows. */
+  private int notStarted(StartException failure) {
+    String message = String.valueOf(failure.getMessage());
+    if (isJson()) {
+      boolean data = failure instanceof DataDirectoryException;
+      ObjectNode error =
+          Json.object()
+              .put("reason", data ? Reason.INVALID_FIELD.name() : Ending.NOT_STARTED.reason())
+              .put("message", message);
+      if (data) {
+        error.put("field", "node.data-dir");
+      }
+      terminal.err().println(Json.write(error.put("mayHaveHappened", false)));
+    } else {
+      terminal.err().println("stele: " + Printable.lines(message));
+    }
+    terminal.err().flush();
+    return failure.exitCode();
+  }
+
+  private boolean isJson() {
+    return OutputFormat.askedBy(arguments) == OutputFormat.JSON;
+  }
+
+  static Throwable unwrapped(Throwable thrown) {
+    Throwable cause = thrown.getCause();
+    boolean wrapper = thrown instanceof CompletionException || thrown instanceof ExecutionException;
+    return wrapper && cause != null ? unwrapped(cause) : thrown;
+  }
+
+  private static String causes(Throwable failure) {
+    StringBuilder text = new StringBuilder(String.valueOf(failure.getMessage()));
+    for (Throwable cause = failure.getCause(); cause != null; cause = cause.getCause()) {
+      text.append(": ").append(cause.getMessage());
+    }
+    return text.toString();
+  }
+
+  /** The general advice for one of the store's reasons gives way to more specific advice. */
+  private String advice(Ending ending, String message) {
+    return Arrays.stream(Reason.values())
+        .filter(reason -> ending.equals(Ending.of(reason)))
+        .findAny()
+        .map(reason -> Advice.after(arguments, reason, message))
+        .orElse(ending.advice());
+  }
+
+  private int report(
+      Ending ending, String message, @Nullable String field, boolean mayHaveHappened) {
+    if (isJson()) {
+      ObjectNode error = Json.object().put("reason", ending.reason()).put("message", message);
+      if (field != null) {
+        error.put("field", field);
+      }
+      terminal.err().println(Json.write(error.put("mayHaveHappened", mayHaveHappened)));
+    } else {
+      String where = field == null || message.contains(field) ? "" : field + ": ";
+      terminal.err().println("stele: " + ending.reason() + ": " + where + Printable.lines(message));
+      terminal.err().println("       " + advice(ending, message));
+    }
+    terminal.err().flush();
+    return ending.exitCode();
+  }
+}
