@@ -237,13 +237,22 @@ public final class AgingRun {
       fresh.awaitListening();
       ClusterNode node = new ClusterNode(fresh.id(), fresh.endpoint(), fresh.peerAddress(), false);
       change(operator, each -> each.addNode(node));
-      StateComparison states = operator.cluster().compareStates().join();
-      if (!states.equal() || !states.complete()) {
-        throw new IOException("the nodes' states differ after the replacement: " + states.nodes());
-      }
+      requireEqualStates(operator);
       progress.accept(fresh + " replaced " + old + " and has the same state as the others");
     } finally {
       fresh.kill();
+    }
+  }
+
+  /** Retries while a node misses the comparison's short timeout, as a young one may. */
+  private static void requireEqualStates(StoreClient operator) throws IOException {
+    long until = System.nanoTime() + CHANGE_TIMEOUT.toNanos();
+    StateComparison states;
+    do {
+      states = operator.cluster().compareStates().join();
+    } while (!states.complete() && System.nanoTime() - until < 0);
+    if (!states.equal() || !states.complete()) {
+      throw new IOException("the nodes did not report equal states: " + states.nodes());
     }
   }
 
