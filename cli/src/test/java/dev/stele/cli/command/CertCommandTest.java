@@ -55,7 +55,7 @@ final class CertCommandTest {
         .isEqualTo(CertificateName.fingerprint(PemFiles.certificates(chain).get(0)));
     Result key = cli.run("cert", "show", file("n0.key").toString());
     assertThat(key.code()).isEqualTo(2);
-    assertThat(key.err()).contains("n0.key has no certificate");
+    assertThat(key.err()).contains("n0.key contains no certificate");
   }
 
   @Test
@@ -76,11 +76,11 @@ final class CertCommandTest {
   @Test
   void refusesBadInputAndReplacesNothingUnasked() {
     assertThat(cert("node", "n0", "--host", "a").err()).contains("there is no file", "ca.crt");
-    assertThat(cert("ca", "--cluster", "a/b").err()).contains("\"a/b\" is wrong");
+    assertThat(cert("ca", "--cluster", "a/b").err()).contains("\"a/b\" is not a valid name");
     assertThat(cert("ca", "--cluster", "prod", "--days", "0").err()).contains("--days");
     cert("ca", "--cluster", "prod");
     assertThat(cert("ca", "--cluster", "prod").err()).contains("already exists");
-    assertThat(cert("node", "n0", "--host", "1.2.3.400").err()).contains("no IP address");
+    assertThat(cert("node", "n0", "--host", "1.2.3.400").err()).contains("not a valid IP address");
     assertThat(cert("client", "ca").err()).contains("reserved for the CA");
     assertThat(folder).isDirectoryNotContaining("glob:**n0*");
   }

@@ -108,7 +108,7 @@ final class TlsCommandsTest {
   void aNodeThatIsAnotherHostIsNotBelieved() {
     String elsewhere = endpoint.replace("127.0.0.1", "localhost");
     assertThat(put("--endpoints", elsewhere, "--ca", file("ca.crt")).err())
-        .contains("localhost answers with a certificate for 127.0.0.1", "docs/operations/tls.md");
+        .contains("localhost presents a certificate for 127.0.0.1", "docs/operations/tls.md");
   }
 
   @Test

@@ -48,7 +48,7 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
           return new Authorities(source, all, checks);
         }
       }
-      throw new LinkageError("the JDK checks no certificates");
+      throw new LinkageError("the JDK has no X.509 trust manager");
     } catch (GeneralSecurityException | IOException e) {
       throw new LinkageError("every JDK has a store for certificates", e);
     }
@@ -74,7 +74,7 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
         return;
       }
       throw new CertificateProblem(
-          "%s answers with a certificate for %s: make one with that host, or use one of these"
+          "%s presents a certificate for %s: issue one for that host, or use one of these"
               .formatted(called.host(), String.join(", ", CertificateName.hosts(chain[0]))),
           e);
     }

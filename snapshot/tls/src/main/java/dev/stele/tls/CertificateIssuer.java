@@ -54,7 +54,7 @@ public record CertificateIssuer(X509Certificate certificate, PrivateKey key) {
     if (own.getBasicConstraints() < 0 || issuer.cluster().isEmpty()) {
       throw new CertificateProblem(
           certificate
-              + " is not from 'stele cert ca'. Make certificates with your authority's tools");
+              + " is not from 'stele cert ca'. Issue certificates with your CA's own tools");
     }
     TlsContext.requirePair(own, certificate, issuer.key(), key);
     return issuer;
@@ -211,7 +211,7 @@ public record CertificateIssuer(X509Certificate certificate, PrivateKey key) {
           CertificateFactory.getInstance("X.509")
               .generateCertificate(new ByteArrayInputStream(whole));
     } catch (GeneralSecurityException e) {
-      throw new IllegalArgumentException("the authority's key can't sign: " + e.getMessage(), e);
+      throw new IllegalArgumentException("cannot sign with the CA key: " + e.getMessage(), e);
     }
   }
 

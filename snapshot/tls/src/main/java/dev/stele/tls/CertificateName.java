@@ -52,7 +52,7 @@ public record CertificateName(String uri) {
   public static void check(String part) {
     if (!PART.matcher(part).matches()) {
       throw new IllegalArgumentException(
-          "\"" + part + "\" is wrong; right are 1 to 63 of A-Z, a-z, 0-9, ., _ and -");
+          "\"" + part + "\" is not a valid name: use 1 to 63 of A-Z, a-z, 0-9, ., _ and -");
     }
   }
 

@@ -39,7 +39,7 @@ final class HostName {
   }
 
   private static IllegalArgumentException noAddress(String host, @Nullable Throwable cause) {
-    return new IllegalArgumentException("\"" + host + "\" is no IP address", cause);
+    return new IllegalArgumentException("\"" + host + "\" is not a valid IP address", cause);
   }
 
   /**
@@ -68,7 +68,7 @@ final class HostName {
   static String check(String host) {
     if (host.length() > MAX_LENGTH || !NAME.matcher(host).matches()) {
       throw new IllegalArgumentException(
-          "\"" + host + "\" is neither a host's name nor an IP address");
+          "\"" + host + "\" is neither a host name nor an IP address");
     }
     return host;
   }

@@ -81,7 +81,7 @@ public final class PemFiles {
       found.addAll(decode(file, bytes));
     }
     if (found.isEmpty()) {
-      throw new CertificateProblem(file + " has no certificate in it (\"BEGIN CERTIFICATE\")");
+      throw new CertificateProblem(file + " contains no certificate (\"BEGIN CERTIFICATE\")");
     }
     return List.copyOf(found);
   }
@@ -118,7 +118,7 @@ public final class PemFiles {
         .or(() -> PrivateKeys.sec1(bytes))
         .orElseThrow(
             () ->
-                new CertificateProblem(file + " has no private key in it (\"BEGIN PRIVATE KEY\")"));
+                new CertificateProblem(file + " contains no private key (\"BEGIN PRIVATE KEY\")"));
   }
 
   private static PrivateKey key(Path file, Block block) throws CertificateProblem {
@@ -162,7 +162,7 @@ public final class PemFiles {
       throw new CertificateProblem("there is no file " + file, e);
     } catch (AccessDeniedException e) {
       throw new CertificateProblem(
-          "%s may not be read by the user %s%s"
+          "%s is not readable by the user %s%s"
               .formatted(
                   file,
                   System.getProperty("user.name"),

@@ -58,7 +58,7 @@ public final class TlsContext {
 
   private static final Check NOBODY =
       (chain, engine) -> {
-        throw new CertificateProblem("nobody is expected to show a certificate here");
+        throw new CertificateProblem("no client certificate is expected here");
       };
 
   private final TlsFiles files;
@@ -272,7 +272,7 @@ public final class TlsContext {
       throws CertificateProblem {
     if (!isPair(certificate, key, keyFile)) {
       throw new CertificateProblem(
-          "the key in %s is not that of the certificate in %s, which is for %s and has the SHA-256 %s"
+          "the key in %s does not match the certificate in %s, which is for %s and has the SHA-256 %s"
               .formatted(
                   keyFile,
                   file,
@@ -294,7 +294,7 @@ public final class TlsContext {
       throws CertificateProblem {
     if (!CertificateName.of(certificate).equals(Optional.of(needed))) {
       throw new CertificateProblem(
-          "the certificate is for %s; needed is one for %s"
+          "the certificate is for %s, but must be for %s"
               .formatted(CertificateName.display(certificate), needed));
     }
   }
@@ -365,7 +365,7 @@ public final class TlsContext {
     return files
         .key()
         .filter(PemFiles::isOpenToAll)
-        .map(file -> "every user of this machine may read the key in " + file + ": chmod 600 it");
+        .map(file -> "every user of this machine can read the key in " + file + ": chmod 600 it");
   }
 
   /**
@@ -451,7 +451,7 @@ public final class TlsContext {
       context.init(new KeyManager[] {keys()}, new TrustManager[] {trust}, RANDOM);
       return context;
     } catch (KeyManagementException e) {
-      throw new IllegalStateException("the JDK does not take the key", e);
+      throw new IllegalStateException("the JDK rejected the key", e);
     } catch (GeneralSecurityException e) {
       throw new LinkageError("every JDK has TLS", e);
     }

@@ -20,7 +20,7 @@ public record TlsFiles(
     Optional<Path> clientAuthorities) {
   public TlsFiles {
     if (certificate.isPresent() != key.isPresent()) {
-      throw new IllegalArgumentException("a certificate needs its key, and a key its certificate");
+      throw new IllegalArgumentException("a certificate and its key must be given together");
     }
   }
 }

@@ -99,7 +99,7 @@ final class TlsContextTest {
         .isInstanceOf(CertificateProblem.class);
     assertThatThrownBy(() -> TlsContext.ofNode(prod.node("n1"), "prod", "n0", NOW))
         .hasMessage(
-            "the certificate is for spiffe://prod/node/n1; needed is one for"
+            "the certificate is for spiffe://prod/node/n1, but must be for"
                 + " spiffe://prod/node/n0");
   }
 
@@ -145,7 +145,7 @@ final class TlsContextTest {
     TlsFiles mixed =
         new TlsFiles(prod.authorities(), n0Files.certificate(), n1Files.key(), Optional.empty());
     assertThatThrownBy(() -> TlsContext.ofNode(mixed, "prod", "n0", NOW))
-        .hasMessageContainingAll("prod-n1.key is not that of the certificate in", "prod-n0.crt");
+        .hasMessageContainingAll("prod-n1.key does not match the certificate in", "prod-n0.crt");
     Path none = folder.resolve("none.crt");
     TlsFiles missing = new TlsFiles(none, Optional.empty(), Optional.empty(), Optional.empty());
     assertThatThrownBy(() -> TlsContext.ofClient(missing)).hasMessage("there is no file " + none);
@@ -207,7 +207,7 @@ final class TlsContextTest {
     if (accepted) {
       connect(client(anonymous(prod), called), node.serverEngine());
     } else {
-      assertRefused(client(anonymous(prod), called), node, "answers with a certificate for");
+      assertRefused(client(anonymous(prod), called), node, "presents a certificate for");
     }
   }
 

@@ -87,7 +87,7 @@ public final class Readiness {
       return Optional.of("no leader is known");
     }
     if (standing.contactAgeMillis() > MAX_CONTACT_AGE.toMillis()) {
-      return Optional.of("the leader was last heard from " + age(standing.contactAgeMillis()));
+      return Optional.of(noContact(standing.contactAgeMillis()));
     }
     if (standing.role() == Leadership.Role.LEADER && !standing.ready()) {
       return Optional.of("is the leader, but has not applied an entry of its own term yet");
@@ -158,8 +158,10 @@ public final class Readiness {
     return commitIndex > appliedIndex ? ": " + (commitIndex - appliedIndex) + " entries" : "";
   }
 
-  private static String age(long millis) {
-    return millis == Long.MAX_VALUE ? "never" : millis + " ms ago";
+  private static String noContact(long millis) {
+    return millis == Long.MAX_VALUE
+        ? "no contact with a leader yet"
+        : "no contact with the leader for " + millis + " ms";
   }
 
   /**

@@ -109,8 +109,8 @@ final class HttpEndpointTest {
   @Test
   void aNodeThatIsNotReadySaysWhyAndIsAlive() throws Exception {
     saysWhy(TestNode.following(Optional.empty()), "no leader is known");
-    saysWhy(follower(2_001, 0), "last heard from 2001 ms ago");
-    saysWhy(follower(Long.MAX_VALUE, 0), "never");
+    saysWhy(follower(2_001, 0), "no contact with the leader for 2001 ms");
+    saysWhy(follower(Long.MAX_VALUE, 0), "no contact with a leader yet");
     saysWhy(
         new Leadership.Standing(Leadership.Role.LEADER, 7, Optional.of("n1"), false, 0, 0),
         "not applied an entry of its own term");
