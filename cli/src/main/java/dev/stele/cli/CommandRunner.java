@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import dev.stele.cli.Converters.Durations;
 import dev.stele.client.error.Reason;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -55,7 +54,7 @@ public final class CommandRunner {
   private static final class Version implements IVersionProvider {
     @Override
     public String[] getVersion() {
-      return new String[] {Main.version()};
+      return new String[] {ProgramVersion.text()};
     }
   }
 

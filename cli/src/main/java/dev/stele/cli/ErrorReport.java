@@ -3,9 +3,9 @@ package dev.stele.cli;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption.OutputFormat;
+import dev.stele.cli.output.OutputFormat;
+import dev.stele.cli.output.Printable;
 import dev.stele.cli.output.Results;
-import dev.stele.cli.output.Table.Printable;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import dev.stele.cli.output.Table.Printable;
+import dev.stele.cli.output.Printable;
 import dev.stele.client.error.Reason;
 import java.io.IOException;
 import java.nio.ByteBuffer;

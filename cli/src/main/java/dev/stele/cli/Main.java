@@ -26,13 +26,6 @@ public final class Main {
     return GivenArguments.areAscii(args) ? Cli.plain(terminal, args) : null;
   }
 
-  /** The version of this program and of its JVM. */
-  static String version() {
-    String version = Main.class.getPackage().getImplementationVersion();
-    String java = System.getProperty("java.version");
-    return "stele " + (version == null ? "dev" : version) + " (Java " + java + ")";
-  }
-
   /** Nobody reads what libraries log in a short command, so it is off. */
   static void silenceLibraries() {
     System.setProperty("java.util.logging.manager", SilentLogs.class.getName());

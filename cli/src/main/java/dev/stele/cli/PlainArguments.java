@@ -28,13 +28,8 @@ public final class PlainArguments {
 
   private PlainArguments() {}
 
-  /**
-   * Gives a command its arguments.
-   *
-   * @param args the command's name first
-   * @return false when picocli has to read them, into another object
-   */
-  static boolean fit(StoreCommand command, String... args) {
+  /** Splits the arguments, of which the first is the command's name. */
+  static PlainArguments of(String... args) {
     PlainArguments given = new PlainArguments();
     for (int i = 1; i < args.length; i++) {
       String arg = args[i];
@@ -51,8 +46,12 @@ public final class PlainArguments {
         given.add(arg, i < args.length ? args[i] : "");
       }
     }
-    command.take(given);
-    return given.plain && given.words.isEmpty() && given.options.isEmpty();
+    return given;
+  }
+
+  /** Whether a command took all of them. Otherwise picocli must parse them, into a new object. */
+  boolean areTaken() {
+    return plain && words.isEmpty() && options.isEmpty();
   }
 
   /** Runs a command that has its arguments; gives its exit code. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import dev.stele.cli.server.ServerCommand.RehearseCommand;
+import dev.stele.cli.server.RehearseCommand;
 import java.util.List;
 import java.util.concurrent.Callable;
 

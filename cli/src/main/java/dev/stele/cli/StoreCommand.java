@@ -2,9 +2,6 @@
 package dev.stele.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stele.cli.ClientFiles.TlsOptions;
-import dev.stele.cli.Contexts.Target;
-import dev.stele.cli.Converters.Durations;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
 import dev.stele.client.StoreClient;
@@ -14,7 +11,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 
 /** A command that asks the cluster. */
 public abstract class StoreCommand implements Callable<Integer> {
@@ -92,96 +88,6 @@ public abstract class StoreCommand implements Callable<Integer> {
         throw cause;
       }
       throw failure;
-    }
-  }
-
-  /** How a command reaches the cluster. */
-  public static final class StoreOptions {
-    /** Where a local cluster of three is. */
-    public static final String DEFAULT_ENDPOINTS = "127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420";
-
-    /** The longest that a request may take. */
-    public static final Duration TIMEOUT_MAX = Duration.ofSeconds(60);
-
-    @Option(
-        names = "--endpoints",
-        paramLabel = "HOST:PORT,…",
-        description =
-            "The nodes to connect to (default: STELE_ENDPOINTS, then the current context,"
-                + " then "
-                + DEFAULT_ENDPOINTS
-                + ").")
-    private @Nullable String endpoints;
-
-    @Option(
-        names = "--context",
-        paramLabel = "NAME",
-        description =
-            "The context to connect to; see 'stele context' (default: " + Contexts.VARIABLE + ").")
-    private @Nullable String context;
-
-    @Mixin private TlsOptions tls = new TlsOptions();
-
-    @Option(
-        names = "--timeout",
-        paramLabel = "DURATION",
-        defaultValue = "5s",
-        description = "The request timeout, including retries; up to 60s (default: 5s).")
-    private Duration timeout = Duration.ofSeconds(5);
-
-    private void take(PlainArguments given) {
-      endpoints = given.value("--endpoints");
-      context = given.value("--context");
-      tls.take(given);
-      String limit = given.value("--timeout");
-      if (limit != null) {
-        try {
-          timeout = Durations.parse(limit);
-        } catch (IllegalArgumentException otherForm) {
-          given.only(false);
-        }
-      }
-    }
-
-    /** Opens a client. */
-    public StoreClient open(Terminal terminal) {
-      return open(terminal, target(terminal));
-    }
-
-    /**
-     * Opens a client of the cluster that {@code option} chooses. Only {@code --endpoints} may be
-     * given beside it.
-     */
-    public StoreClient openInstead(Terminal terminal, String option, Target target) {
-      if (context != null || tls.files(terminal).isPresent()) {
-        throw CliException.badInput(option, "cannot be combined with --context, --ca or --cert");
-      }
-      return open(
-          terminal, endpoints == null ? target : new Target(endpoints, null, option, target.tls()));
-    }
-
-    private StoreClient open(Terminal terminal, Target target) {
-      try {
-        return target.tls().isEmpty()
-            ? terminal.stores().open(target.endpoints(), timeout)
-            : terminal
-                .stores()
-                .open(target.endpoints(), target.tls().get().withoutPipes(terminal), timeout);
-      } catch (IllegalArgumentException outOfRange) {
-        String message = String.valueOf(outOfRange.getMessage());
-        throw CliException.badInput(
-            message.contains("imeout") ? "--timeout" : "--endpoints", message);
-      }
-    }
-
-    /** How long a request may take. */
-    Duration timeout() {
-      return timeout;
-    }
-
-    /** The cluster that commands with these options talk to. */
-    public Target target(Terminal terminal) {
-      return Target.of(terminal, endpoints, context, tls.files(terminal));
     }
   }
 }

@@ -4,7 +4,7 @@ package dev.stele.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.cli.CliRun.Result;
-import dev.stele.cli.output.OutputOption.OutputFormat;
+import dev.stele.cli.output.OutputFormat;
 import dev.stele.cli.output.Results;
 import dev.stele.cli.released.Commands;
 import dev.stele.cli.released.Released;

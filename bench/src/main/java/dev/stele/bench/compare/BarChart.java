@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Plan.Names;
-import dev.stele.bench.compare.ReportFiles.Texts;
 import dev.stele.bench.compare.Results.Column;
 import dev.stele.bench.compare.Results.Warmup;
-import dev.stele.bench.compare.Summary.Goal;
-import dev.stele.bench.compare.Summary.Ratio;
 import java.awt.Color;
 import java.awt.Font;
 import java.io.IOException;

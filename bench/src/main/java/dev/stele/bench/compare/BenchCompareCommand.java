@@ -1,31 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import static dev.stele.bench.BenchCommand.ReportLines.rounded;
+import static dev.stele.bench.ReportLines.rounded;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.bench.BenchCommand.OutOption;
-import dev.stele.bench.compare.Machine.Ports;
-import dev.stele.bench.compare.Plan.Names;
-import dev.stele.bench.compare.Plan.Times;
+import dev.stele.bench.OutOption;
+import dev.stele.bench.compare.Cell.Figures;
+import dev.stele.bench.compare.Goal.Mark;
 import dev.stele.bench.compare.ReportFiles.Grid;
 import dev.stele.bench.compare.Results.Column;
-import dev.stele.bench.compare.Summary.Cell;
-import dev.stele.bench.compare.Summary.Cell.Figures;
-import dev.stele.bench.compare.Summary.Goal;
-import dev.stele.bench.compare.Summary.Goal.Mark;
-import dev.stele.bench.compare.Summary.Ratio;
 import dev.stele.bench.compare.system.BaselineContender;
-import dev.stele.bench.compare.system.BaselineContender.Limit;
-import dev.stele.bench.compare.system.EtcdCluster.EtcdContender;
-import dev.stele.bench.compare.system.SteleCluster.SteleContender;
-import dev.stele.bench.compare.system.SteleCluster.SteleContender.Way;
-import dev.stele.bench.compare.system.ZooKeeperCluster.ZooKeeperContender;
+import dev.stele.bench.compare.system.EtcdContender;
+import dev.stele.bench.compare.system.Limit;
+import dev.stele.bench.compare.system.SteleContender;
+import dev.stele.bench.compare.system.Way;
+import dev.stele.bench.compare.system.ZooKeeperContender;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.Terminal;
-import dev.stele.cli.Terminal.ShutdownHook;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Table;

@@ -2,14 +2,13 @@
 package dev.stele.bench.compare;
 
 import dev.stele.bench.compare.Results.Measured;
-import dev.stele.bench.compare.RowLoad.CpuWindow;
 import dev.stele.bench.compare.Runner.Bench.Session;
 import dev.stele.bench.load.ClosedLoop;
-import dev.stele.bench.load.ClosedLoop.LoopClient.Operation;
 import dev.stele.bench.load.Driver;
 import dev.stele.bench.load.LoadClock;
+import dev.stele.bench.load.LoopOperation;
 import dev.stele.bench.load.Meter;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
+import dev.stele.bench.load.Spread;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -100,7 +99,7 @@ final class ClaimRows {
     Part(Session session, Row row, List<String> owners) {
       this.session = session;
       int among = row == Row.CLAIMS_SPREAD ? AMONG : 1;
-      List<Operation> claimers = new ArrayList<>();
+      List<LoopOperation> claimers = new ArrayList<>();
       for (String owner : owners) {
         claimers.add(() -> session.driver().claim(POOL, owner, among).thenAccept(this::took));
       }

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Contender.Cluster;
 import dev.stele.bench.compare.Machine.Processes;
-import dev.stele.bench.compare.Plan.Times;
 import dev.stele.bench.compare.Results.Measured;
 import dev.stele.bench.compare.Results.Median;
 import dev.stele.bench.compare.Runner.Bench.Session;
 import dev.stele.bench.load.ClosedLoop;
-import dev.stele.bench.load.ClosedLoop.LoopClient.Operation;
 import dev.stele.bench.load.Driver;
 import dev.stele.bench.load.LoadClock;
+import dev.stele.bench.load.LoopOperation;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -68,13 +66,13 @@ final class FaultRows {
 
     Kill(Session session, Row row) {
       this.session = session;
-      List<Operation> clients =
+      List<LoopOperation> clients =
           Operations.of(row, session.driver()).stream().map(this::noticing).toList();
       this.loop = new ClosedLoop(clients, timer, clock, () -> false);
     }
 
     /** A write that began after the old leader's end proves that there is a new one. */
-    private Operation noticing(Operation write) {
+    private LoopOperation noticing(LoopOperation write) {
       return () -> {
         boolean after = goneNanos.get() != Long.MAX_VALUE;
         return write
@@ -132,6 +130,6 @@ final class FaultRows {
             Locale.ROOT,
             "%,d keys; the largest node has %,.0f MB",
             times.restartKeys() + Operations.KEYS,
-            Processes.largestBytes(cluster) / RowLoad.MEGABYTE));
+            Processes.largestBytes(cluster) / Machine.MEGABYTE));
   }
 }

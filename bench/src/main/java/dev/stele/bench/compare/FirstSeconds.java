@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Contender.Cluster;
 import dev.stele.bench.compare.Results.Measured;
-import dev.stele.bench.compare.RowLoad.CpuWindow;
 import dev.stele.bench.compare.system.NewClient;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
+import dev.stele.bench.load.Spread;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

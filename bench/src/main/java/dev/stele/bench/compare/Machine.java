@@ -1,24 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Contender.Cluster;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
 
 /**
@@ -38,6 +33,8 @@ public record Machine(
     String java,
     String fileSystem,
     Machine.Fsync fsync) {
+  static final double MEGABYTE = 1e6;
+
   private static final Pattern MODEL = Pattern.compile("(?m)^model name\\s*:\\s*(.+)$");
   private static final Pattern TOTAL = Pattern.compile("(?m)^MemTotal:\\s+(\\d+) kB");
 
@@ -164,80 +161,6 @@ public record Machine(
         return Files.readString(Path.of("/proc", String.valueOf(pid), file));
       } catch (IOException gone) {
         return "";
-      }
-    }
-  }
-
-  /** Finds ranges of free ports on loopback, a new one for each cluster. */
-  public static final class Ports {
-    /** Ports of a range. */
-    static final int RANGE = 100;
-
-    private static final int LAST = 32_000;
-
-    private final int first;
-    private int next;
-
-    /**
-     * Searches from a port on.
-     *
-     * @param first 1,024 to 30,000: below the ports of outgoing connections
-     */
-    public Ports(int first) {
-      if (first < 1_024 || first > 30_000) {
-        throw new IllegalArgumentException("port must be between 1024 and 30000, but is " + first);
-      }
-      this.first = first;
-      this.next = first;
-    }
-
-    /**
-     * The first of the next {@link #RANGE} ports that are free.
-     *
-     * @throws IOException when there is no such range left
-     */
-    public int next() throws IOException {
-      for (int looked = 0; looked <= (LAST - first) / RANGE; looked++) {
-        int candidate = next;
-        next = next + 2 * RANGE > LAST ? first : next + RANGE;
-        if (isFree(candidate)) {
-          return candidate;
-        }
-      }
-      throw new IOException("no " + RANGE + " consecutive ports are free from " + first);
-    }
-
-    private static boolean isFree(int from) {
-      for (int port = from; port < from + RANGE; port++) {
-        try (ServerSocket probe = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
-          probe.setReuseAddress(true);
-        } catch (IOException taken) {
-          return false;
-        }
-      }
-      return true;
-    }
-  }
-
-  /** Deletes folders. */
-  public static final class Folders {
-    private Folders() {}
-
-    /** Deletes a folder and what is in it. */
-    public static void delete(Path folder) throws IOException {
-      try (Stream<Path> all = Files.walk(folder)) {
-        for (Path each : (Iterable<Path>) all.sorted(Comparator.reverseOrder())::iterator) {
-          Files.deleteIfExists(each);
-        }
-      }
-    }
-
-    /** Deletes a folder if nothing is in it. */
-    public static void deleteIfEmpty(Path folder) {
-      String[] names = folder.toFile().list();
-      if (names != null && names.length == 0) {
-        // If that fails, an empty folder stays.
-        boolean unused = folder.toFile().delete();
       }
     }
   }

@@ -2,8 +2,8 @@
 package dev.stele.bench.compare;
 
 import dev.stele.bench.load.ClosedLoop;
-import dev.stele.bench.load.ClosedLoop.LoopClient.Operation;
 import dev.stele.bench.load.Driver;
+import dev.stele.bench.load.LoopOperation;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -49,15 +49,15 @@ public final class Operations {
   }
 
   /** One operation for each client; the clients divide the keys among themselves. */
-  static List<Operation> of(Row row, Driver driver) {
-    List<Operation> clients = new ArrayList<>();
+  static List<LoopOperation> of(Row row, Driver driver) {
+    List<LoopOperation> clients = new ArrayList<>();
     for (int client = 0; client < row.clients(); client++) {
       clients.add(client(row, driver, client));
     }
     return clients;
   }
 
-  private static Operation client(Row row, Driver driver, int number) {
+  private static LoopOperation client(Row row, Driver driver, int number) {
     byte[] value = value(number);
     KeyTurns turns = new KeyTurns(number, row.clients());
     return switch (row.kind()) {
@@ -81,8 +81,8 @@ public final class Operations {
   }
 
   /** Clients that write watched keys as fast as possible. */
-  static List<Operation> watched(Driver driver, int clients, LongSupplier nanoTime) {
-    List<Operation> operations = new ArrayList<>();
+  static List<LoopOperation> watched(Driver driver, int clients, LongSupplier nanoTime) {
+    List<LoopOperation> operations = new ArrayList<>();
     for (int number = 0; number < clients; number++) {
       byte[] value = value(number);
       KeyTurns turns = new KeyTurns(number, clients);

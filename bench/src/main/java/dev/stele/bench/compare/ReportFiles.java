@@ -1,22 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import static dev.stele.bench.compare.ReportFiles.CsvText.quoted;
+import static dev.stele.bench.compare.CsvText.quoted;
 
 import dev.stele.bench.compare.BarChart.PngChart;
 import dev.stele.bench.compare.BarChart.SvgChart;
-import dev.stele.bench.compare.Plan.Names;
-import dev.stele.bench.compare.Plan.Times;
+import dev.stele.bench.compare.Goal.Mark;
 import dev.stele.bench.compare.Results.Column;
 import dev.stele.bench.compare.Results.Measured;
 import dev.stele.bench.compare.Results.Sample;
-import dev.stele.bench.compare.Results.Warmup;
-import dev.stele.bench.compare.Summary.Cell;
-import dev.stele.bench.compare.Summary.Cell.Figures;
-import dev.stele.bench.compare.Summary.Goal;
-import dev.stele.bench.compare.Summary.Goal.Mark;
-import dev.stele.bench.compare.Summary.Ratio;
-import dev.stele.bench.compare.Summary.Tail;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -57,7 +49,7 @@ public final class ReportFiles {
     }
   }
 
-  private static void text(Path file, String text) throws IOException {
+  static void text(Path file, String text) throws IOException {
     Files.writeString(file, text, StandardCharsets.UTF_8);
   }
 
@@ -119,21 +111,6 @@ public final class ReportFiles {
 
     private static String number(double value) {
       return String.format(Locale.ROOT, "%.3f", value);
-    }
-  }
-
-  /** Quotes fields of CSV, as in RFC 4180. */
-  public static final class CsvText {
-    private CsvText() {}
-
-    /**
-     * The field, in quotes if it needs them. Line breaks become blanks, so that each record is one
-     * line.
-     */
-    public static String quoted(String text) {
-      String line = text.replaceAll("\\R", " ");
-      boolean plain = line.indexOf(',') < 0 && line.indexOf('"') < 0;
-      return plain ? line : '"' + line.replace("\"", "\"\"") + '"';
     }
   }
 
@@ -308,100 +285,6 @@ public final class ReportFiles {
         text.append(' ').append(cell.replace("|", "\\|").replace("\n", " ")).append(" |");
       }
       text.append('\n');
-    }
-  }
-
-  /** Formats figures for tables. */
-  static final class Texts {
-    /** Lower figures are shown with fractions. */
-    private static final double FRACTIONS_BELOW = 100;
-
-    private Texts() {}
-
-    static String number(double value) {
-      return String.format(Locale.ROOT, value < FRACTIONS_BELOW ? "%.2f" : "%,.0f", value);
-    }
-
-    static String times(double ratio) {
-      return String.format(Locale.ROOT, "%.2f×", ratio);
-    }
-
-    /** The required ratio. */
-    static String bound(Row row, double ratio) {
-      return (row.figure().moreIsBetter() ? "≥ " : "≤ ") + plain(ratio) + "×";
-    }
-
-    static String plain(double value) {
-      return value == Math.rint(value)
-          ? String.format(Locale.ROOT, "%.0f", value)
-          : String.format(Locale.ROOT, "%.1f", value);
-    }
-
-    /** The median with its range, and the p99. */
-    static String cell(Row row, Optional<Cell> cell) {
-      if (cell.isEmpty()) {
-        return "–";
-      }
-      Optional<Figures> figures = cell.get().figures();
-      if (figures.isEmpty()) {
-        return cell.get().problem();
-      }
-      Figures found = figures.get();
-      StringBuilder text = new StringBuilder(number(found.median()));
-      if (found.rounds() > 1) {
-        text.append(" (").append(number(found.min())).append("–").append(number(found.max()));
-        text.append(')');
-      }
-      if (found.p99Millis() > 0 && row != Row.WATCH_DELAY) {
-        text.append(", p99 ").append(number(found.p99Millis())).append(" ms");
-      }
-      if (found.errors() > 0) {
-        text.append(String.format(Locale.ROOT, ", %,d errors", found.errors()));
-      }
-      if (!cell.get().problem().isEmpty()) {
-        text.append("; in other rounds: ").append(cell.get().problem());
-      }
-      return text.toString();
-    }
-
-    /** How long a contender was warmed up; empty if it was not run. */
-    static Optional<String> warmup(Column column) {
-      Warmup warmup = column.warmup();
-      if (warmup.duration().isZero()) {
-        return Optional.empty();
-      }
-      String text = "warm-up: " + warmup.duration().toSeconds() + " s in each turn";
-      return Optional.of(
-          warmup.others().isEmpty()
-              ? text
-              : text
-                  + ", shared with "
-                  + String.join(", ", warmup.others())
-                  + " (the same servers)");
-    }
-
-    /** The ratio of a p99, and whether it reaches the goal. */
-    static String tail(Optional<Tail> tail) {
-      return tail.map(found -> times(found.ratio()) + " " + found.mark().text()).orElse("–");
-    }
-
-    /** A ratio with its goal. */
-    static String ratio(Optional<Ratio> ratio) {
-      if (ratio.isEmpty()) {
-        return "–";
-      }
-      Ratio found = ratio.get();
-      String text = times(found.value());
-      if (found.goal().isEmpty()) {
-        return text;
-      }
-      Goal goal = found.goal().get();
-      return "%s (%s, aim %s) %s"
-          .formatted(
-              text,
-              bound(found.row(), goal.must()),
-              plain(goal.aim()) + "×",
-              goal.mark(found.value()).text());
     }
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
+import dev.stele.bench.load.Spread;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

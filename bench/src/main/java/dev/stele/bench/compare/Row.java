@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Contender.Ability;
-import dev.stele.bench.compare.Plan.Times;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Optional;
@@ -86,9 +84,9 @@ public enum Row {
   }
 
   /** The title with the settings of the run, for tables. */
-  public String title(Times times) {
+  public String title(int restartKeys) {
     return this == RESTART
-        ? String.format(Locale.ROOT, "%s with %,d keys", title, times.restartKeys())
+        ? String.format(Locale.ROOT, "%s with %,d keys", title, restartKeys)
         : title;
   }
 

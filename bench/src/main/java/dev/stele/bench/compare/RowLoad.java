@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Contender.Cluster;
 import dev.stele.bench.compare.Machine.Processes;
-import dev.stele.bench.compare.Plan.Times;
 import dev.stele.bench.compare.Results.Measured;
 import dev.stele.bench.compare.Row.Figure;
 import dev.stele.bench.compare.Runner.Bench;
 import dev.stele.bench.compare.Runner.Bench.Load;
 import dev.stele.bench.compare.Runner.Bench.Session;
 import dev.stele.bench.load.ClosedLoop;
-import dev.stele.bench.load.ClosedLoop.LoopClient.Operation;
-import dev.stele.bench.load.ClosedLoop.NothingYetException;
 import dev.stele.bench.load.Driver;
 import dev.stele.bench.load.LoadClock;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
+import dev.stele.bench.load.LoopOperation;
+import dev.stele.bench.load.NothingYetException;
+import dev.stele.bench.load.Spread;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -33,7 +31,6 @@ public final class RowLoad implements Bench {
   private static final int LEASES = 1_000;
   private static final long LEASE_TTL_MILLIS = 60_000;
   private static final long GRANT_SECONDS = 30;
-  static final double MEGABYTE = 1e6;
 
   /** A warm-up whose operations hang ends after this multiple of its duration. */
   private static final int WARM_UP_STRETCH_MAX = 2;
@@ -127,7 +124,7 @@ public final class RowLoad implements Bench {
   private Measured closed(
       Session session,
       Row row,
-      List<Operation> clients,
+      List<LoopOperation> clients,
       int each,
       Duration settle,
       Duration measured)
@@ -181,7 +178,8 @@ public final class RowLoad implements Bench {
       throw new IOException("the kernel does not report the nodes' memory usage");
     }
     return Measured.of(
-        most / MEGABYTE, String.format(Locale.ROOT, "%,.0f MB in total", sum / MEGABYTE));
+        most / Machine.MEGABYTE,
+        String.format(Locale.ROOT, "%,.0f MB in total", sum / Machine.MEGABYTE));
   }
 
   private Measured leases(Session session, Row row, Duration settle, Duration measured)
@@ -189,7 +187,7 @@ public final class RowLoad implements Bench {
     Driver driver = session.driver();
     List<String> leases = grant(driver);
     int each = LEASES / row.clients();
-    List<Operation> clients = new ArrayList<>();
+    List<LoopOperation> clients = new ArrayList<>();
     for (int client = 0; client < row.clients(); client++) {
       List<String> own = List.copyOf(leases.subList(client * each, (client + 1) * each));
       clients.add(() -> driver.renew(own));
@@ -270,37 +268,6 @@ public final class RowLoad implements Bench {
 
     private static boolean has(Load load, Share share) {
       return load.rows().contains(share.row());
-    }
-  }
-
-  /** Measures the CPU time of the nodes and of this process. */
-  static final class CpuWindow {
-    private final List<Long> nodes;
-    private final List<Long> self = List.of(ProcessHandle.current().pid());
-    private final double nodesBefore;
-    private final double selfBefore;
-    private double nodesUsed;
-    private double selfUsed;
-
-    /** Begins. */
-    CpuWindow(Cluster cluster) {
-      nodes = cluster.pids().stream().filter(pid -> pid != 0).toList();
-      nodesBefore = Processes.cpuSeconds(nodes);
-      selfBefore = Processes.cpuSeconds(self);
-    }
-
-    /** Ends. */
-    void end() {
-      nodesUsed = Math.max(0, Processes.cpuSeconds(nodes) - nodesBefore);
-      selfUsed = Processes.cpuSeconds(self) - selfBefore;
-    }
-
-    double serverSeconds() {
-      return nodesUsed;
-    }
-
-    double loadSeconds() {
-      return selfUsed;
     }
   }
 }

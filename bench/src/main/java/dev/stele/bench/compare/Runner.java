@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Contender.Cluster;
-import dev.stele.bench.compare.Machine.Folders;
-import dev.stele.bench.compare.Machine.Ports;
+import dev.stele.bench.compare.ClusterRun.Drive;
+import dev.stele.bench.compare.ClusterRun.Step;
 import dev.stele.bench.compare.Machine.Processes;
-import dev.stele.bench.compare.Plan.ClusterRun;
-import dev.stele.bench.compare.Plan.ClusterRun.Drive;
-import dev.stele.bench.compare.Plan.ClusterRun.Step;
-import dev.stele.bench.compare.Plan.Names;
 import dev.stele.bench.compare.Results.Column;
 import dev.stele.bench.compare.Results.Measured;
 import dev.stele.bench.compare.Results.Sample;

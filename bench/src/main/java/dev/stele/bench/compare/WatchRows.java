@@ -2,14 +2,13 @@
 package dev.stele.bench.compare;
 
 import dev.stele.bench.compare.Results.Measured;
-import dev.stele.bench.compare.RowLoad.CpuWindow;
 import dev.stele.bench.compare.Runner.Bench.Session;
 import dev.stele.bench.load.ClosedLoop;
-import dev.stele.bench.load.ClosedLoop.NothingYetException;
 import dev.stele.bench.load.Driver;
 import dev.stele.bench.load.LoadClock;
+import dev.stele.bench.load.NothingYetException;
 import dev.stele.bench.load.OpenLoop;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
+import dev.stele.bench.load.Spread;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;

@@ -1,21 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.growth;
 
-import static dev.stele.bench.compare.ReportFiles.CsvText.quoted;
-
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.bench.BenchCommand.OutOption;
-import dev.stele.bench.BenchCommand.ReportLines;
-import dev.stele.bench.compare.Machine.Ports;
+import dev.stele.bench.OutOption;
+import dev.stele.bench.ReportLines;
+import dev.stele.bench.compare.Ports;
 import dev.stele.bench.growth.GrowthCluster.SteleClusters;
-import dev.stele.bench.growth.GrowthRun.Finding;
-import dev.stele.bench.growth.GrowthRun.Finding.Figure;
-import dev.stele.bench.growth.GrowthRun.GrowthPlan;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.Terminal;
-import dev.stele.cli.Terminal.ShutdownHook;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Table;
@@ -195,67 +190,5 @@ public final class BenchGrowthCommand implements Callable<Integer> {
   private void say(String line) {
     terminal.err().println("stele: " + line);
     terminal.err().flush();
-  }
-
-  /** Formats the figures as tables. */
-  public static final class GrowthTable {
-    /** The column heads. */
-    public static final List<String> HEADS =
-        List.of("what", "nodes", "facts", "watchers", "figure", "unit", "p50 ms", "p99 ms", "note");
-
-    private GrowthTable() {}
-
-    /** A line of the table for people. */
-    public static List<String> cells(Finding finding) {
-      return List.of(
-          finding.what().id(),
-          String.valueOf(finding.nodes()),
-          String.format(Locale.ROOT, "%,d", finding.facts()),
-          finding.watchers() == 0 ? "–" : String.format(Locale.ROOT, "%,d", finding.watchers()),
-          finding
-              .figure()
-              .map(figure -> String.format(Locale.ROOT, "%,.0f", figure.value()))
-              .orElse("–"),
-          finding.what().unit(),
-          finding.figure().map(figure -> millis(figure.p50Millis())).orElse("–"),
-          finding.figure().map(figure -> millis(figure.p99Millis())).orElse("–"),
-          finding.figure().map(Figure::note).orElse(finding.problem()));
-    }
-
-    private static String millis(double value) {
-      return value == 0 ? "–" : String.format(Locale.ROOT, "%.2f", value);
-    }
-
-    /** All figures as CSV. */
-    public static String csv(List<Finding> findings) {
-      StringBuilder text =
-          new StringBuilder("what,nodes,facts,watchers,value,unit,p50Millis,p99Millis,note\n");
-      for (Finding finding : findings) {
-        String figure =
-            finding
-                .figure()
-                .map(
-                    found ->
-                        String.format(
-                            Locale.ROOT,
-                            "%.3f,%s,%.3f,%.3f,%s",
-                            found.value(),
-                            finding.what().unit(),
-                            found.p50Millis(),
-                            found.p99Millis(),
-                            quoted(found.note())))
-                .orElseGet(() -> "," + finding.what().unit() + ",,," + quoted(finding.problem()));
-        text.append(
-            String.format(
-                Locale.ROOT,
-                "%s,%d,%d,%d,%s\n",
-                finding.what().id(),
-                finding.nodes(),
-                finding.facts(),
-                finding.watchers(),
-                figure));
-      }
-      return text.toString();
-    }
   }
 }

@@ -1,28 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.growth;
 
-import dev.stele.bench.compare.Machine.Folders;
-import dev.stele.bench.compare.Machine.Ports;
+import dev.stele.bench.compare.Folders;
 import dev.stele.bench.compare.Operations;
+import dev.stele.bench.compare.Ports;
 import dev.stele.bench.compare.system.SteleCluster;
-import dev.stele.bench.compare.system.SteleCluster.SteleContender.Way;
-import dev.stele.bench.growth.GrowthRun.Finding.Figure;
-import dev.stele.bench.growth.GrowthRun.GrowthPlan;
-import dev.stele.bench.growth.GrowthRun.Measure;
+import dev.stele.bench.compare.system.Way;
+import dev.stele.bench.growth.Finding.Figure;
 import dev.stele.bench.load.ClosedLoop;
-import dev.stele.bench.load.ClosedLoop.LoopClient;
 import dev.stele.bench.load.Driver;
+import dev.stele.bench.load.GrpcFeed;
 import dev.stele.bench.load.LoadClock;
+import dev.stele.bench.load.LoadOperation;
+import dev.stele.bench.load.LoadOptions;
+import dev.stele.bench.load.LoadReport;
 import dev.stele.bench.load.LoadRun;
-import dev.stele.bench.load.LoadRun.LoadOptions;
-import dev.stele.bench.load.LoadRun.LoadOptions.Operation;
-import dev.stele.bench.load.LoadRun.LoadReport;
+import dev.stele.bench.load.LoopOperation;
 import dev.stele.bench.load.SteleDriver;
 import dev.stele.bench.load.WatchFeed;
-import dev.stele.bench.load.WatchFeed.GrpcFeed;
+import dev.stele.bench.load.WatchOptions;
+import dev.stele.bench.load.WatchReport;
 import dev.stele.bench.load.WatchRun;
-import dev.stele.bench.load.WatchRun.WatchOptions;
-import dev.stele.bench.load.WatchRun.WatchReport;
 import dev.stele.client.ListOptions;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
@@ -275,14 +273,14 @@ public interface GrowthCluster extends AutoCloseable {
     public Figure measure(Measure what, int facts, Duration duration)
         throws IOException, InterruptedException {
       return switch (what) {
-        case PUT -> load(Operation.PUT, duration);
-        case GET -> load(Operation.GET, duration);
+        case PUT -> load(LoadOperation.PUT, duration);
+        case GET -> load(LoadOperation.GET, duration);
         case LIST -> lists(facts, duration);
         default -> throw new IllegalArgumentException(what + " is no load");
       };
     }
 
-    private Figure load(Operation operation, Duration duration)
+    private Figure load(LoadOperation operation, Duration duration)
         throws IOException, InterruptedException {
       LoadOptions options =
           new LoadOptions(
@@ -308,7 +306,7 @@ public interface GrowthCluster extends AutoCloseable {
     }
 
     private Figure lists(int facts, Duration duration) throws IOException, InterruptedException {
-      List<LoopClient.Operation> operations = new ArrayList<>();
+      List<LoopOperation> operations = new ArrayList<>();
       for (int number = 0; number < CLIENTS; number++) {
         StoreClient client = clients.get(number % clients.size());
         int[] next = {number};

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.growth;
 
-import dev.stele.bench.growth.BenchGrowthCommand.GrowthTable;
+import dev.stele.bench.growth.Finding.Figure;
 import dev.stele.bench.growth.GrowthCluster.Clusters;
-import dev.stele.bench.growth.GrowthRun.Finding.Figure;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -145,106 +143,5 @@ public final class GrowthRun {
     }
     findings.add(finding);
     progress.accept(String.join(", ", GrowthTable.cells(finding)));
-  }
-
-  /**
-   * The settings of a run.
-   *
-   * @param facts sizes of a cluster of three, ascending; may be empty
-   * @param nodes clusters of so many nodes, with {@link #BASE_FACTS} facts; may be empty
-   * @param watchers numbers of watchers of a cluster of three with {@link #BASE_FACTS} facts; may
-   *     be empty
-   * @param warmup load before the first figure of each cluster
-   * @param measured time of each figure
-   */
-  public record GrowthPlan(
-      List<Integer> facts,
-      List<Integer> nodes,
-      List<Integer> watchers,
-      Duration warmup,
-      Duration measured) {
-    /** The number of facts if it does not vary. */
-    public static final int BASE_FACTS = 10_000;
-
-    /** The most facts: keys have six digits. */
-    public static final int FACTS_MAX = 1_000_000;
-
-    /** The most nodes of a cluster. */
-    public static final int NODES_MAX = 9;
-
-    /** The most watchers. */
-    public static final int WATCHERS_MAX = 20_000;
-
-    /** Checks the ranges; the message of the exception is for people. */
-    public GrowthPlan {
-      facts = facts.stream().sorted().distinct().toList();
-      nodes = List.copyOf(nodes);
-      watchers = List.copyOf(watchers);
-      facts.forEach(each -> within("facts", each, BASE_FACTS, FACTS_MAX));
-      nodes.forEach(each -> within("nodes", each, 1, NODES_MAX));
-      watchers.forEach(each -> within("watchers", each, 1, WATCHERS_MAX));
-      if (measured.isZero() || measured.isNegative() || warmup.isNegative()) {
-        throw new IllegalArgumentException("the duration must be positive");
-      }
-      if (facts.isEmpty() && nodes.isEmpty() && watchers.isEmpty()) {
-        throw new IllegalArgumentException("no measurement is selected");
-      }
-    }
-
-    private static void within(String what, int value, int min, int max) {
-      if (value < min || value > max) {
-        throw new IllegalArgumentException(
-            what + " must be between " + min + " and " + max + ", but is " + value);
-      }
-    }
-  }
-
-  /**
-   * One figure, or why there is none.
-   *
-   * @param nodes of the cluster
-   * @param facts in it
-   * @param watchers 0 without watchers
-   * @param figure empty when there is none
-   * @param problem why not; empty when there is
-   */
-  public record Finding(
-      Measure what, int nodes, int facts, int watchers, Optional<Figure> figure, String problem) {
-    /**
-     * A figure.
-     *
-     * @param value in {@link Measure#unit}
-     * @param p50Millis of latencies, of watches the delay; 0 where none is timed
-     * @param p99Millis the same
-     * @param note a remark; may be empty
-     */
-    public record Figure(double value, double p50Millis, double p99Millis, String note) {}
-  }
-
-  /** What is measured. */
-  public enum Measure {
-    PUT("ops/s"),
-    GET("ops/s"),
-    /** A hundred facts below one prefix. */
-    LIST("lists/s"),
-    WATCH("events/s"),
-    DISK("bytes a fact"),
-    RESTART("ms");
-
-    private final String unit;
-
-    Measure(String unit) {
-      this.unit = unit;
-    }
-
-    /** Its name in tables. */
-    public String id() {
-      return name().toLowerCase(Locale.ROOT);
-    }
-
-    /** The unit of its figure. */
-    public String unit() {
-      return unit;
-    }
   }
 }

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import static dev.stele.bench.BenchCommand.ReportLines.line;
-import static dev.stele.bench.BenchCommand.ReportLines.rounded;
-import static dev.stele.bench.BenchCommand.ReportLines.spread;
+import static dev.stele.bench.ReportLines.line;
+import static dev.stele.bench.ReportLines.rounded;
+import static dev.stele.bench.ReportLines.spread;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.bench.BenchCommand.LoadCommandOptions;
-import dev.stele.bench.BenchCommand.LoadProgress;
-import dev.stele.bench.BenchCommand.SharedOptions;
+import dev.stele.bench.LoadCommandOptions;
+import dev.stele.bench.LoadProgress;
+import dev.stele.bench.SharedOptions;
 import dev.stele.bench.load.MemberRun.MemberOptions;
 import dev.stele.bench.load.MemberRun.MemberRunReport;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.StoreCommand.StoreOptions;
+import dev.stele.cli.StoreOptions;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;

@@ -1,21 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import static dev.stele.bench.BenchCommand.ReportLines.line;
-import static dev.stele.bench.BenchCommand.ReportLines.rounded;
-import static dev.stele.bench.BenchCommand.ReportLines.spread;
+import static dev.stele.bench.ReportLines.line;
+import static dev.stele.bench.ReportLines.rounded;
+import static dev.stele.bench.ReportLines.spread;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.bench.BenchCommand.FactOptions;
-import dev.stele.bench.BenchCommand.LoadProgress;
-import dev.stele.bench.load.WatchFeed.GrpcFeed;
-import dev.stele.bench.load.WatchRun.WatchOptions;
-import dev.stele.bench.load.WatchRun.WatchReport;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
+import dev.stele.bench.FactOptions;
+import dev.stele.bench.LoadProgress;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.StoreCommand.StoreOptions;
+import dev.stele.cli.StoreOptions;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.load.Driver.Failure;
-import dev.stele.bench.load.OpenLoop.Schedule;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -13,18 +11,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.IntFunction;
-import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -60,7 +55,7 @@ public final class ClosedLoop {
    * @param finished whether there is nothing left to do
    */
   public ClosedLoop(
-      List<? extends LoopClient.Operation> operations,
+      List<? extends LoopOperation> operations,
       ScheduledExecutorService timer,
       LongSupplier nanoTime,
       BooleanSupplier finished) {
@@ -80,7 +75,7 @@ public final class ClosedLoop {
    * @param classify names failures in {@code meter}
    */
   ClosedLoop(
-      List<? extends LoopClient.Operation> operations,
+      List<? extends LoopOperation> operations,
       Function<Throwable, Failure> classify,
       Pacer pacer,
       Meter meter,
@@ -138,7 +133,7 @@ public final class ClosedLoop {
     AtomicInteger next = new AtomicInteger(from);
     AtomicInteger succeeded = new AtomicInteger();
     Queue<Integer> failed = new ConcurrentLinkedQueue<>();
-    LoopClient.Operation one =
+    LoopOperation one =
         () -> {
           Integer again = failed.poll();
           int number = again == null ? next.getAndIncrement() : again;
@@ -277,16 +272,6 @@ public final class ClosedLoop {
         : new IOException("no operation succeeded " + errors());
   }
 
-  /** There is no figure because no operation completed in time; none failed, either. */
-  public static final class NothingYetException extends IOException {
-    private static final long serialVersionUID = 1L;
-
-    /** With a message for people. */
-    public NothingYetException(String message) {
-      super(message);
-    }
-  }
-
   /** The cause as a short text. */
   public static String reason(@Nullable Throwable thrown) {
     Throwable cause = thrown;
@@ -299,222 +284,5 @@ public final class ClosedLoop {
     }
     String text = cause.getClass().getSimpleName() + ": " + cause.getMessage();
     return text.length() > REASON_MAX ? text.substring(0, REASON_MAX) : text;
-  }
-
-  /**
-   * One client: it does one operation after the other. It has no thread, and runs on the threads
-   * that complete the operations' futures.
-   */
-  public static final class LoopClient {
-    /**
-     * What all clients of a loop share.
-     *
-     * @param later runs what follows a failure, after a pause: a store that is down must not be
-     *     flooded with requests
-     * @param ended tells whether to stop
-     */
-    public record Setting(
-        Meter meter,
-        Function<Throwable, Failure> classify,
-        LongSupplier nanoTime,
-        Pacer pacer,
-        Executor later,
-        BooleanSupplier ended) {}
-
-    /** What a client repeats; never called before the previous operation has completed. */
-    @FunctionalInterface
-    public interface Operation {
-      /** Starts an operation. */
-      CompletableFuture<?> start();
-    }
-
-    private final Setting setting;
-    private final Operation operation;
-    private final CompletableFuture<Void> done = new CompletableFuture<>();
-    private final Trampoline turns = new Trampoline(this::turn);
-
-    /** A client that {@link #start} starts. */
-    public LoopClient(Setting setting, Operation operation) {
-      this.setting = setting;
-      this.operation = operation;
-    }
-
-    /** Begins. */
-    public void start() {
-      turns.next();
-    }
-
-    /** Completes when the loop has ended, and the client's last operation too. */
-    public CompletableFuture<Void> done() {
-      return done;
-    }
-
-    private void turn() {
-      if (setting.ended().getAsBoolean()) {
-        done.complete(null);
-        return;
-      }
-      long from = setting.pacer().take();
-      if (from == Pacer.NONE) {
-        setting.pacer().park(turns::next);
-        return;
-      }
-      CompletableFuture<?> started;
-      try {
-        started = operation.start();
-      } catch (RuntimeException failure) {
-        started = CompletableFuture.failedFuture(failure);
-      }
-      var unused = started.whenComplete((result, failure) -> completed(from, failure));
-    }
-
-    private void completed(long from, @Nullable Throwable failure) {
-      if (failure == null) {
-        setting.meter().succeeded(from, setting.nanoTime().getAsLong());
-        turns.next();
-      } else {
-        setting.meter().failed(from, setting.classify().apply(failure));
-        setting.later().execute(turns::next);
-      }
-    }
-  }
-
-  /** Decides when the next operation begins. Thread-safe. */
-  public abstract static class Pacer {
-    /** No operation is due. */
-    static final long NONE = Long.MIN_VALUE;
-
-    private Pacer() {}
-
-    /** Takes the next operation: the moment from which its latency counts, or {@link #NONE}. */
-    abstract long take();
-
-    /** Runs {@code client} once an operation is due. */
-    abstract void park(Runnable client);
-
-    /** Whether all operations have begun that were due before the end. */
-    boolean isWorkedOff() {
-      return true;
-    }
-
-    /** As fast as operations complete: a latency counts from the call. */
-    public static Pacer closedLoop(LongSupplier nanoTime) {
-      return new Pacer() {
-        @Override
-        long take() {
-          return nanoTime.getAsLong();
-        }
-
-        @Override
-        void park(Runnable client) {
-          throw new IllegalStateException("something is always due");
-        }
-      };
-    }
-
-    /**
-     * At a steady rate, as far as clients are free. An operation that waits for a client is late,
-     * and its latency counts from when it was due.
-     */
-    public static final class Steady extends Pacer {
-      private final Schedule schedule;
-      private final LongSupplier nanoTime;
-      private final AtomicLong issued = new AtomicLong();
-      private final Queue<Runnable> parked = new ConcurrentLinkedQueue<>();
-      private volatile long last = Long.MAX_VALUE;
-
-      /** A schedule that begins now. */
-      public Steady(int rate, LongSupplier nanoTime) {
-        this.schedule = new Schedule(nanoTime.getAsLong(), rate);
-        this.nanoTime = nanoTime;
-      }
-
-      @Override
-      long take() {
-        long due = Math.min(last, schedule.dueBy(nanoTime.getAsLong()));
-        long number;
-        do {
-          number = issued.get();
-          if (number >= due) {
-            return NONE;
-          }
-        } while (!issued.compareAndSet(number, number + 1));
-        return schedule.dueNanos(number);
-      }
-
-      @Override
-      void park(Runnable client) {
-        parked.add(client);
-      }
-
-      /**
-       * Ends the schedule: no operation is due from that moment on. Those that were due before
-       * still begin.
-       */
-      void end(long nowNanos) {
-        last = schedule.dueBy(nowNanos - 1);
-      }
-
-      @Override
-      boolean isWorkedOff() {
-        return issued.get() >= last;
-      }
-
-      /**
-       * Lets no more operations begin after the end, and passes on when each was due that did not.
-       */
-      void giveUp(LongConsumer due) {
-        for (long number = issued.getAndSet(Long.MAX_VALUE); number < last; number++) {
-          due.accept(schedule.dueNanos(number));
-        }
-      }
-
-      /**
-       * Runs waiting clients for the operations that are due. Has to be called every {@link
-       * #tickNanos}.
-       */
-      public void tick() {
-        Runnable client;
-        while (issued.get() < schedule.dueBy(nanoTime.getAsLong())
-            && (client = parked.poll()) != null) {
-          client.run();
-        }
-      }
-
-      /** Runs all waiting clients, so that they notice the end. */
-      void wakeAll() {
-        Runnable client;
-        while ((client = parked.poll()) != null) {
-          client.run();
-        }
-      }
-
-      /** How often {@link #tick} is needed. */
-      public long tickNanos() {
-        return schedule.tickNanos();
-      }
-    }
-  }
-
-  /**
-   * Runs one turn after the other, never one inside another. If a turn requests the next one before
-   * it returns, that one waits. So a driver whose futures complete at once does not fill the stack.
-   */
-  static final class Trampoline {
-    private final AtomicInteger due = new AtomicInteger();
-    private final Runnable turn;
-
-    Trampoline(Runnable turn) {
-      this.turn = turn;
-    }
-
-    /** Runs a turn here, or leaves it to the thread that runs one now. */
-    void next() {
-      if (due.getAndIncrement() == 0) {
-        do {
-          turn.run();
-        } while (due.decrementAndGet() != 0);
-      }
-    }
   }
 }

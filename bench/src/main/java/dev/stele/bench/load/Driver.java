@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.Optional;
@@ -101,19 +100,4 @@ public interface Driver extends AutoCloseable {
 
   @Override
   void close();
-
-  /**
-   * A value that was read.
-   *
-   * @param revision that wrote it; 0 if the system has no revisions
-   */
-  record Found(long revision, ByteBuffer value) {}
-
-  /**
-   * Why an operation gave no result.
-   *
-   * @param reason as in the table of errors, for instance {@code NO_QUORUM}
-   * @param mayHaveHappened whether a write may have taken effect, or may yet
-   */
-  record Failure(String reason, boolean mayHaveHappened) {}
 }

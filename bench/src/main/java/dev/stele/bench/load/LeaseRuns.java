@@ -2,7 +2,6 @@
 package dev.stele.bench.load;
 
 import dev.stele.bench.load.LeaseRuns.HoldRun.HoldOptions;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
 import dev.stele.client.LeaseGrant;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseListener;

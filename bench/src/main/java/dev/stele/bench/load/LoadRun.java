@@ -1,18 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.load.ClosedLoop.LoopClient;
-import dev.stele.bench.load.ClosedLoop.Pacer;
-import dev.stele.bench.load.LoadRun.LoadOptions.Operation;
-import dev.stele.bench.load.OpenLoop.Schedule;
 import dev.stele.bench.load.WriteVerifier.KeyWrites;
-import dev.stele.bench.load.WriteVerifier.ValueHeader;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -74,7 +67,7 @@ public final class LoadRun {
    */
   public LoadReport run(Consumer<Progress> progress) throws InterruptedException, IOException {
     WriteVerifier verifier = verifier();
-    if (options.operation() != Operation.PUT) {
+    if (options.operation() != LoadOperation.PUT) {
       verifier.writeAll(run);
     }
     ClosedLoop loop = loop();
@@ -155,17 +148,8 @@ public final class LoadRun {
         verification);
   }
 
-  /**
-   * The progress of a run.
-   *
-   * @param remaining of this phase
-   * @param operations successes since the last report
-   * @param failures since the measuring began
-   */
-  public record Progress(boolean warmup, Duration remaining, long operations, long failures) {}
-
   /** One client of a load run, which takes its own keys in turn. */
-  static final class LoadClient implements LoopClient.Operation {
+  static final class LoadClient implements LoopOperation {
     private final LoadOptions options;
     private final long run;
     private final List<KeyWrites> writes;
@@ -212,150 +196,6 @@ public final class LoadRun {
                   ofKey.refuse(written);
                 }
               });
-    }
-  }
-
-  /**
-   * The settings of a load run.
-   *
-   * @param operation what each client repeats
-   * @param clients logical clients; each has one operation under way at a time
-   * @param warmup time before anything is measured
-   * @param duration measured time
-   * @param valueBytes bytes of each value, 16 to 200,000: the first 16 name the write
-   * @param keys number of keys, which the clients divide among themselves; at least one for each
-   *     client
-   * @param prefix what the keys begin with
-   * @param verify whether to check every acknowledged write at the end; writes only
-   * @param rate operations a second of all clients together, up to {@link Schedule#RATE_MAX}; 0: as
-   *     fast as they complete
-   */
-  public record LoadOptions(
-      Operation operation,
-      int clients,
-      Duration warmup,
-      Duration duration,
-      int valueBytes,
-      int keys,
-      String prefix,
-      boolean verify,
-      int rate) {
-    /** The greatest number of clients. */
-    public static final int CLIENTS_MAX = 10_000;
-
-    /** The greatest number of keys: what a kind holds by default. */
-    public static final int KEYS_MAX = 100_000;
-
-    /** The smallest and the greatest number of bytes of a value. */
-    public static final int VALUE_BYTES_MIN = ValueHeader.BYTES;
-
-    /** See {@link #VALUE_BYTES_MIN}. */
-    public static final int VALUE_BYTES_MAX = 200_000;
-
-    /** What is repeated. */
-    public enum Operation {
-      /** Each client writes its own keys in turn. */
-      PUT,
-      /** Each client reads its own keys in turn, which are written before. */
-      GET,
-      /** The same, with local reads. */
-      LOCAL_GET
-    }
-
-    /** Checks the ranges; the message of the exception is for people. */
-    public LoadOptions {
-      within("clients", clients, 1, CLIENTS_MAX);
-      within("keys", keys, clients, KEYS_MAX);
-      within("value bytes", valueBytes, VALUE_BYTES_MIN, VALUE_BYTES_MAX);
-      within("rate", rate, 0, Schedule.RATE_MAX);
-      if (duration.isZero() || duration.isNegative() || warmup.isNegative()) {
-        throw new IllegalArgumentException("the duration must be positive");
-      }
-      if (verify && operation != Operation.PUT) {
-        throw new IllegalArgumentException("only writes can be verified");
-      }
-    }
-
-    String key(int index) {
-      return prefix + String.format(Locale.ROOT, "%06d", index);
-    }
-
-    private static void within(String what, int value, int min, int max) {
-      if (value < min || value > max) {
-        throw new IllegalArgumentException(
-            what + " must be between " + min + " and " + max + ", but is " + value);
-      }
-    }
-  }
-
-  /**
-   * The result of a load run. It counts what completed in the measured time; with a rate, all that
-   * was due in it.
-   *
-   * @param seconds measured time
-   * @param operations operations that succeeded
-   * @param opsPerSecond of those that succeeded in the measured time
-   * @param errors failures by reason
-   * @param unknown failures whose outcome is unknown; they are in {@code errors} too
-   * @param longestGapMillis the longest time without any success, all clients together
-   * @param verification the check of the writes; null if it was not requested
-   */
-  public record LoadReport(
-      LoadOptions options,
-      int connections,
-      double seconds,
-      long operations,
-      double opsPerSecond,
-      Latency latency,
-      Map<String, Long> errors,
-      long unknown,
-      long longestGapMillis,
-      @Nullable Verification verification) {
-
-    /**
-     * Latencies of successes in microseconds, from the call to its completion, with a rate from
-     * when they were due; all 0 without successes.
-     */
-    public record Latency(
-        long p50Micros,
-        long p90Micros,
-        long p99Micros,
-        long p999Micros,
-        long maxMicros,
-        double meanMicros) {}
-
-    /**
-     * Whether every acknowledged write took effect exactly once, by the history of each key. Writes
-     * of the warm-up are included.
-     *
-     * @param keys keys that were read back
-     * @param acknowledged writes that were acknowledged
-     * @param unknownDone writes of unknown outcome that took effect, once
-     * @param unknownNotDone writes of unknown outcome that did not
-     * @param lost keys that lack an acknowledged write
-     * @param twice keys of which a write took effect twice
-     * @param phantoms keys that hold a write which was reported as not done
-     * @param wentBack keys of which a later write got a lower or equal revision
-     * @param foreign keys that another program wrote meanwhile
-     * @param unread keys that could not be read back
-     * @param examples some of the faulty keys
-     */
-    public record Verification(
-        int keys,
-        long acknowledged,
-        long unknownDone,
-        long unknownNotDone,
-        int lost,
-        int twice,
-        int phantoms,
-        int wentBack,
-        int foreign,
-        int unread,
-        List<String> examples) {
-      /** Whether no key is faulty. */
-      public boolean holds() {
-        return lost + twice + phantoms + wentBack + foreign + unread == 0;
-      }
     }
   }
 }

@@ -2,7 +2,6 @@
 package dev.stele.bench.load;
 
 import dev.stele.bench.load.LeaseRuns.HoldRun.Parallel;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
 import dev.stele.client.LeaseState;
 import dev.stele.client.MemberHandle;
 import dev.stele.client.MemberReport;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.load.Driver.Failure;
-import dev.stele.bench.load.Driver.Found;
 import dev.stele.client.Compare;
 import dev.stele.client.Expect;
 import dev.stele.client.Fact;
@@ -26,8 +24,6 @@ import dev.stele.client.WatchStatus;
 import dev.stele.client.Written;
 import dev.stele.client.error.PoolExhaustedException;
 import dev.stele.client.error.SteleException;
-import dev.stele.client.kind.ConfigDocument;
-import dev.stele.client.kind.Kinds;
 import dev.stele.client.kind.Pool;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -245,24 +241,5 @@ public class SteleDriver implements Driver {
   @Override
   public void close() {
     clients.forEach(StoreClient::close);
-  }
-
-  /** Values as bodies of kind {@code config}, without a checksum. */
-  public static final class Documents {
-    private static final String CONTENT_TYPE = "application/octet-stream";
-
-    private Documents() {}
-
-    /** The body that holds {@code value}. */
-    public static byte[] body(byte[] value) {
-      return Kinds.CONFIG
-          .codec()
-          .encode(ConfigDocument.withChecksum(CONTENT_TYPE, value, new byte[0]));
-    }
-
-    /** The value in a body. */
-    public static byte[] value(byte[] body) {
-      return Kinds.CONFIG.codec().decode(body).document();
-    }
   }
 }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.load.WatchFeed.Selection;
-import dev.stele.bench.load.WatchRun.WatchOptions;
-import dev.stele.bench.load.WatchRun.WatchReport.Past;
+import dev.stele.bench.load.WatchReport.Past;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,12 +18,12 @@ import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /** Watches of one kind, distributed over their own streams. Thread-safe. */
-final class WatchGroup implements WatchFeed.Sink, AutoCloseable {
+final class WatchGroup implements FeedSink, AutoCloseable {
   private static final long DELAY_MAX_MICROS = TimeUnit.HOURS.toMicros(1);
   private static final int DIGITS = 3;
 
   private final List<SeenEvents> watches;
-  private final List<WatchFeed.Stream> streams = new ArrayList<>();
+  private final List<FeedStream> streams = new ArrayList<>();
   private final CountDownLatch begun;
   private final LongSupplier nanoTime;
   private final Histogram delayMicros = new ConcurrentHistogram(1, DELAY_MAX_MICROS, DIGITS);
@@ -60,11 +58,11 @@ final class WatchGroup implements WatchFeed.Sink, AutoCloseable {
   }
 
   void stall() {
-    streams.forEach(WatchFeed.Stream::stall);
+    streams.forEach(FeedStream::stall);
   }
 
   void goOn() {
-    streams.forEach(WatchFeed.Stream::goOn);
+    streams.forEach(FeedStream::goOn);
   }
 
   @Override
@@ -109,7 +107,7 @@ final class WatchGroup implements WatchFeed.Sink, AutoCloseable {
 
   @Override
   public void close() {
-    streams.forEach(WatchFeed.Stream::close);
+    streams.forEach(FeedStream::close);
   }
 
   /** The events of one watch. Written by its stream's thread, read by any thread. */
@@ -142,10 +140,10 @@ final class WatchGroup implements WatchFeed.Sink, AutoCloseable {
   }
 
   /** One watch that begins in the past, and how fast it catches up. */
-  static final class CatchUpWatch implements WatchFeed.Sink, AutoCloseable {
+  static final class CatchUpWatch implements FeedSink, AutoCloseable {
     private final LongSupplier nanoTime;
     private final ConcurrentLinkedQueue<String> endings = new ConcurrentLinkedQueue<>();
-    private WatchFeed.@Nullable Stream stream;
+    private @Nullable FeedStream stream;
     private long beganNanos;
     private long present;
     private long events;

@@ -2,11 +2,8 @@
 package dev.stele.bench.load;
 
 import dev.stele.bench.load.Meter.ErrorCounts;
-import dev.stele.bench.load.WatchFeed.Selection;
 import dev.stele.bench.load.WatchGroup.CatchUpWatch;
 import dev.stele.bench.load.WatchGroup.SeenEvents;
-import dev.stele.bench.load.WatchRun.WatchOptions;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -205,138 +202,6 @@ public final class WatchRun {
 
   private interface Settled {
     boolean now();
-  }
-
-  /**
-   * The settings of a watch run.
-   *
-   * @param watchers watches that are measured, up to {@link #WATCHERS_MAX}
-   * @param stalled additional watches, which read nothing in the measured time
-   * @param streams connections that carry the watches, a stream each; as many again carry the
-   *     stalled
-   * @param ownKeys whether each watch sees one key of its own, or all see all keys
-   * @param rate writes a second, whether or not earlier ones were acknowledged
-   * @param keys keys that are written in turn; the first {@code watchers} of them are watched when
-   *     each watch has its own
-   * @param warmup time before anything is measured
-   * @param duration measured time
-   * @param valueBytes bytes of each value, from {@link #VALUE_BYTES_MIN}
-   * @param prefix what the keys begin with
-   * @param fromRevision the first revision of an additional watch, which is opened when the
-   *     measured time begins; 0: no such watch
-   */
-  public record WatchOptions(
-      int watchers,
-      int stalled,
-      int streams,
-      boolean ownKeys,
-      int rate,
-      int keys,
-      Duration warmup,
-      Duration duration,
-      int valueBytes,
-      String prefix,
-      long fromRevision) {
-    /** The greatest number of watches of each sort. */
-    public static final int WATCHERS_MAX = 100_000;
-
-    /** The greatest number of connections of each sort. */
-    public static final int STREAMS_MAX = 1_000;
-
-    /** The greatest number of writes a second. */
-    public static final int RATE_MAX = 100_000;
-
-    /** The least bytes of a value: it contains the time at which the write was due. */
-    public static final int VALUE_BYTES_MIN = Long.BYTES;
-
-    /** The most bytes of a value. */
-    public static final int VALUE_BYTES_MAX = 16_000;
-
-    private static final int KEYS_MAX = 100_000;
-
-    /** Checks the ranges; the message of the exception is for people. */
-    public WatchOptions {
-      within("watchers", watchers, 1, WATCHERS_MAX);
-      within("stalled", stalled, 0, WATCHERS_MAX);
-      within("connections", streams, 1, STREAMS_MAX);
-      within("rate", rate, 1, RATE_MAX);
-      within("keys", keys, ownKeys ? watchers : 1, KEYS_MAX);
-      within("value bytes", valueBytes, VALUE_BYTES_MIN, VALUE_BYTES_MAX);
-      if (duration.isZero() || duration.isNegative() || warmup.isNegative()) {
-        throw new IllegalArgumentException("the duration must be positive");
-      }
-      if (fromRevision < 0) {
-        throw new IllegalArgumentException("from must not be negative, but is " + fromRevision);
-      }
-    }
-
-    String key(int index) {
-      return prefix + String.format(Locale.ROOT, "%06d", index);
-    }
-
-    /** The keys of the watch {@code number}. */
-    Selection selection(int number) {
-      return ownKeys ? Selection.key(key(number % keys)) : Selection.prefix(prefix);
-    }
-
-    private static void within(String what, int value, int min, int max) {
-      if (value < min || value > max) {
-        throw new IllegalArgumentException(
-            what + " must be between " + min + " and " + max + ", but is " + value);
-      }
-    }
-  }
-
-  /**
-   * The result of a watch run.
-   *
-   * @param seconds measured time
-   * @param events in the measured time
-   * @param delay from when a write was due until its event arrived
-   * @param writes all acknowledged writes
-   * @param failedWrites all other writes
-   * @param errors their reasons, with the number of each
-   * @param write from when a write was due to its acknowledgement
-   * @param incomplete watches that at the end had fewer events than writes were acknowledged
-   * @param outOfOrder watches with a revision that was not higher than the one before
-   * @param endings why watches ended
-   * @param catchUpMillis how long the stalled watches took to catch up; empty without any
-   * @param past the watch that began in the past
-   */
-  public record WatchReport(
-      WatchOptions options,
-      double seconds,
-      long events,
-      Spread delay,
-      long writes,
-      long failedWrites,
-      Map<String, Long> errors,
-      Spread write,
-      int incomplete,
-      int outOfOrder,
-      List<String> endings,
-      Optional<Long> catchUpMillis,
-      Optional<Past> past) {
-
-    /** Whether every watch delivered each acknowledged write once, in order. */
-    public boolean holds() {
-      return incomplete == 0 && outOfOrder == 0 && endings.isEmpty();
-    }
-
-    public double eventsPerSecond() {
-      return events / seconds;
-    }
-
-    /** Percentiles of durations in microseconds; all 0 if there were none. */
-    public record Spread(long p50Micros, long p99Micros, long maxMicros) {}
-
-    /**
-     * A watch that began in the past.
-     *
-     * @param events until it had caught up
-     * @param seconds until then
-     */
-    public record Past(long events, double seconds) {}
   }
 
   /**

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.load.Driver.Found;
-import dev.stele.bench.load.LoadRun.LoadOptions;
-import dev.stele.bench.load.LoadRun.LoadReport.Verification;
+import dev.stele.bench.load.LoadReport.Verification;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -300,29 +297,6 @@ final class WriteVerifier {
       FOREIGN,
       /** A later write got a lower or equal revision. */
       WENT_BACK
-    }
-  }
-
-  /** The first bytes of each value: the run that wrote it, and the write's number for its key. */
-  static final class ValueHeader {
-    /** The size of the header. */
-    static final int BYTES = 2 * Long.BYTES;
-
-    private ValueHeader() {}
-
-    static byte[] value(long run, long sequence, int bytes) {
-      byte[] value = new byte[bytes];
-      ByteBuffer.wrap(value).putLong(run).putLong(sequence);
-      return value;
-    }
-
-    /** The sequence, or empty when another run wrote this. */
-    static OptionalLong sequence(long run, ByteBuffer value) {
-      if (value.remaining() < BYTES) {
-        return OptionalLong.empty();
-      }
-      ByteBuffer head = value.duplicate();
-      return head.getLong() == run ? OptionalLong.of(head.getLong()) : OptionalLong.empty();
     }
   }
 }

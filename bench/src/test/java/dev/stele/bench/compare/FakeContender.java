@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Contender.Ability;
-import dev.stele.bench.compare.Contender.Cluster;
 import dev.stele.bench.load.Driver;
-import dev.stele.bench.load.Driver.Found;
+import dev.stele.bench.load.Found;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

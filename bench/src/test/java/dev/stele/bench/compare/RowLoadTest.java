@@ -6,12 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.bench.compare.FakeContender.FakeCluster;
-import dev.stele.bench.compare.Plan.Times;
 import dev.stele.bench.compare.Results.Measured;
 import dev.stele.bench.compare.Runner.Bench.Load;
 import dev.stele.bench.compare.Runner.Bench.Session;
-import dev.stele.bench.load.ClosedLoop.NothingYetException;
 import dev.stele.bench.load.LoadClock;
+import dev.stele.bench.load.NothingYetException;
 import dev.stele.bench.load.SteppedClock;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -4,12 +4,8 @@ package dev.stele.bench.compare;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.bench.compare.Contender.Ability;
 import dev.stele.bench.compare.FakeContender.FakeCluster;
 import dev.stele.bench.compare.Machine.Fsync;
-import dev.stele.bench.compare.Machine.Ports;
-import dev.stele.bench.compare.Plan.Names;
-import dev.stele.bench.compare.Plan.Times;
 import dev.stele.bench.compare.Results.Column;
 import dev.stele.bench.compare.Results.Measured;
 import dev.stele.bench.compare.Results.Sample;

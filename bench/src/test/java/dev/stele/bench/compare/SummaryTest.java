@@ -3,9 +3,9 @@ package dev.stele.bench.compare;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.bench.compare.Cell.Figures;
+import dev.stele.bench.compare.Goal.Mark;
 import dev.stele.bench.compare.Machine.Fsync;
-import dev.stele.bench.compare.Plan.Names;
-import dev.stele.bench.compare.Plan.Times;
 import dev.stele.bench.compare.ReportFiles.Csv;
 import dev.stele.bench.compare.ReportFiles.Grid;
 import dev.stele.bench.compare.ReportFiles.Markdown;
@@ -13,12 +13,7 @@ import dev.stele.bench.compare.Results.Column;
 import dev.stele.bench.compare.Results.Measured;
 import dev.stele.bench.compare.Results.Sample;
 import dev.stele.bench.compare.Results.Warmup;
-import dev.stele.bench.compare.Summary.Cell.Figures;
-import dev.stele.bench.compare.Summary.Goal;
-import dev.stele.bench.compare.Summary.Goal.Mark;
-import dev.stele.bench.compare.Summary.Ratio;
-import dev.stele.bench.compare.Summary.Tail;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
+import dev.stele.bench.load.Spread;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -238,9 +233,11 @@ final class SummaryTest {
 
   @Test
   void theRestartIsNamedByTheKeysThatItHas() {
-    assertThat(Row.RESTART.title(Times.FULL)).isEqualTo("restart of one node with 200,000 keys");
-    assertThat(Row.RESTART.title(Times.QUICK)).isEqualTo("restart of one node with 20,000 keys");
-    assertThat(summary().title(Row.RESTART)).isEqualTo(Row.RESTART.title(Times.FULL));
+    assertThat(Row.RESTART.title(Times.FULL.restartKeys()))
+        .isEqualTo("restart of one node with 200,000 keys");
+    assertThat(Row.RESTART.title(Times.QUICK.restartKeys()))
+        .isEqualTo("restart of one node with 20,000 keys");
+    assertThat(summary().title(Row.RESTART)).isEqualTo(Row.RESTART.title(Times.FULL.restartKeys()));
   }
 
   @Test

@@ -4,9 +4,7 @@ package dev.stele.bench.growth;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.bench.BenchCommand;
-import dev.stele.bench.growth.GrowthRun.Finding;
-import dev.stele.bench.growth.GrowthRun.Finding.Figure;
-import dev.stele.bench.growth.GrowthRun.Measure;
+import dev.stele.bench.growth.Finding.Figure;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.output.Json;

@@ -4,11 +4,7 @@ package dev.stele.bench.growth;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.bench.growth.BenchGrowthCommand.GrowthTable;
-import dev.stele.bench.growth.GrowthRun.Finding;
-import dev.stele.bench.growth.GrowthRun.Finding.Figure;
-import dev.stele.bench.growth.GrowthRun.GrowthPlan;
-import dev.stele.bench.growth.GrowthRun.Measure;
+import dev.stele.bench.growth.Finding.Figure;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -3,11 +3,9 @@ package dev.stele.bench.growth;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.bench.compare.Machine.Ports;
+import dev.stele.bench.compare.Ports;
+import dev.stele.bench.growth.Finding.Figure;
 import dev.stele.bench.growth.GrowthCluster.SteleClusters;
-import dev.stele.bench.growth.GrowthRun.Finding.Figure;
-import dev.stele.bench.growth.GrowthRun.GrowthPlan;
-import dev.stele.bench.growth.GrowthRun.Measure;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.load.Driver.Failure;
-import dev.stele.bench.load.Driver.Found;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;

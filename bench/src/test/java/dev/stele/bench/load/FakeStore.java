@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.load.Driver.Failure;
-import dev.stele.bench.load.WatchFeed.Selection;
-import dev.stele.bench.load.WatchFeed.Sink;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,7 +41,7 @@ final class FakeStore implements Driver, WatchFeed {
   }
 
   @Override
-  public synchronized Stream open(Sink sink) {
+  public synchronized FeedStream open(FeedSink sink) {
     FakeStream stream = new FakeStream(sink);
     streams.add(stream);
     return stream;
@@ -53,12 +50,12 @@ final class FakeStore implements Driver, WatchFeed {
   @Override
   public void close() {}
 
-  private final class FakeStream implements Stream {
-    private final Sink sink;
+  private final class FakeStream implements FeedStream {
+    private final FeedSink sink;
     private final List<Cursor> cursors = new ArrayList<>();
     private boolean stalled;
 
-    FakeStream(Sink sink) {
+    FakeStream(FeedSink sink) {
       this.sink = sink;
     }
 
@@ -110,7 +107,7 @@ final class FakeStore implements Driver, WatchFeed {
       this.next = next;
     }
 
-    void tell(Sink sink) {
+    void tell(FeedSink sink) {
       for (; next <= history.size(); next++) {
         Write write = history.get((int) next - 1);
         boolean seen =

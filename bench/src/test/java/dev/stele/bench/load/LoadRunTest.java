@@ -6,10 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.bench.load.FakeDriver.Fault;
 import dev.stele.bench.load.FakeDriver.Fault.Kind;
-import dev.stele.bench.load.LoadRun.LoadOptions;
-import dev.stele.bench.load.LoadRun.LoadOptions.Operation;
-import dev.stele.bench.load.LoadRun.LoadReport;
-import dev.stele.bench.load.LoadRun.LoadReport.Verification;
+import dev.stele.bench.load.LoadReport.Verification;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -42,7 +39,7 @@ final class LoadRunTest {
   @Test
   void eachClientHasOneOperationUnderWayAtATime() throws Exception {
     FakeDriver driver = new FakeDriver(pool, Fault.NONE);
-    LoadReport report = run(driver, options(Operation.PUT, 8, 16, false));
+    LoadReport report = run(driver, options(LoadOperation.PUT, 8, 16, false));
     assertThat(driver.mostUnderWay.get()).isBetween(1, 8);
     assertThat(report.operations()).isPositive();
     assertThat(report.opsPerSecond()).isPositive();
@@ -78,7 +75,7 @@ final class LoadRunTest {
   void fewHistoriesAreAskedForAtOnce() throws Exception {
     Executor slow = CompletableFuture.delayedExecutor(10, TimeUnit.MILLISECONDS, pool);
     FakeDriver driver = new FakeDriver(slow, Fault.NONE);
-    Verification found = run(driver, options(Operation.PUT, 4, 200, true)).verification();
+    Verification found = run(driver, options(LoadOperation.PUT, 4, 200, true)).verification();
     assertThat(found.holds()).isTrue();
     assertThat(driver.mostHistories.get()).isBetween(1, WriteVerifier.HISTORIES_AT_ONCE);
   }
@@ -89,7 +86,7 @@ final class LoadRunTest {
       Kind.OK, Kind.DONE_UNKNOWN, Kind.REFUSED, Kind.NOT_DONE_UNKNOWN, Kind.OK, Kind.OK
     };
     FakeDriver driver = new FakeDriver(pool, count -> mix[(int) (count % mix.length)]);
-    LoadReport report = run(driver, options(Operation.PUT, 4, 8, true));
+    LoadReport report = run(driver, options(LoadOperation.PUT, 4, 8, true));
     Verification found = report.verification();
     assertThat(found.holds()).isTrue();
     assertThat(found.unknownDone()).isPositive();
@@ -118,10 +115,10 @@ final class LoadRunTest {
   void whatSomebodyElseWroteMeanwhileIsForeign() throws Exception {
     FakeDriver driver = new FakeDriver(pool, Fault.NONE);
     driver.put("config/bench/000000", new byte[64]).join();
-    assertThat(run(driver, options(Operation.PUT, 4, 8, true)).verification().holds())
+    assertThat(run(driver, options(LoadOperation.PUT, 4, 8, true)).verification().holds())
         .as("what stood there before")
         .isTrue();
-    LoadOptions options = options(Operation.PUT, 4, 8, true);
+    LoadOptions options = options(LoadOperation.PUT, 4, 8, true);
     LoadReport report =
         new LoadRun(options, List.of(driver), timer, clock, RUN + 1)
             .run(progress -> driver.put("config/bench/000000", new byte[64]).join());
@@ -138,7 +135,7 @@ final class LoadRunTest {
   @Test
   void readsFindTheKeysThatWereWrittenBefore() throws Exception {
     FakeDriver driver = new FakeDriver(pool, Fault.NONE);
-    LoadReport report = run(driver, options(Operation.GET, 4, 300, false));
+    LoadReport report = run(driver, options(LoadOperation.GET, 4, 300, false));
     assertThat(report.errors()).isEmpty();
     assertThat(report.operations()).isPositive();
     assertThat(driver.facts).hasSize(300);
@@ -148,7 +145,7 @@ final class LoadRunTest {
   void theEndDeletesWhatTheRunWroteAndNothingElse() throws Exception {
     FakeDriver driver = new FakeDriver(pool, Fault.NONE);
     driver.put("config/bench/letter", new byte[64]).join();
-    for (Operation operation : Operation.values()) {
+    for (LoadOperation operation : LoadOperation.values()) {
       LoadRun run =
           new LoadRun(options(operation, 4, 300, false), List.of(driver), timer, clock, RUN);
       run.run(progress -> {});
@@ -162,7 +159,7 @@ final class LoadRunTest {
   void theLongestGapSpansAnOutage() throws Exception {
     // Every write fails: no success from the first to the last moment.
     FakeDriver driver = new FakeDriver(pool, count -> Kind.REFUSED);
-    LoadReport report = run(driver, options(Operation.PUT, 2, 2, false));
+    LoadReport report = run(driver, options(LoadOperation.PUT, 2, 2, false));
     assertThat(report.operations()).isZero();
     assertThat(report.longestGapMillis()).isGreaterThanOrEqualTo(190);
     assertThat(report.latency().maxMicros()).isZero();
@@ -170,13 +167,16 @@ final class LoadRunTest {
 
   @Test
   void optionsOutOfRangeAreRefused() {
-    assertThatThrownBy(() -> options(Operation.PUT, 0, 1, false)).hasMessageContaining("clients");
-    assertThatThrownBy(() -> options(Operation.PUT, LoadOptions.CLIENTS_MAX + 1, 100_000, false))
+    assertThatThrownBy(() -> options(LoadOperation.PUT, 0, 1, false))
         .hasMessageContaining("clients");
-    assertThatThrownBy(() -> options(Operation.PUT, 8, 7, false)).hasMessageContaining("keys");
-    assertThatThrownBy(() -> options(Operation.PUT, 8, LoadOptions.KEYS_MAX + 1, false))
+    assertThatThrownBy(
+            () -> options(LoadOperation.PUT, LoadOptions.CLIENTS_MAX + 1, 100_000, false))
+        .hasMessageContaining("clients");
+    assertThatThrownBy(() -> options(LoadOperation.PUT, 8, 7, false)).hasMessageContaining("keys");
+    assertThatThrownBy(() -> options(LoadOperation.PUT, 8, LoadOptions.KEYS_MAX + 1, false))
         .hasMessageContaining("keys");
-    assertThatThrownBy(() -> options(Operation.GET, 8, 8, true)).hasMessageContaining("verified");
+    assertThatThrownBy(() -> options(LoadOperation.GET, 8, 8, true))
+        .hasMessageContaining("verified");
     assertThatThrownBy(() -> sized(LoadOptions.VALUE_BYTES_MIN - 1))
         .hasMessageContaining("value bytes");
     assertThatThrownBy(() -> sized(LoadOptions.VALUE_BYTES_MAX + 1))
@@ -211,27 +211,28 @@ final class LoadRunTest {
 
   @Test
   void progressIsTold() throws Exception {
-    List<LoadRun.Progress> told = new ArrayList<>();
+    List<Progress> told = new ArrayList<>();
     new LoadRun(
-            options(Operation.PUT, 1, 1, false),
+            options(LoadOperation.PUT, 1, 1, false),
             List.of(new FakeDriver(pool, Fault.NONE)),
             timer,
             clock,
             RUN)
         .run(told::add);
-    assertThat(told).extracting(LoadRun.Progress::warmup).contains(true, false);
+    assertThat(told).extracting(Progress::warmup).contains(true, false);
     assertThat(told.get(told.size() - 1).operations()).isPositive();
   }
 
   private Verification verification(Fault fault) throws Exception {
-    return run(new FakeDriver(pool, fault), options(Operation.PUT, 4, 8, true)).verification();
+    return run(new FakeDriver(pool, fault), options(LoadOperation.PUT, 4, 8, true)).verification();
   }
 
   private LoadReport run(FakeDriver driver, LoadOptions options) throws Exception {
     return new LoadRun(options, List.of(driver), timer, clock, RUN).run(progress -> {});
   }
 
-  private static LoadOptions options(Operation operation, int clients, int keys, boolean verify) {
+  private static LoadOptions options(
+      LoadOperation operation, int clients, int keys, boolean verify) {
     return new LoadOptions(
         operation,
         clients,
@@ -246,12 +247,12 @@ final class LoadRunTest {
 
   private static LoadOptions byRate(int clients, Duration duration, int rate) {
     return new LoadOptions(
-        Operation.PUT, clients, Duration.ZERO, duration, 64, 8, "config/bench/", true, rate);
+        LoadOperation.PUT, clients, Duration.ZERO, duration, 64, 8, "config/bench/", true, rate);
   }
 
   private static LoadOptions sized(int valueBytes) {
     return new LoadOptions(
-        Operation.PUT,
+        LoadOperation.PUT,
         1,
         Duration.ZERO,
         Duration.ofSeconds(1),

@@ -4,12 +4,8 @@ package dev.stele.bench.load;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.bench.BenchCommand;
-import dev.stele.bench.load.BenchLoadCommands.LoadText;
-import dev.stele.bench.load.LoadRun.LoadOptions;
-import dev.stele.bench.load.LoadRun.LoadOptions.Operation;
-import dev.stele.bench.load.LoadRun.LoadReport;
-import dev.stele.bench.load.LoadRun.LoadReport.Latency;
-import dev.stele.bench.load.LoadRun.LoadReport.Verification;
+import dev.stele.bench.load.LoadReport.Latency;
+import dev.stele.bench.load.LoadReport.Verification;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.output.Json;
 import java.time.Duration;
@@ -21,7 +17,7 @@ import org.junit.jupiter.api.Test;
 final class LoadTextTest {
   private static final LoadOptions OPTIONS =
       new LoadOptions(
-          Operation.PUT,
+          LoadOperation.PUT,
           64,
           Duration.ofSeconds(1),
           Duration.ofSeconds(10),

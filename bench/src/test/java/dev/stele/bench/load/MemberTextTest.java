@@ -7,7 +7,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.bench.load.BenchMemberCommand.MemberText;
 import dev.stele.bench.load.MemberRun.MemberOptions;
 import dev.stele.bench.load.MemberRun.MemberRunReport;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
 import java.time.Duration;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;

@@ -4,8 +4,6 @@ package dev.stele.bench.load;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import dev.stele.bench.load.ClosedLoop.LoopClient;
-import dev.stele.bench.load.ClosedLoop.Pacer;
 import dev.stele.bench.load.OpenLoop.Schedule;
 import java.util.ArrayList;
 import java.util.List;

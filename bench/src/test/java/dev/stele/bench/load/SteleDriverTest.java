@@ -28,12 +28,12 @@ final class SteleDriverTest {
   private static final ResponseInfo INFO =
       new ResponseInfo("c", 0, "n0", "n0", "127.0.0.1:7400", 1, 9, 0, Duration.ZERO);
 
-  private final List<Driver.Found> found = new ArrayList<>();
+  private final List<Found> found = new ArrayList<>();
 
   @Test
   void aHistoryToItsBeginningIsShown() {
     driver(List.of(change(9, 4, 2), change(4, 0, 1))).history(KEY, found::add).join();
-    assertThat(found).extracting(Driver.Found::revision).containsExactly(9L, 4L);
+    assertThat(found).extracting(Found::revision).containsExactly(9L, 4L);
   }
 
   @Test

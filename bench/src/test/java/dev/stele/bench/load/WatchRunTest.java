@@ -4,8 +4,6 @@ package dev.stele.bench.load;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.bench.load.WatchRun.WatchOptions;
-import dev.stele.bench.load.WatchRun.WatchReport;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.Executors;

@@ -5,10 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.bench.BenchCommand;
 import dev.stele.bench.load.BenchWatchCommand.WatchText;
-import dev.stele.bench.load.WatchRun.WatchOptions;
-import dev.stele.bench.load.WatchRun.WatchReport;
-import dev.stele.bench.load.WatchRun.WatchReport.Past;
-import dev.stele.bench.load.WatchRun.WatchReport.Spread;
+import dev.stele.bench.load.WatchReport.Past;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.output.Json;
 import java.time.Duration;

@@ -3,9 +3,7 @@ package dev.stele.bench.load;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.bench.load.LoadRun.LoadOptions;
-import dev.stele.bench.load.LoadRun.LoadOptions.Operation;
-import dev.stele.bench.load.LoadRun.LoadReport.Verification;
+import dev.stele.bench.load.LoadReport.Verification;
 import dev.stele.bench.load.WriteVerifier.KeyWrites;
 import java.time.Duration;
 import java.util.List;
@@ -25,7 +23,7 @@ final class WriteVerifierTest {
   private static final int KEYS = 40;
   private static final LoadOptions OPTIONS =
       new LoadOptions(
-          Operation.PUT, 1, Duration.ZERO, Duration.ofSeconds(1), 64, KEYS, "config/", true, 0);
+          LoadOperation.PUT, 1, Duration.ZERO, Duration.ofSeconds(1), 64, KEYS, "config/", true, 0);
 
   /** Ends the pass that is under way, as if its time were over. */
   private volatile Runnable timeIsOver = () -> {};

@@ -25,7 +25,7 @@ import picocli.CommandLine.Command;
     header = "List callers, roles and limits.",
     footerHeading = "%nExamples:%n",
     footer = {"  stele auth list", "  stele auth list -o json"})
-public final class AuthListCommand extends AuthCommand.Part {
+public final class AuthListCommand extends AuthSubcommand {
   /** For this terminal. */
   public AuthListCommand(Terminal terminal) {
     super(terminal);

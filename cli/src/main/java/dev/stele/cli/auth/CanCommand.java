@@ -6,7 +6,7 @@ import dev.stele.cli.ExitCode;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.Token.Stored;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.Table.Printable;
+import dev.stele.cli.output.Printable;
 import dev.stele.client.StoreClient;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Permissions;
@@ -42,7 +42,7 @@ import picocli.CommandLine.Parameters;
       "  stele auth can token:ci 'read desired/'",
       "  stele auth can jwt:k8s/bob --group ops 'write desired/'"
     })
-public final class CanCommand extends AuthCommand.Part {
+public final class CanCommand extends AuthSubcommand {
   private static final String WATCHER = "watcher:";
 
   @Parameters(

@@ -20,7 +20,7 @@ public final class FirstGrants {
   public static void make(StoreClient client, String admin, String reader, boolean restored)
       throws Exception {
     boolean unused =
-        AuthCommand.Part.change(
+        AuthSubcommand.change(
             client,
             facts -> {
               Grants grants = new Grants(facts);

@@ -31,7 +31,7 @@ import picocli.CommandLine.Parameters;
     },
     footerHeading = "%nExamples:%n",
     footer = {"  stele auth mode", "  stele auth mode observe", "  stele auth mode enforce"})
-public final class ModeCommand extends AuthCommand.Part {
+public final class ModeCommand extends AuthSubcommand {
   @Parameters(paramLabel = "MODE", arity = "0..1", description = "${COMPLETION-CANDIDATES}")
   private @Nullable Mode mode;
 

@@ -3,7 +3,7 @@ package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.ClientFiles;
-import dev.stele.cli.Contexts.Target;
+import dev.stele.cli.Target;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.boot.config.StoreConfig.Tls;
 import dev.stele.server.port.NodeAddress;

@@ -26,7 +26,7 @@ import picocli.CommandLine.Command;
     description = "PREVIOUS UNTIL is when the token from before the last rotation stops working.",
     footerHeading = "%nExamples:%n",
     footer = {"  stele auth token list", "  stele auth token list -o json"})
-public final class TokenListCommand extends AuthCommand.Part {
+public final class TokenListCommand extends AuthSubcommand {
   private static final String NEVER = "never";
 
   /** For this terminal. */

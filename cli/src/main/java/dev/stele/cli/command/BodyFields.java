@@ -3,9 +3,8 @@ package dev.stele.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.cli.command.TxnCommand.JsonPath;
+import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
-import dev.stele.cli.output.BodyFormat.BadBodyException;
 import dev.stele.cli.output.Json;
 import dev.stele.server.boot.config.SavedText;
 import java.nio.charset.StandardCharsets;

@@ -8,7 +8,7 @@ import dev.stele.cli.FileArguments;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
-import dev.stele.cli.output.Table.Printable;
+import dev.stele.cli.output.Printable;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.KeyUsage;

@@ -3,12 +3,12 @@ package dev.stele.cli.command;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
-import dev.stele.cli.Converters.UnsignedArgument;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;
+import dev.stele.cli.UnsignedArgument;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.Table.Printable;
+import dev.stele.cli.output.Printable;
 import dev.stele.client.Expect;
 import dev.stele.client.Fact;
 import dev.stele.client.FactKey;

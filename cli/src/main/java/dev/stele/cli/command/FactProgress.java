@@ -2,7 +2,7 @@
 package dev.stele.cli.command;
 
 import dev.stele.cli.Terminal;
-import dev.stele.cli.output.Table.ProgressLine;
+import dev.stele.cli.output.ProgressLine;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 

@@ -10,7 +10,7 @@ import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.command.ImportPlan.Action;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.Table.Printable;
+import dev.stele.cli.output.Printable;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.SteleException;
 import java.nio.file.Path;

@@ -3,12 +3,10 @@ package dev.stele.cli.command;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
-import dev.stele.cli.Converters.Durations;
+import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;
-import dev.stele.cli.command.MemberCommand.MemberFilter;
-import dev.stele.cli.command.MemberCommand.MemberView;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.MemberInfo;

@@ -3,11 +3,9 @@ package dev.stele.cli.command;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
-import dev.stele.cli.Converters.Durations;
-import dev.stele.cli.Converters.UnsignedArgument;
+import dev.stele.cli.Durations;
 import dev.stele.cli.Terminal;
-import dev.stele.cli.command.MemberCommand.MemberOptions;
-import dev.stele.cli.command.MemberCommand.MemberView;
+import dev.stele.cli.UnsignedArgument;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.MemberHandle;

@@ -3,18 +3,18 @@ package dev.stele.cli.command;
 
 import dev.stele.cli.CallersLocale;
 import dev.stele.cli.CliException;
-import dev.stele.cli.Converters.Durations;
+import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.FileProblem;
+import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;
-import dev.stele.cli.Terminal.ShutdownHook;
 import dev.stele.cli.command.ReplicaOutput.FileTarget;
 import dev.stele.cli.command.ReplicaOutput.ReplicaJson;
 import dev.stele.cli.command.ReplicaOutput.StreamTarget;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.Table.Printable;
+import dev.stele.cli.output.Printable;
 import dev.stele.client.Keys;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
@@ -389,13 +389,6 @@ public final class ReplicaRunCommand extends StoreCommand {
     // In this order: other facts may come at any time, but the same ones never come back.
     return replica.awaitChange(shown, Duration.ZERO).isPresent() ? shown : now;
   }
-
-  /** {@code stele replica}. */
-  @Command(
-      name = "replica",
-      header = "Mirror facts to files that stay readable while the store is down.",
-      synopsisSubcommandLabel = "COMMAND")
-  public static final class ReplicaCommand {}
 
   /**
    * Has a command check each new state before it is used. It finds all facts in the file that

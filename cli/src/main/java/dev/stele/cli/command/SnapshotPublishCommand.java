@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
-import dev.stele.cli.Converters.Durations;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.FileProblem;
+import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;
-import dev.stele.cli.Terminal.ShutdownHook;
-import dev.stele.cli.command.SnapshotCommand.PlaceArgument;
-import dev.stele.cli.output.Json;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
@@ -21,13 +16,8 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.snapshot.SnapshotSaver;
-import dev.stele.snapshot.place.PublishedSnapshot;
 import dev.stele.snapshot.place.PublisherEvent;
-import dev.stele.snapshot.place.PublisherEvent.Failed;
-import dev.stele.snapshot.place.PublisherEvent.Pruned;
 import dev.stele.snapshot.place.PublisherEvent.Published;
-import dev.stele.snapshot.place.PublisherEvent.StandingBy;
-import dev.stele.snapshot.place.PublisherEvent.TookOver;
 import dev.stele.snapshot.place.PublisherLock;
 import dev.stele.snapshot.place.PublisherPlan;
 import dev.stele.snapshot.place.Retention;
@@ -44,14 +34,12 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -227,111 +215,6 @@ public final class SnapshotPublishCommand extends StoreCommand {
     } catch (InterruptedException asked) {
       terminal().err().println("stele: stopped; published snapshots are kept");
       return ExitCode.OK;
-    }
-  }
-
-  /** Prints what a publisher does, a line each: failures on standard error, the rest on output. */
-  static final class PublisherEvents implements Consumer<PublisherEvent> {
-    private static final int MAX_NAMES = 10;
-
-    private final Terminal terminal;
-    private final boolean json;
-    private final String lease;
-
-    /**
-     * @param lease under which one publisher works at a time
-     */
-    PublisherEvents(Terminal terminal, boolean json, String lease) {
-      this.terminal = terminal;
-      this.json = json;
-      this.lease = lease;
-    }
-
-    @Override
-    public void accept(PublisherEvent event) {
-      if (event instanceof Failed failed) {
-        fail(failed);
-      } else if (json) {
-        terminal.out().println(Json.write(json(event)));
-      } else {
-        terminal.out().println(text(event));
-      }
-      // It may be long until the next one.
-      terminal.out().flush();
-    }
-
-    static ObjectNode json(PublishedSnapshot snapshot) {
-      return Json.object()
-          .put("name", snapshot.name())
-          .put("epoch", snapshot.epoch())
-          .put("revision", snapshot.revision())
-          .put("takenAt", snapshot.takenAt().toString());
-    }
-
-    static String message(Exception cause) {
-      return cause instanceof IOException file
-          ? FileProblem.of(file)
-          : String.valueOf(cause.getMessage());
-    }
-
-    private void fail(Failed failed) {
-      String message = failed.what() + ": " + message(failed.cause());
-      if (json) {
-        ObjectNode line = Json.object().put("event", "FAILED").put("message", message);
-        terminal.err().println(Json.write(line.put("againMillis", failed.again().toMillis())));
-      } else {
-        String again =
-            failed.again().isZero() ? "" : "; retrying in " + Durations.show(failed.again());
-        terminal.err().println("stele: " + message + again);
-      }
-    }
-
-    private String text(PublisherEvent event) {
-      if (event instanceof Published published) {
-        return String.format(
-            Locale.ROOT,
-            "published revision %d, %,d facts, %,d bytes: %s",
-            published.snapshot().revision(),
-            published.summary().facts(),
-            published.summary().bytes(),
-            published.snapshot().name());
-      }
-      if (event instanceof Pruned pruned) {
-        return "deleted " + names(pruned.snapshots());
-      }
-      return event instanceof StandingBy
-          ? "standing by: another publisher holds lease/" + lease
-          : "publishing under lease/" + lease;
-    }
-
-    /** After a long time there may be thousands: the first and the last tell enough of them. */
-    private static String names(List<PublishedSnapshot> snapshots) {
-      List<String> names = snapshots.stream().map(PublishedSnapshot::name).toList();
-      return names.size() <= MAX_NAMES
-          ? String.join(", ", names)
-          : String.format(
-              Locale.ROOT,
-              "%,d snapshots, %s to %s",
-              names.size(),
-              names.get(0),
-              names.get(names.size() - 1));
-    }
-
-    private ObjectNode json(PublisherEvent event) {
-      if (event instanceof Published published) {
-        ObjectNode line = Json.object().put("event", "PUBLISHED");
-        line.setAll(json(published.snapshot()));
-        return line.put("facts", published.summary().facts())
-            .put("bytes", published.summary().bytes())
-            .put("sha256", published.summary().sha256());
-      }
-      if (event instanceof Pruned pruned) {
-        ObjectNode line = Json.object().put("event", "DELETED");
-        pruned.snapshots().forEach(one -> line.withArray("names").add(one.name()));
-        return line;
-      }
-      String what = event instanceof TookOver ? "TOOK_OVER" : "STANDING_BY";
-      return Json.object().put("event", what).put("lease", lease);
     }
   }
 

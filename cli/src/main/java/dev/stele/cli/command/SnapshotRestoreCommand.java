@@ -8,17 +8,13 @@ import dev.stele.cli.FileArguments;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
-import dev.stele.cli.output.Table.ProgressLine;
-import dev.stele.cli.server.ServerCommand.ConfigOptions;
-import dev.stele.server.boot.DataRestore;
+import dev.stele.cli.server.ConfigOptions;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.KindNames;
-import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.restore.SnapshotRestore.Restored;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.List;
@@ -176,44 +172,5 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
   /** As 'stele hash' shows it. */
   private static String hash(Restored restored) {
     return HexFormat.of().toHexDigits(restored.meta().stateHash());
-  }
-
-  /** Restores a node from a file, and shows how far it is. */
-  public static final class RestoreWithProgress {
-    private final Terminal terminal;
-
-    /** For this terminal. */
-    public RestoreWithProgress(Terminal terminal) {
-      this.terminal = terminal;
-    }
-
-    /**
-     * Looks at the beginning of a file.
-     *
-     * @throws IOException when it can't be restored, as far as that tells
-     */
-    public static void check(Path file) throws IOException {
-      SnapshotRestore.open(file, OptionalLong.empty()).close();
-    }
-
-    /**
-     * Makes the data directory of the node with this configuration.
-     *
-     * @param epoch of the new cluster; empty: the one behind the snapshot's
-     * @throws IOException when the snapshot can't be restored
-     */
-    public Restored run(Path file, OptionalLong epoch, StoreConfig config) throws IOException {
-      long size = Math.max(1, Files.size(file));
-      ProgressLine progress = new ProgressLine(terminal.err(), terminal.interactive());
-      String node = config.node().id();
-      try (SnapshotRestore snapshot = SnapshotRestore.open(file, epoch)) {
-        return DataRestore.run(
-            snapshot,
-            config,
-            bytes -> progress.show("restored " + (bytes * 100 / size) + " % into " + node));
-      } finally {
-        progress.end();
-      }
-    }
   }
 }

@@ -2,7 +2,7 @@
 package dev.stele.cli.command;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Converters.Durations;
+import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.Terminal;

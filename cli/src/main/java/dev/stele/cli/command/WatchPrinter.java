@@ -7,7 +7,7 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.command.FactJson.BodyViews;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.Table.Printable;
+import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBatch;

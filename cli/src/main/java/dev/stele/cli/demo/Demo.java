@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.demo;
 
-import dev.stele.cli.Converters.Durations;
+import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.demo.Ledger.Entry;

@@ -2,8 +2,8 @@
 package dev.stele.cli.demo;
 
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.Terminal;
-import dev.stele.cli.Terminal.ShutdownHook;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;

@@ -2,13 +2,10 @@
 package dev.stele.cli.dev;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Converters.Durations;
+import dev.stele.cli.Durations;
 import dev.stele.cli.Terminal;
-import dev.stele.cli.dev.DevConfig.DevNode;
-import dev.stele.cli.dev.DevConfig.DevPlan;
 import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
-import java.lang.ProcessBuilder.Redirect;
 import java.net.BindException;
 import java.net.HttpURLConnection;
 import java.net.InetAddress;
@@ -22,7 +19,6 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -32,7 +28,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
 /** Starts and stops the processes of a local cluster. */
@@ -302,158 +297,6 @@ public final class DevCluster {
       } catch (IOException notYet) {
         return false;
       }
-    }
-  }
-
-  /**
-   * How node processes are started.
-   *
-   * @param launcher the script that starts them
-   * @param variables all that a node gets of those that begin with {@code STELE_}
-   * @param settings {@code key=value} each, which win over a node's file
-   * @param bound whether a node ends when this process does
-   */
-  record NodeLaunch(
-      Path launcher, Map<String, String> variables, List<String> settings, boolean bound) {
-    NodeLaunch {
-      variables = Map.copyOf(variables);
-      settings = List.copyOf(settings);
-    }
-  }
-
-  /**
-   * The process of a node, found again by later calls. A pid alone proves nothing, since pids are
-   * used again: the process counts as the node only if its command line names the node's
-   * configuration file, or, where a command line can't be seen, if it was started when the pid was
-   * noted.
-   */
-  public static final class NodeProcess {
-    /** How far two readings of one process's start may lie apart. */
-    static final Duration START_TOLERANCE = Duration.ofSeconds(2);
-
-    private static final Duration EXIT_POLL = Duration.ofMillis(10);
-
-    private final DevNode node;
-    private final ProcessHandle handle;
-
-    private NodeProcess(DevNode node, ProcessHandle handle) {
-      this.node = node;
-      this.handle = handle;
-    }
-
-    DevNode node() {
-      return node;
-    }
-
-    /** The node's name. */
-    public String id() {
-      return node.id();
-    }
-
-    /** The id of the process. */
-    public long pid() {
-      return handle.pid();
-    }
-
-    boolean isAlive() {
-      return handle.isAlive() && !isZombie();
-    }
-
-    /**
-     * The JDK counts a process as alive until its parent reaps it. The parent of a detached node is
-     * init, which can be slow to do that, or in a container may never do it.
-     */
-    private boolean isZombie() {
-      try {
-        String status = Files.readString(Path.of("/proc", Long.toString(pid()), "status"));
-        // The other threads keep the ports and the lock until they have exited too.
-        return status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n");
-      } catch (IOException notLinuxOrGone) {
-        return false;
-      }
-    }
-
-    /** The node's process, if it runs. */
-    static Optional<NodeProcess> find(DevNode node) throws IOException {
-      if (!Files.exists(node.pidFile())) {
-        return Optional.empty();
-      }
-      String[] noted = Files.readString(node.pidFile()).strip().split(" ", -1);
-      if (noted.length != 2 || !noted[0].matches("\\d{1,18}") || !noted[1].matches("\\d{1,18}")) {
-        return Optional.empty();
-      }
-      Instant started = Instant.ofEpochMilli(Long.parseLong(noted[1]));
-      return ProcessHandle.of(Long.parseLong(noted[0]))
-          .filter(process -> isNode(process.info(), node.config(), started))
-          .map(process -> new NodeProcess(node, process))
-          .filter(NodeProcess::isAlive);
-    }
-
-    static boolean isNode(ProcessHandle.Info info, Path config, Instant started) {
-      Optional<String> commandLine = info.commandLine();
-      if (commandLine.isPresent()) {
-        return commandLine.get().contains(config.toString());
-      }
-      return info.startInstant()
-          .map(start -> Duration.between(start, started).abs().compareTo(START_TOLERANCE) <= 0)
-          .orElse(false);
-    }
-
-    /** Starts the node and notes its pid. Its output goes to its log. */
-    static NodeProcess start(DevNode node, NodeLaunch launch) throws IOException {
-      List<String> command = new ArrayList<>();
-      if (Files.isExecutable(Path.of("/usr/bin/setsid"))) {
-        // Its own session: a Ctrl-C meant for whoever started it must not reach it.
-        command.add("/usr/bin/setsid");
-      }
-      command.addAll(
-          List.of(launch.launcher().toString(), "server", "--config", node.config().toString()));
-      launch.settings().forEach(setting -> command.addAll(List.of("--set", setting)));
-      if (launch.bound()) {
-        command.add("--until-stdin-ends");
-      }
-      ProcessBuilder builder =
-          new ProcessBuilder(command)
-              .directory(node.directory().toFile())
-              .redirectErrorStream(true)
-              .redirectOutput(Redirect.appendTo(node.log().toFile()))
-              .redirectInput(
-                  launch.bound() ? Redirect.PIPE : Redirect.from(Path.of("/dev/null").toFile()));
-      // Variables would win over the file that was written for the node.
-      builder.environment().keySet().removeIf(name -> name.startsWith("STELE_"));
-      builder.environment().putAll(launch.variables());
-      ProcessHandle handle = builder.start().toHandle();
-      long startedMillis = handle.info().startInstant().orElse(Instant.now()).toEpochMilli();
-      Files.writeString(node.pidFile(), handle.pid() + " " + startedMillis + "\n");
-      return new NodeProcess(node, handle);
-    }
-
-    /** Asks it to end. */
-    void terminate() {
-      handle.destroy();
-    }
-
-    /** Ends it as {@code kill -9} does, and returns when it is gone. */
-    public void kill() {
-      handle.destroyForcibly();
-      while (isAlive()) {
-        LockSupport.parkNanos(EXIT_POLL.toNanos());
-      }
-    }
-
-    /** Waits for its end, and ends it by force after the bound. */
-    void awaitEnd(Duration bound) throws IOException, InterruptedException {
-      long start = System.nanoTime();
-      while (isAlive() && System.nanoTime() - start < bound.toNanos()) {
-        Thread.sleep(EXIT_POLL.toMillis());
-      }
-      kill();
-      Files.deleteIfExists(node.pidFile());
-    }
-
-    @Override
-    public String toString() {
-      return node.id() + " (pid " + pid() + ")";
     }
   }
 }

@@ -197,13 +197,4 @@ public final class BodyFormat {
         .map(field -> field.getJsonName())
         .collect(Collectors.joining(", ", "its fields are ", ""));
   }
-
-  /** A body that can't be stored as it is written. The message is for people. */
-  public static final class BadBodyException extends Exception {
-    private static final long serialVersionUID = 1L;
-
-    BadBodyException(String message) {
-      super(message);
-    }
-  }
 }

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.ScriptedStore;
-import dev.stele.cli.command.WriteCommands.Inputs;
 import dev.stele.client.Deleted;
 import dev.stele.client.Expect;
 import dev.stele.client.Keys;

@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.dev.DevConfig.DevNode;
-import dev.stele.cli.dev.DevConfig.DevPlan;
 import dev.stele.server.boot.config.ConfigLoader;
 import dev.stele.server.boot.config.ConfigSources;
 import dev.stele.server.boot.config.StoreConfig;

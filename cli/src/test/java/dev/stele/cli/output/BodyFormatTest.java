@@ -10,7 +10,6 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.util.JsonFormat;
-import dev.stele.cli.output.BodyFormat.BadBodyException;
 import dev.stele.proto.v1.Kinds;
 import java.nio.charset.StandardCharsets;
 import java.util.List;

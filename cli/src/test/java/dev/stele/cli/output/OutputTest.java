@@ -4,9 +4,7 @@ package dev.stele.cli.output;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.cli.Converters.Durations;
-import dev.stele.cli.output.OutputOption.OutputFormat;
-import dev.stele.cli.output.Table.Printable;
+import dev.stele.cli.Durations;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;

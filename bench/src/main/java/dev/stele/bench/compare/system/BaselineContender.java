@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare.system;
 
+import dev.stele.bench.compare.Ability;
+import dev.stele.bench.compare.Cluster;
 import dev.stele.bench.compare.Contender;
-import dev.stele.bench.compare.Contender.Ability;
-import dev.stele.bench.compare.Contender.Cluster;
-import dev.stele.bench.compare.system.BaselineServer.EchoServer;
-import dev.stele.bench.compare.system.BaselineServer.RatisServer;
 import dev.stele.bench.compare.system.BaselineServer.Wire;
 import dev.stele.bench.compare.system.LeaderChannels.Connection;
 import dev.stele.bench.compare.system.LeaderChannels.UnaryReply;
@@ -15,7 +13,6 @@ import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
-import io.grpc.internal.GrpcUtil;
 import io.grpc.stub.ClientCalls;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -29,7 +26,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import org.apache.ratis.util.VersionInfo;
 
 /**
  * A baseline: a server that accepts values and has no store. It shows an upper limit for the
@@ -107,42 +103,6 @@ public final class BaselineContender implements Contender {
     LimitCluster cluster = new LimitCluster(endpoints, new NodeProcesses(launches));
     cluster.start();
     return cluster;
-  }
-
-  /** The kinds of baselines. */
-  public enum Limit {
-    /** Ratis with a state machine that does nothing. */
-    RATIS(
-        "ratis without a store",
-        3,
-        RatisServer.class,
-        "three processes; a state machine that does nothing, behind grpc-java (direct executor, one"
-            + " event loop), values batched into entries, two under way; between the nodes Ratis's"
-            + " own Netty transport, wait-time.min=0, log-metadata.enabled=false, the rest its"
-            + " defaults (fsync before each acknowledgement)",
-        "Ratis " + VersionInfo.getSoftwareInfoVersion()),
-
-    /** A gRPC server that only answers. */
-    ECHO(
-        "grpc echo",
-        1,
-        EchoServer.class,
-        "one process; grpc-java, direct executor, one event loop, answers what it is sent",
-        "grpc-java " + GrpcUtil.getGrpcBuildVersion().getImplementationVersion());
-
-    final String title;
-    final int nodes;
-    final Class<?> main;
-    final String what;
-    final String version;
-
-    Limit(String title, int nodes, Class<?> main, String what, String version) {
-      this.title = title;
-      this.nodes = nodes;
-      this.main = main;
-      this.what = what;
-      this.version = version;
-    }
   }
 
   /** The running servers. They can't be restarted, because they store nothing. */

@@ -8,7 +8,7 @@ import dev.stele.bench.compare.system.EtcdStreams.EtcdWatches;
 import dev.stele.bench.compare.system.LeaderChannels.Connection;
 import dev.stele.bench.compare.system.LeaderChannels.UnaryReply;
 import dev.stele.bench.load.Driver;
-import dev.stele.bench.load.Driver.Found;
+import dev.stele.bench.load.Found;
 import io.etcd.jetcd.api.Compare;
 import io.etcd.jetcd.api.DeleteRangeRequest;
 import io.etcd.jetcd.api.KVGrpc;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare.system;
 
-import dev.stele.bench.compare.Plan.Names;
+import dev.stele.bench.compare.Names;
 import dev.stele.bench.load.Driver;
 import dev.stele.bench.load.OpenLoop;
 import java.net.InetSocketAddress;

@@ -2,18 +2,16 @@
 package dev.stele.bench.compare.system;
 
 import com.google.protobuf.ByteString;
-import dev.stele.bench.compare.Contender;
-import dev.stele.bench.compare.Contender.Ability;
-import dev.stele.bench.compare.Contender.Cluster;
-import dev.stele.bench.compare.Plan.Names;
+import dev.stele.bench.compare.Cluster;
+import dev.stele.bench.compare.Names;
 import dev.stele.bench.compare.system.LeaderChannels.Leaders;
 import dev.stele.bench.compare.system.NodeProcesses.Launch;
 import dev.stele.bench.compare.system.NodeProcesses.Programs;
 import dev.stele.bench.compare.system.SteleLeases.LeaseDriver;
 import dev.stele.bench.load.Driver;
 import dev.stele.bench.load.SteleDriver;
-import dev.stele.cli.dev.DevConfig.DevNode;
-import dev.stele.cli.dev.DevConfig.DevPlan;
+import dev.stele.cli.dev.DevNode;
+import dev.stele.cli.dev.DevPlan;
 import dev.stele.client.Keys;
 import dev.stele.client.PutOptions;
 import dev.stele.client.StoreClient;
@@ -28,41 +26,38 @@ import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** A cluster of Stele servers, started by the launcher. */
 public final class SteleCluster implements Cluster {
+
+  /** What the load may do where permissions count. */
+  static final String RULES = "read /\nwrite /";
+
   /** The limit of facts in the kind; the default is 100,000. */
   static final long MAX_FACTS = 10_000_000;
 
   private static final Duration START_BOUND = Duration.ofSeconds(90);
   private static final long CALL_MILLIS = 1_000;
 
-  /** The kind of all keys that a comparison writes. */
-  static final String PREFIX = "config/";
-
   /** A fact that does not exist: only the answer's header is used. */
   private static final ByteString NO_KEY = ByteString.copyFromUtf8("config/-");
 
-  private final SteleContender.Way way;
+  private final Way way;
   private final List<DevNode> nodes;
   private final Endpoints endpoints;
   private final NodeProcesses processes;
   private final List<ManagedChannel> channels;
 
-  private SteleCluster(SteleContender.Way way, DevPlan plan, NodeProcesses processes) {
+  private SteleCluster(Way way, DevPlan plan, NodeProcesses processes) {
     this.way = way;
     this.nodes = plan.all();
     this.endpoints = endpoints(plan, plan.adminFile());
@@ -86,7 +81,7 @@ public final class SteleCluster implements Cluster {
    * @throws IOException when it does not start; nothing is left running then
    */
   public static SteleCluster start(
-      SteleContender.Way way,
+      Way way,
       Path launcher,
       Map<String, String> environment,
       Path directory,
@@ -115,11 +110,11 @@ public final class SteleCluster implements Cluster {
   }
 
   private static Launch launch(
-      SteleContender.Way way, DevNode node, Path launcher, Map<String, String> environment) {
+      Way way, DevNode node, Path launcher, Map<String, String> environment) {
     Map<String, String> variables = new HashMap<>();
     // The servers run from the same jars as this process.
     variables.put("STELE_NO_BUILD", "1");
-    if (way == SteleContender.Way.TLS) {
+    if (way == Way.TLS) {
       // Instead of the file's "enforce": without permissions, nothing is checked.
       variables.put("STELE_CLUSTER_AUTH", "");
     }
@@ -145,7 +140,7 @@ public final class SteleCluster implements Cluster {
     Path own = plan.certificate(nodes.get(0).id());
     try (StoreClient client = endpoints(plan, own).client().build()) {
       client.facts().put(Keys.kind("config"), KindPolicy.builtIn().withMaxFacts(MAX_FACTS)).join();
-      if (way == SteleContender.Way.PERMISSIONS) {
+      if (way == Way.PERMISSIONS) {
         grant(client, plan.admin().uri());
       }
     } catch (CompletionException e) {
@@ -155,7 +150,7 @@ public final class SteleCluster implements Cluster {
 
   /** Not the role admin: it may do everything, so nothing would be looked up for it. */
   private void grant(StoreClient client, String caller) throws IOException, InterruptedException {
-    put(client, "stele-auth/role/load", SteleContender.RULES);
+    put(client, "stele-auth/role/load", RULES);
     long granted = put(client, "stele-auth/grant/load", "name " + caller + "\nrole load");
     for (int node = 0; node < nodes.size(); node++) {
       int asked = node;
@@ -230,7 +225,7 @@ public final class SteleCluster implements Cluster {
   }
 
   /** Connects a client of this kind. */
-  Driver connect(SteleContender.Way reached, int connections) throws IOException {
+  Driver connect(Way reached, int connections) throws IOException {
     return switch (reached) {
       case CLIENT, TLS, PERMISSIONS -> new ClientDriver(endpoints, connections, leader());
       case ONE_RPC_A_CALL -> new SteleRpcDriver(endpoints, connections, leader());
@@ -277,162 +272,12 @@ public final class SteleCluster implements Cluster {
     processes.close();
   }
 
-  /** Stele as a contender: servers of this build, started like {@code stele dev}. */
-  public static final class SteleContender implements Contender {
-    private static final int NODES = 3;
-
-    /** What the load may do where permissions count. */
-    private static final String RULES = "read /\nwrite /";
-
-    private final Way way;
-    private final Map<String, String> environment;
-    private volatile List<String> command = List.of();
-
-    /**
-     * Stele with one kind of client.
-     *
-     * @param environment this process's variables; {@code STELE_LAUNCHER} is the script that starts
-     *     servers
-     */
-    public SteleContender(Way way, Map<String, String> environment) {
-      this.way = way;
-      this.environment = Map.copyOf(environment);
-    }
-
-    private Optional<Path> launcher() {
-      return Optional.ofNullable(environment.get("STELE_LAUNCHER"))
-          .map(Path::of)
-          .filter(Files::isExecutable);
-    }
-
-    @Override
-    public String name() {
-      return way.title;
-    }
-
-    @Override
-    public String cluster() {
-      return way == Way.ONE_RPC_A_CALL ? Way.CLIENT.title : way.title;
-    }
-
-    @Override
-    public boolean isOnJvm() {
-      return true;
-    }
-
-    @Override
-    public Optional<String> missing() {
-      return launcher().isPresent()
-          ? Optional.empty()
-          : Optional.of(
-              "STELE_LAUNCHER is not set: run this command through the 'stele' launcher"
-                  + " script");
-    }
-
-    @Override
-    public String version() {
-      return launcher()
-          .map(
-              script ->
-                  Programs.firstLine(
-                      List.of(script.toString(), "--version"), Map.of("STELE_NO_BUILD", "1")))
-          .orElse("no launcher");
-    }
-
-    @Override
-    public List<String> settings() {
-      List<String> settings = new ArrayList<>();
-      settings.add(
-          "three servers on loopback as 'stele dev' starts them (fsync before each"
-              + " acknowledgement), with the launcher's flags; the limit of facts in kind config"
-              + " raised to "
-              + SteleCluster.MAX_FACTS);
-      if (!command.isEmpty()) {
-        settings.add("JVM flags: " + String.join(" ", SteleCluster.flags(command)));
-      }
-      if (way.isSecure()) {
-        settings.add("tls.mode: require; clients present certificates");
-      }
-      if (way == Way.PERMISSIONS) {
-        settings.add("cluster.auth: enforce; the load's role: " + RULES.replace("\n", ", "));
-      }
-      settings.add("client: " + way.client);
-      settings.add("claims: one call of Claims.next each; the store picks");
-      settings.add(
-          "leases: one KeepAlive stream a connection, up to 1,000 leases a message, over raw gRPC");
-      return settings;
-    }
-
-    @Override
-    public Set<Ability> abilities() {
-      // Without the library a claim is the same call.
-      return way == Way.ONE_RPC_A_CALL
-          ? EnumSet.complementOf(EnumSet.of(Ability.CLAIM))
-          : EnumSet.allOf(Ability.class);
-    }
-
-    @Override
-    public Cluster start(Path directory, int basePort) throws IOException, InterruptedException {
-      Path script = launcher().orElseThrow(() -> new IOException(missing().orElseThrow()));
-      SteleCluster cluster =
-          SteleCluster.start(
-              way,
-              script.toAbsolutePath(),
-              environment,
-              directory.toAbsolutePath(),
-              basePort,
-              NODES);
-      command = cluster.command();
-      return cluster;
-    }
-
-    @Override
-    public Driver connect(Cluster running, int connections) throws IOException {
-      if (!(running instanceof SteleCluster servers)) {
-        throw new IllegalArgumentException("not a Stele cluster");
-      }
-      command = servers.command();
-      return servers.connect(way, connections);
-    }
-
-    /** The kinds of clients. */
-    public enum Way {
-      /** The client library, like most programs. */
-      CLIENT(
-          "stele",
-          "the public client library, one client a connection; values are documents of kind config,"
-              + " written under client sessions; local get = mode local, at the node that the"
-              + " client has settled on"),
-      /** Plain gRPC, like a client in another language. */
-      ONE_RPC_A_CALL(
-          "stele (one RPC a call)",
-          "raw gRPC (grpc-java, direct executor), one unary call each, to the leader, without"
-              + " client sessions; local get = mode local, at the leader too"),
-      /** Like {@link #CLIENT}, with TLS between all. */
-      TLS(Names.STELE_TLS, CLIENT.client),
-      /** Like {@link #TLS}, and nobody may do anything without a permission. */
-      PERMISSIONS(Names.STELE_PERMISSIONS, CLIENT.client);
-
-      private final String title;
-      private final String client;
-
-      Way(String title, String client) {
-        this.title = title;
-        this.client = client;
-      }
-
-      boolean isSecure() {
-        return this == TLS || this == PERMISSIONS;
-      }
-    }
-  }
-
   /** Through the client library, but for leases. */
   static final class ClientDriver extends SteleDriver implements LeaseDriver {
     private final SteleLeases leases;
 
     ClientDriver(Endpoints endpoints, int connections, int leader) {
-      super(clients(endpoints, connections), PREFIX);
+      super(clients(endpoints, connections), SteleRpcDriver.PREFIX);
       this.leases = new SteleLeases(endpoints, connections, leader);
     }
 

@@ -6,8 +6,8 @@ import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.bench.compare.system.LeaderChannels.Connection;
 import dev.stele.bench.compare.system.LeaderChannels.UnaryReply;
 import dev.stele.bench.compare.system.SteleLeases.LeaseDriver;
-import dev.stele.bench.load.Driver.Found;
-import dev.stele.bench.load.SteleDriver.Documents;
+import dev.stele.bench.load.Documents;
+import dev.stele.bench.load.Found;
 import dev.stele.proto.v1.CancelWatch;
 import dev.stele.proto.v1.Compare;
 import dev.stele.proto.v1.CreateWatch;
@@ -41,6 +41,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Stele through its protocol: unary calls without the client library. */
 final class SteleRpcDriver implements LeaseDriver {
+
+  /** The kind of all keys that a comparison writes. */
+  static final String PREFIX = "config/";
+
   private static final ReadMode LINEARIZABLE =
       ReadMode.newBuilder().setLinearizable(ReadMode.Linearizable.getDefaultInstance()).build();
   private static final ReadMode LOCAL =
@@ -63,7 +67,7 @@ final class SteleRpcDriver implements LeaseDriver {
   }
 
   private static ByteString key(String key) {
-    return ByteString.copyFromUtf8(SteleCluster.PREFIX + key);
+    return ByteString.copyFromUtf8(PREFIX + key);
   }
 
   private static ByteString body(byte[] value) {
@@ -189,7 +193,7 @@ final class SteleRpcDriver implements LeaseDriver {
       CompletableFuture<Void> create(long id, String prefix, Consumer<byte[]> changes) {
         Watcher watcher = new Watcher(changes, new CompletableFuture<>());
         watchers.put(id, watcher);
-        ByteString keys = ByteString.copyFromUtf8(SteleCluster.PREFIX + prefix);
+        ByteString keys = ByteString.copyFromUtf8(PREFIX + prefix);
         send(
             WatchRequest.newBuilder()
                 .setCreate(

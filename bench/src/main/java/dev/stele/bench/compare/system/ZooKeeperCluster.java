@@ -1,39 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare.system;
 
-import dev.stele.bench.compare.Contender;
-import dev.stele.bench.compare.Contender.Ability;
-import dev.stele.bench.compare.Contender.Cluster;
-import dev.stele.bench.compare.Plan.Names;
+import dev.stele.bench.compare.Cluster;
+import dev.stele.bench.compare.Names;
 import dev.stele.bench.compare.system.LeaderChannels.Leaders;
 import dev.stele.bench.compare.system.NodeProcesses.Launch;
 import dev.stele.bench.compare.system.ZooKeeperDriver.LeaderFirst;
 import dev.stele.bench.compare.system.ZooKeeperDriver.Session;
 import dev.stele.bench.load.Driver;
-import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.net.URISyntaxException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.CodeSource;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.EnumSet;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
-import org.apache.zookeeper.Version;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.data.Stat;
 import org.jspecify.annotations.Nullable;
@@ -191,110 +182,6 @@ public final class ZooKeeperCluster implements Cluster {
   public void close() {
     marker.close();
     nodes.close();
-  }
-
-  /** ZooKeeper as a contender: the library that comes with this program. */
-  public static final class ZooKeeperContender implements Contender {
-    @Override
-    public String name() {
-      return "zookeeper";
-    }
-
-    @Override
-    public boolean isOnJvm() {
-      return true;
-    }
-
-    @Override
-    public Optional<String> missing() {
-      return ServerClassPath.missing()
-          .map(name -> "the class path has no " + name + ", which ZooKeeper's servers need");
-    }
-
-    @Override
-    public String version() {
-      return "ZooKeeper " + Version.getVersion() + " (Java " + Runtime.version() + ")";
-    }
-
-    @Override
-    public List<String> settings() {
-      return List.of(
-          "three QuorumPeerMain processes on loopback without TLS, zoo_sample.cfg's tickTime 2000,"
-              + " initLimit 10, syncLimit 5, forceSync as it comes (fsync before each"
-              + " acknowledgement), heap -Xmx1000m as zkServer.sh has it; maxClientCnxns=0,"
-              + " admin.enableServer=false",
-          "client: its own, asynchronous, one session a connection, connected to the leader;"
-              + " linearizable get = sync and getData sent together (it has no other; a majority"
-              + " does not confirm it), local get = getData at the leader",
-          "put = setData, create where there is no node; transaction = multi of check, setData,"
-              + " setData",
-          "watch: addWatch PERSISTENT_RECURSIVE, watchers shared out among the connections, and a"
-              + " getData by each watcher for each event, since events carry no value; changes in"
-              + " quick succession may show the later value twice",
-          "leases: none that a program renews (sessions are kept alive by the library)");
-    }
-
-    @Override
-    public Set<Ability> abilities() {
-      return EnumSet.complementOf(EnumSet.of(Ability.LEASE, Ability.CLAIM));
-    }
-
-    @Override
-    public Cluster start(Path directory, int basePort) throws IOException, InterruptedException {
-      Optional<String> missing = missing();
-      if (missing.isPresent()) {
-        throw new IOException(missing.get());
-      }
-      return ZooKeeperCluster.start(directory.toAbsolutePath(), basePort);
-    }
-  }
-
-  /** The class path of ZooKeeper's servers: only those jars of this program that a server needs. */
-  static final class ServerClassPath {
-    /** One class of each jar. */
-    private static final List<String> NEEDED =
-        List.of(
-            "org.apache.zookeeper.server.quorum.QuorumPeerMain",
-            "org.apache.jute.Record",
-            "org.apache.commons.io.FileUtils",
-            "org.apache.yetus.audience.InterfaceAudience",
-            "org.xerial.snappy.Snappy",
-            "com.codahale.metrics.Reservoir",
-            "io.netty.handler.ssl.SslContext",
-            "io.netty.handler.codec.ByteToMessageDecoder",
-            "io.netty.channel.Channel",
-            "io.netty.buffer.ByteBuf",
-            "io.netty.util.ReferenceCounted",
-            "org.slf4j.Logger",
-            "ch.qos.logback.classic.Logger",
-            "ch.qos.logback.core.Appender");
-
-    private ServerClassPath() {}
-
-    /** The first class that is missing. */
-    static Optional<String> missing() {
-      return NEEDED.stream().filter(name -> find(name).isEmpty()).findFirst();
-    }
-
-    static String text() {
-      Set<String> jars = new LinkedHashSet<>();
-      for (String name : NEEDED) {
-        find(name).ifPresent(jar -> jars.add(jar.toString()));
-      }
-      return String.join(File.pathSeparator, jars);
-    }
-
-    private static Optional<Path> find(String name) {
-      try {
-        CodeSource source =
-            Class.forName(name, false, ServerClassPath.class.getClassLoader())
-                .getProtectionDomain()
-                .getCodeSource();
-        return Optional.of(Path.of(source.getLocation().toURI()));
-      } catch (ClassNotFoundException | URISyntaxException e) {
-        return Optional.empty();
-      }
-    }
   }
 
   /**

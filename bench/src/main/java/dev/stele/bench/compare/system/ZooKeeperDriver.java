@@ -2,7 +2,7 @@
 package dev.stele.bench.compare.system;
 
 import dev.stele.bench.load.Driver;
-import dev.stele.bench.load.Driver.Found;
+import dev.stele.bench.load.Found;
 import io.etcd.jetcd.api.Event;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -6,10 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.bench.compare.Ability;
+import dev.stele.bench.compare.Cluster;
 import dev.stele.bench.compare.Contender;
-import dev.stele.bench.compare.Contender.Ability;
-import dev.stele.bench.compare.Contender.Cluster;
 import dev.stele.bench.load.Driver;
+import dev.stele.bench.load.Found;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -148,7 +149,7 @@ public final class ContenderTrial {
     return call.get(CALL_SECONDS, TimeUnit.SECONDS);
   }
 
-  private static byte[] value(CompletableFuture<Driver.Found> call) throws Exception {
+  private static byte[] value(CompletableFuture<Found> call) throws Exception {
     return done(call).value().array();
   }
 

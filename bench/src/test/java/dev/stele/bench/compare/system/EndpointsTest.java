@@ -4,7 +4,7 @@ package dev.stele.bench.compare.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.cli.dev.DevConfig.DevPlan;
+import dev.stele.cli.dev.DevPlan;
 import dev.stele.client.StoreClient;
 import io.grpc.ManagedChannel;
 import java.io.IOException;

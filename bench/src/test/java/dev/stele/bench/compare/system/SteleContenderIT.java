@@ -6,10 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.stele.bench.compare.Contender.Cluster;
-import dev.stele.bench.compare.system.SteleCluster.SteleContender;
-import dev.stele.bench.compare.system.SteleCluster.SteleContender.Way;
+import dev.stele.bench.compare.Cluster;
 import dev.stele.bench.load.Driver;
+import dev.stele.bench.load.Found;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -120,7 +119,7 @@ final class SteleContenderIT {
     return call.get(CALL_SECONDS, TimeUnit.SECONDS);
   }
 
-  private static byte[] value(CompletableFuture<Driver.Found> call) throws Exception {
+  private static byte[] value(CompletableFuture<Found> call) throws Exception {
     return done(call).value().array();
   }
 

@@ -4,8 +4,6 @@ package dev.stele.bench.compare.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.bench.compare.system.SteleCluster.SteleContender;
-import dev.stele.bench.compare.system.SteleCluster.SteleContender.Way;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.stele.bench.compare.system.ZooKeeperCluster.ServerState;
-import dev.stele.bench.compare.system.ZooKeeperCluster.ZooKeeperContender;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;

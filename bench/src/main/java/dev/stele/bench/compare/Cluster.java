@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.bench.compare;
+
+import dev.stele.bench.load.Driver;
+import java.io.IOException;
+import java.util.List;
+
+/** The running nodes of a contender. */
+public interface Cluster extends AutoCloseable {
+  /** The process ids, by node; 0 for one that does not run. */
+  List<Long> pids();
+
+  /** The number of the node that leads. */
+  int leader() throws IOException;
+
+  /**
+   * Connects the kind of client of the contender that started the cluster.
+   *
+   * @param connections number of TCP connections, which its callers share
+   */
+  Driver connect(int connections) throws IOException;
+
+  /**
+   * With what {@link dev.stele.bench.compare.system.NewClient} connects: its name, endpoints, and
+   * leader.
+   */
+  List<String> newClient() throws IOException;
+
+  /** Kills node {@code node} with SIGKILL and waits until the process is gone. */
+  void kill(int node) throws IOException, InterruptedException;
+
+  /**
+   * Restarts it on its data, and waits until its reads include everything that was acknowledged
+   * before this call. The time that takes is the row's figure.
+   */
+  void startAgain(int node) throws IOException, InterruptedException;
+
+  /** Stops all processes that it started, and waits for their end. */
+  @Override
+  void close();
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.bench.compare;
+
+import java.time.Duration;
+
+/**
+ * The durations of a comparison.
+ *
+ * @param warmup load of all rows before the first one, for servers that are native programs
+ * @param jvmWarmup the same for servers on JVMs
+ * @param limitWarmup the same for baselines
+ * @param row measured time of a row
+ * @param single measured time of a row with one client
+ * @param settle load before the measured time of a row, not measured
+ * @param first seconds of a new cluster, before the warm-up
+ * @param kills of leaders in the failover row
+ * @param restartKeys number of keys when a node is restarted
+ */
+public record Times(
+    Duration warmup,
+    Duration jvmWarmup,
+    Duration limitWarmup,
+    Duration row,
+    Duration single,
+    Duration settle,
+    Duration first,
+    int kills,
+    int restartKeys) {
+  /** For figures to publish. */
+  public static final Times FULL =
+      new Times(
+          seconds(40),
+          seconds(100),
+          seconds(20),
+          seconds(5),
+          seconds(4),
+          millis(500),
+          seconds(30),
+          2,
+          200_000);
+
+  /** For a quick look. */
+  public static final Times QUICK =
+      new Times(
+          seconds(12),
+          seconds(24),
+          seconds(8),
+          seconds(3),
+          seconds(3),
+          millis(300),
+          seconds(8),
+          1,
+          20_000);
+
+  /** The most keys of a restart: they have six digits. */
+  public static final int RESTART_KEYS_MAX = 1_000_000;
+
+  // Rough times of a cluster of three on two cores, for estimates.
+  private static final Duration START = seconds(8);
+  private static final Duration STOP = seconds(2);
+  private static final Duration KILL = seconds(6);
+  private static final int KEYS_PER_SECOND = 10_000;
+
+  /**
+   * The same with another number of keys in the restart row.
+   *
+   * @throws IllegalArgumentException when it is not between 1 and {@link #RESTART_KEYS_MAX}
+   */
+  public Times withRestartKeys(int keys) {
+    if (keys < 1 || keys > RESTART_KEYS_MAX) {
+      throw new IllegalArgumentException(
+          "restart-keys must be between 1 and " + RESTART_KEYS_MAX + ", but is " + keys);
+    }
+    return new Times(warmup, jvmWarmup, limitWarmup, row, single, settle, first, kills, keys);
+  }
+
+  /** How long {@code turn} warms up. */
+  Duration warmup(ClusterRun turn) {
+    if (turn.limit()) {
+      return limitWarmup;
+    }
+    return turn.isOnJvm() ? jvmWarmup : warmup;
+  }
+
+  /** The measured time of {@code row}. */
+  Duration measured(Row row) {
+    if (row == Row.FIRST_TERM) {
+      return first.dividedBy(3);
+    }
+    return row.clients() == 1 ? single : this.row;
+  }
+
+  /** How long a row takes, roughly. */
+  Duration estimate(Row row) {
+    return switch (row.kind()) {
+      // One run has the figures of all these rows.
+      case FIRST_SECONDS -> row == Row.FIRST_CALL ? first : Duration.ZERO;
+      case FIRST_RENEWALS, MEMORY -> Duration.ZERO;
+      case FIRST_TERM -> KILL.plus(measured(row));
+      case FAILOVER -> KILL.multipliedBy(kills);
+      case RESTART -> START.plus(seconds(restartKeys / KEYS_PER_SECOND));
+      default -> measured(row).plus(settle);
+    };
+  }
+
+  /** How long a turn takes without its rows, roughly. */
+  Duration estimateAround(ClusterRun turn) {
+    return START.plus(STOP).plus(warmup(turn));
+  }
+
+  private static Duration seconds(long count) {
+    return Duration.ofSeconds(count);
+  }
+
+  private static Duration millis(long count) {
+    return Duration.ofMillis(count);
+  }
+}

@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.bench.load;
+
+import java.nio.ByteBuffer;
+
+/**
+ * A value that was read.
+ *
+ * @param revision that wrote it; 0 if the system has no revisions
+ */
+public record Found(long revision, ByteBuffer value) {}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.bench.load;
+
+import dev.stele.bench.load.OpenLoop.Schedule;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
+
+/** Decides when the next operation begins. Thread-safe. */
+public abstract class Pacer {
+  /** No operation is due. */
+  static final long NONE = Long.MIN_VALUE;
+
+  private Pacer() {}
+
+  /** Takes the next operation: the moment from which its latency counts, or {@link #NONE}. */
+  abstract long take();
+
+  /** Runs {@code client} once an operation is due. */
+  abstract void park(Runnable client);
+
+  /** Whether all operations have begun that were due before the end. */
+  boolean isWorkedOff() {
+    return true;
+  }
+
+  /** As fast as operations complete: a latency counts from the call. */
+  public static Pacer closedLoop(LongSupplier nanoTime) {
+    return new Pacer() {
+      @Override
+      long take() {
+        return nanoTime.getAsLong();
+      }
+
+      @Override
+      void park(Runnable client) {
+        throw new IllegalStateException("something is always due");
+      }
+    };
+  }
+
+  /**
+   * At a steady rate, as far as clients are free. An operation that waits for a client is late, and
+   * its latency counts from when it was due.
+   */
+  public static final class Steady extends Pacer {
+    private final Schedule schedule;
+    private final LongSupplier nanoTime;
+    private final AtomicLong issued = new AtomicLong();
+    private final Queue<Runnable> parked = new ConcurrentLinkedQueue<>();
+    private volatile long last = Long.MAX_VALUE;
+
+    /** A schedule that begins now. */
+    public Steady(int rate, LongSupplier nanoTime) {
+      this.schedule = new Schedule(nanoTime.getAsLong(), rate);
+      this.nanoTime = nanoTime;
+    }
+
+    @Override
+    long take() {
+      long due = Math.min(last, schedule.dueBy(nanoTime.getAsLong()));
+      long number;
+      do {
+        number = issued.get();
+        if (number >= due) {
+          return NONE;
+        }
+      } while (!issued.compareAndSet(number, number + 1));
+      return schedule.dueNanos(number);
+    }
+
+    @Override
+    void park(Runnable client) {
+      parked.add(client);
+    }
+
+    /**
+     * Ends the schedule: no operation is due from that moment on. Those that were due before still
+     * begin.
+     */
+    void end(long nowNanos) {
+      last = schedule.dueBy(nowNanos - 1);
+    }
+
+    @Override
+    boolean isWorkedOff() {
+      return issued.get() >= last;
+    }
+
+    /**
+     * Lets no more operations begin after the end, and passes on when each was due that did not.
+     */
+    void giveUp(LongConsumer due) {
+      for (long number = issued.getAndSet(Long.MAX_VALUE); number < last; number++) {
+        due.accept(schedule.dueNanos(number));
+      }
+    }
+
+    /**
+     * Runs waiting clients for the operations that are due. Has to be called every {@link
+     * #tickNanos}.
+     */
+    public void tick() {
+      Runnable client;
+      while (issued.get() < schedule.dueBy(nanoTime.getAsLong())
+          && (client = parked.poll()) != null) {
+        client.run();
+      }
+    }
+
+    /** Runs all waiting clients, so that they notice the end. */
+    void wakeAll() {
+      Runnable client;
+      while ((client = parked.poll()) != null) {
+        client.run();
+      }
+    }
+
+    /** How often {@link #tick} is needed. */
+    public long tickNanos() {
+      return schedule.tickNanos();
+    }
+  }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli;
+
+import static dev.stele.cli.Contexts.VARIABLE;
+
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The cluster that a command talks to.
+ *
+ * @param context its name; null where the endpoints were given themselves
+ * @param origin what chose it, for people
+ * @param tls the files for TLS; a context's are never used for other endpoints
+ */
+public record Target(
+    String endpoints, @Nullable String context, String origin, Optional<ClientFiles> tls) {
+  /** Where a local cluster of three is. */
+  public static final String DEFAULT_ENDPOINTS = "127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420";
+
+  /** Names the endpoints of commands that are given none. */
+  public static final String ENDPOINTS_VARIABLE = "STELE_ENDPOINTS";
+
+  /** What flags say, else what variables say, else the context in use, else the local cluster. */
+  static Target of(
+      Terminal terminal,
+      @Nullable String endpoints,
+      @Nullable String context,
+      Optional<ClientFiles> given) {
+    Target target = of(terminal, endpoints, context);
+    Optional<ClientFiles> files = given.isPresent() ? given : target.tls();
+    if (files.isEmpty()) {
+      files = ClientFileArguments.ofVariables(terminal);
+    }
+    return new Target(target.endpoints(), target.context(), target.origin(), files);
+  }
+
+  private static Target of(
+      Terminal terminal, @Nullable String endpoints, @Nullable String context) {
+    if (endpoints != null && context != null) {
+      throw CliException.badInput("--context", "cannot be combined with --endpoints");
+    }
+    if (endpoints != null) {
+      return new Target(endpoints, null, "--endpoints", Optional.empty());
+    }
+    if (context != null) {
+      return named(terminal, context, "--context");
+    }
+    String given = terminal.environment().getOrDefault(ENDPOINTS_VARIABLE, "");
+    String name = terminal.environment().getOrDefault(VARIABLE, "");
+    if (!given.isBlank() && !name.isBlank()) {
+      throw CliException.badInput(
+          VARIABLE, VARIABLE + " and " + ENDPOINTS_VARIABLE + " are both set; unset one of them");
+    }
+    if (!given.isBlank()) {
+      return new Target(given, null, ENDPOINTS_VARIABLE, Optional.empty());
+    }
+    if (!name.isBlank()) {
+      return named(terminal, name, VARIABLE);
+    }
+    Contexts contexts = Contexts.of(terminal);
+    String current = contexts.current();
+    return current == null
+        ? new Target(DEFAULT_ENDPOINTS, null, "the default", Optional.empty())
+        : new Target(
+            contexts.endpoints(current, contexts.file().toString()),
+            current,
+            "'stele context use'",
+            contexts.tls(current));
+  }
+
+  /** The variable that wins over the context in use; null when none is set. */
+  public static @Nullable String variable(Terminal terminal) {
+    for (String name : List.of(ENDPOINTS_VARIABLE, VARIABLE)) {
+      if (!terminal.environment().getOrDefault(name, "").isBlank()) {
+        return name;
+      }
+    }
+    return null;
+  }
+
+  private static Target named(Terminal terminal, String name, String field) {
+    Contexts contexts = Contexts.of(terminal);
+    return new Target(contexts.endpoints(name, field), name, field, contexts.tls(name));
+  }
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli;
+
+import static dev.stele.cli.ClientFileArguments.CA;
+import static dev.stele.cli.ClientFileArguments.given;
+
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options of commands that use TLS. */
+public final class TlsOptions {
+  private static final String[] NAMES = {"--ca", "--cert", "--cert-key"};
+
+  @Option(
+      names = "--ca",
+      paramLabel = "FILE",
+      description = "Use TLS, and trust the CA certificates in this file (variable: STELE_CA).")
+  private @Nullable String ca;
+
+  @Option(
+      names = "--cert",
+      paramLabel = "FILE",
+      description = "The client certificate (variable: STELE_CERT).")
+  private @Nullable String cert;
+
+  @Option(
+      names = "--cert-key",
+      paramLabel = "FILE",
+      description =
+          "The certificate's private key (variable: STELE_KEY; default: NAME.key next"
+              + " to NAME.crt).")
+  private @Nullable String key;
+
+  @Option(
+      names = "--token-file",
+      paramLabel = "FILE",
+      description =
+          "Authenticate with the access token or JWT in this file; requires TLS"
+              + " (variable: STELE_TOKEN_FILE).")
+  private @Nullable String token;
+
+  /** What they say. */
+  Optional<ClientFiles> files(Terminal terminal) {
+    return files(terminal, null);
+  }
+
+  /** The same, where a command has a shorter name for the option of the key. */
+  public Optional<ClientFiles> files(Terminal terminal, @Nullable String shortKey) {
+    boolean showsWho = cert != null || token != null;
+    // Whoever names another caller means the same cluster.
+    String authorities = ca == null && showsWho ? given(terminal.environment(), CA) : ca;
+    return ClientFileArguments.of(
+        terminal, NAMES, authorities, cert, key == null ? shortKey : key, token);
+  }
+
+  void take(PlainArguments given) {
+    ca = given.value("--ca");
+    cert = given.value("--cert");
+    key = given.value("--cert-key");
+    token = given.value("--token-file");
+  }
+}

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.auth;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.StoreCommand;
+import dev.stele.cli.StoreOptions;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Printable;
+import dev.stele.cli.server.ServiceVariables;
+import dev.stele.client.Fact;
+import dev.stele.client.ListOptions;
+import dev.stele.client.StoreClient;
+import dev.stele.client.Txn;
+import dev.stele.client.error.ForbiddenException;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.RefusedException;
+import dev.stele.server.boot.config.ConfigLoader;
+import dev.stele.server.boot.config.ConfigSources;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.core.model.FeatureLevels;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** What the commands have in common. */
+abstract class AuthSubcommand extends StoreCommand {
+  /** How often a change is tried while others change the same facts. */
+  private static final int TRIES = 10;
+
+  @Option(
+      names = NodeTarget.OPTION,
+      paramLabel = "FILE",
+      description =
+          "Authenticate as the node with this server.yaml, using its certificate and key."
+              + " Use it for the first grant, or when no admin is left. --endpoints overrides"
+              + " the file's addresses.")
+  private @Nullable Path node;
+
+  AuthSubcommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  protected final StoreClient open(StoreOptions options) {
+    return node == null
+        ? super.open(options)
+        : options.openInstead(terminal(), NodeTarget.OPTION, NodeTarget.of(config(node)));
+  }
+
+  private StoreConfig config(Path file) {
+    Path readable =
+        FileArguments.readable(terminal(), NodeTarget.OPTION, file, FileArguments.SMALL_BYTES);
+    // The secret is not needed here, and is often known to the node's process only.
+    return ConfigLoader.load(
+            ConfigSources.none()
+                .withFile(readable)
+                .withEnvironment(
+                    ServiceVariables.PACKAGED.addTo(terminal().environment(), readable))
+                .withOverrides(
+                    List.of("cluster.secret-file=", "cluster.secret=unused-by-this-command")))
+        .config();
+  }
+
+  @Override
+  protected final int run(StoreClient client) throws Exception {
+    try {
+      return work(client);
+    } catch (ForbiddenException refused) {
+      String message = String.valueOf(refused.getMessage());
+      throw message.contains(" may not ")
+          ? new CliException(Reason.FORBIDDEN, message + ": this requires the role admin", null)
+          : refused;
+    }
+  }
+
+  abstract int work(StoreClient client) throws Exception;
+
+  final void warn(String text) {
+    terminal().err().println("stele: " + Printable.of(text));
+  }
+
+  static AuthFacts read(StoreClient client) throws Exception {
+    int level = featureLevel(client);
+    if (level < FeatureLevels.PERMISSIONS) {
+      throw levelTooLow("permissions need", FeatureLevels.PERMISSIONS, level);
+    }
+    List<Fact<List<String>>> facts = new ArrayList<>();
+    await(client.facts().forEach(AuthFacts.KIND, "", ListOptions.defaults(), facts::add));
+    return new AuthFacts(facts, level);
+  }
+
+  private static int featureLevel(StoreClient client) throws Exception {
+    try {
+      return await(client.cluster().status()).featureLevel();
+    } catch (ForbiddenException refused) {
+      // Reading the permissions is refused next, with the more relevant message.
+      return FeatureLevels.PERMISSIONS;
+    }
+  }
+
+  static CliException levelTooLow(String what, int needed, int level) {
+    return new CliException(
+        Reason.UNSAFE_CHANGE,
+        what
+            + " feature level "
+            + needed
+            + ", but the cluster is at level "
+            + level
+            + ": upgrade all nodes, then run 'stele cluster level --raise'",
+        null);
+  }
+
+  /**
+   * Reads the facts, has {@code change} change them, and writes the changes. Does it all again if
+   * somebody else changed the same facts meanwhile.
+   */
+  static <R> R change(StoreClient client, Function<AuthFacts, R> change) throws Exception {
+    for (int tries = 0; tries < TRIES; tries++) {
+      AuthFacts facts = read(client);
+      R result = change.apply(facts);
+      if (!facts.isChanged() || write(client, facts)) {
+        return result;
+      }
+    }
+    throw new CliException(
+        Reason.COMPARE_FAILED, "the permissions kept changing concurrently", null);
+  }
+
+  private static boolean write(StoreClient client, AuthFacts facts) throws Exception {
+    Txn txn = client.facts().txn().when(facts.compares()).then(facts.operations());
+    try {
+      return await(txn.commit()).succeeded();
+    } catch (RefusedException refused) {
+      if (refused instanceof ForbiddenException
+          && String.valueOf(refused.getMessage()).contains(" may not ")) {
+        throw refused;
+      }
+      throw new CliException(
+          refused.reason(), facts.named(String.valueOf(refused.getMessage())), null);
+    }
+  }
+}

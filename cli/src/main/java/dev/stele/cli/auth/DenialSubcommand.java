@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.auth;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Printable;
+import dev.stele.client.CallerName;
+import dev.stele.client.StoreClient;
+import java.util.Optional;
+import picocli.CommandLine.Parameters;
+
+/** What the two have in common. */
+abstract class DenialSubcommand extends AuthSubcommand {
+  @Parameters(
+      paramLabel = Subject.LABEL,
+      description =
+          "A caller, or a certificate file, which covers every certificate with the same" + " key.")
+  private String who = "";
+
+  DenialSubcommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  final int work(StoreClient client) throws Exception {
+    Optional<Subject> certificate = Subject.ofFile(terminal(), who);
+    CallerName caller = await(client.cluster().whoAmI());
+    Subject subject =
+        change(
+            client,
+            facts -> {
+              Subject found =
+                  certificate.orElseGet(
+                      () -> Subject.named(new CallerNames(facts, caller.cluster()).whole(who)));
+              if (denies() && found.equals(Subject.named(caller.name()))) {
+                throw CliException.badInput(
+                    "NAME", "cannot deny " + found.name() + ": it is your own identity");
+              }
+              change(facts, found);
+              return found;
+            });
+    String line = subject.lines().get(0);
+    if (isJson()) {
+      print(Json.object().put("subject", line).put("denied", denies()).put("name", subject.name()));
+    } else {
+      String whose =
+          subject.isCertificate()
+              ? ": the certificate of "
+                  + subject.name()
+                  + ", and every other certificate with its key"
+              : "";
+      print(Printable.of(line + (denies() ? " is denied" : " is no longer denied") + whose));
+    }
+    return ExitCode.OK;
+  }
+
+  abstract boolean denies();
+
+  abstract void change(AuthFacts facts, Subject subject);
+}

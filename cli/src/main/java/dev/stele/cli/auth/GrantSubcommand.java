@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.auth;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Printable;
+import dev.stele.client.StoreClient;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import picocli.CommandLine.Parameters;
+
+/** What the two have in common. */
+abstract class GrantSubcommand extends AuthSubcommand {
+  @Parameters(
+      index = "0",
+      paramLabel = "ROLE[,ROLE…]",
+      description = "The roles; see 'stele auth role list'.")
+  private String given = "";
+
+  @Parameters(
+      index = "1..*",
+      paramLabel = "NAME",
+      arity = "1..*",
+      description = "The callers, such as alice, spiffe://prod/client/alice or token:ci.")
+  private List<String> names = List.of();
+
+  GrantSubcommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  final int work(StoreClient client) throws Exception {
+    Set<String> roles = new TreeSet<>(List.of(given.split(",", -1)));
+    String cluster = await(client.cluster().whoAmI()).cluster();
+    List<GrantOutcome> outcomes =
+        change(
+            client,
+            facts -> {
+              check(facts, roles);
+              warning(facts, roles).ifPresent(this::warn);
+              CallerNames callers = new CallerNames(facts, cluster);
+              List<GrantOutcome> all = new ArrayList<>();
+              for (String name : names.stream().map(callers::whole).distinct().toList()) {
+                for (String role : roles) {
+                  all.add(change(new Grants(facts), role, name));
+                }
+              }
+              return all;
+            });
+    if (isJson()) {
+      ObjectNode document = Json.object();
+      ArrayNode list = document.putArray("changes");
+      outcomes.forEach(
+          outcome ->
+              list.addObject()
+                  .put("role", outcome.role())
+                  .put("name", outcome.name())
+                  .put("changed", outcome.changed()));
+      print(document);
+    } else {
+      outcomes.forEach(outcome -> print(Printable.of(outcome.text())));
+    }
+    return ExitCode.OK;
+  }
+
+  void check(AuthFacts facts, Set<String> wanted) {}
+
+  Optional<String> warning(AuthFacts facts, Set<String> roles) {
+    return Optional.empty();
+  }
+
+  abstract GrantOutcome change(Grants grants, String role, String name);
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.auth;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.Reason;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele auth role delete}. */
+@Command(
+    name = "delete",
+    header = "Delete a role.",
+    description = "Its callers keep only the rights of their other roles.",
+    footerHeading = "%nExample:%n",
+    footer = "  stele auth role delete deploy")
+public final class RoleDeleteCommand extends AuthSubcommand {
+  @Parameters(paramLabel = "ROLE", description = "The role's name, such as deploy.")
+  private String role = "";
+
+  /** For this terminal. */
+  public RoleDeleteCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  int work(StoreClient client) throws Exception {
+    int callers =
+        change(
+            client,
+            facts -> {
+              if (role.equals(AuthFacts.BACKUP) && facts.hasBuiltInBackup()) {
+                throw CliException.badInput(
+                    "ROLE", "the role backup is built in and cannot be deleted");
+              }
+              if (!facts.has(AuthFacts.ROLE + role)) {
+                throw new CliException(
+                    Reason.NOT_FOUND, "the role " + role + " does not exist", "ROLE");
+              }
+              facts.put(AuthFacts.ROLE + role, List.of());
+              // Else a new role of this name would have callers from the start.
+              Grants grants = new Grants(facts);
+              List<String> names =
+                  grants.byName().entrySet().stream()
+                      .filter(granted -> granted.getValue().contains(role))
+                      .map(Map.Entry::getKey)
+                      .toList();
+              grants.dropRole(role);
+              return names.size();
+            });
+    if (isJson()) {
+      print(Json.object().put("role", role).put("callers", callers));
+    } else {
+      print("role " + role + " deleted; " + callers + " callers had it");
+    }
+    return ExitCode.OK;
+  }
+}

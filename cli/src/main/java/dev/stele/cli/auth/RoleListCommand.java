@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.auth;
+
+import static dev.stele.cli.auth.RoleCommands.json;
+import static dev.stele.cli.auth.RoleCommands.table;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.client.StoreClient;
+import picocli.CommandLine.Command;
+
+/** {@code stele auth role list}. */
+@Command(
+    name = "list",
+    header = "List all roles with their rules.",
+    footerHeading = "%nExamples:%n",
+    footer = {"  stele auth role list", "  stele auth role list -o json"})
+public final class RoleListCommand extends AuthSubcommand {
+  /** For this terminal. */
+  public RoleListCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  int work(StoreClient client) throws Exception {
+    AuthFacts facts = read(client);
+    if (isJson()) {
+      ObjectNode document = Json.object();
+      document.set("roles", json(facts));
+      print(document);
+    } else {
+      terminal().out().print(table(facts).text());
+    }
+    return ExitCode.OK;
+  }
+}

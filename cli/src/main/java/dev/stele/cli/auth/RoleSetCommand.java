@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.auth;
+
+import static dev.stele.cli.auth.RoleCommands.OWN_BACKUP;
+import static dev.stele.cli.auth.RoleCommands.json;
+
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.Terminal;
+import dev.stele.client.ListOptions;
+import dev.stele.client.Page;
+import dev.stele.client.Selector;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.SteleException;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele auth role set}. */
+@Command(
+    name = "set",
+    header = "Create a role, or replace its rules.",
+    description = {
+      "A RULE is 'read TARGET' or 'write TARGET'; neither implies the other. TARGET" + " is",
+      "  desired/prod/web   one key",
+      "  desired/prod/      every key with this prefix",
+      "  /                  every key; kind policies are read-only",
+      "  cluster            read: status and metrics; write: membership and maintenance",
+      "  watcher:NAME       a named watcher's reports; a trailing * is a wildcard",
+      "The given rules replace the role's existing ones."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  stele auth role set read 'read /' 'read cluster'",
+      "  stele auth role set deploy 'read desired/' 'write desired/prod/'"
+    })
+public final class RoleSetCommand extends AuthSubcommand {
+  @Parameters(index = "0", paramLabel = "ROLE", description = "The role's name, such as deploy.")
+  private String role = "";
+
+  @Parameters(index = "1..*", paramLabel = "RULE", arity = "1..*", description = "See above.")
+  private List<String> rules = List.of();
+
+  /** For this terminal. */
+  public RoleSetCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  int work(StoreClient client) throws Exception {
+    boolean isNew =
+        change(
+            client,
+            facts -> {
+              boolean absent = !facts.has(AuthFacts.ROLE + role);
+              facts.put(AuthFacts.ROLE + role, rules);
+              return absent;
+            });
+    if (role.equals(AuthFacts.BACKUP)) {
+      warn(OWN_BACKUP);
+    }
+    for (String rule : rules) {
+      doubt(client, rule).ifPresent(this::warn);
+    }
+    if (isJson()) {
+      print(json(role, rules));
+    } else {
+      print("role " + role + (isNew ? " created" : " changed"));
+    }
+    return ExitCode.OK;
+  }
+
+  /** Why the valid {@code rule} probably covers less than its author thinks. */
+  private static Optional<String> doubt(StoreClient client, String rule) throws Exception {
+    String target = rule.substring(rule.indexOf(' ') + 1);
+    if (target.indexOf('/') < 1 || target.startsWith("watcher:")) {
+      return Optional.empty();
+    }
+    boolean isPrefix = target.endsWith("/");
+    Selector below = Selector.prefix(isPrefix ? target : target + "/");
+    try {
+      Page<byte[]> page = await(client.facts().raw().list(below, ListOptions.defaults().limit(1)));
+      return isPrefix || page.facts().isEmpty()
+          ? Optional.empty()
+          : Optional.of(
+              "'" + rule + "' covers this one key; '" + rule + "/' covers the keys below it");
+    } catch (SteleException failed) {
+      // The role is set, whatever becomes of this hint.
+      return failed.reason() == Reason.UNKNOWN_KIND
+          ? Optional.of("'" + rule + "' names a kind that does not exist; see 'stele kind list'")
+          : Optional.empty();
+    }
+  }
+}

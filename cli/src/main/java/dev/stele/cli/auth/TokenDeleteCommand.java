@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.auth;
+
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.client.StoreClient;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import picocli.CommandLine.Command;
+
+/** {@code stele auth token delete}. */
+@Command(
+    name = "delete",
+    header = "Delete a token, and revoke its roles.",
+    footerHeading = "%nExample:%n",
+    footer = "  stele auth token delete ci")
+public final class TokenDeleteCommand extends TokenSubcommand {
+  /** For this terminal. */
+  public TokenDeleteCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  int work(StoreClient client) throws Exception {
+    SortedSet<String> roles =
+        change(
+            client,
+            facts -> {
+              require(facts);
+              facts.put(AuthFacts.TOKEN + name(), List.of());
+              // Else the next token of this name would have them.
+              Grants grants = new Grants(facts);
+              SortedSet<String> had = grants.byName().getOrDefault(caller(), new TreeSet<>());
+              grants.dropName(caller());
+              return had;
+            });
+    if (isJson()) {
+      print(Json.object().put("name", caller()));
+    } else {
+      print(
+          caller()
+              + " is deleted"
+              + (roles.isEmpty() ? "" : ", with its roles: " + String.join(", ", roles)));
+    }
+    return ExitCode.OK;
+  }
+}

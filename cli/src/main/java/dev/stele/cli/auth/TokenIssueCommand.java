@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.auth;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.auth.Token.Stored;
+import dev.stele.cli.output.Json;
+import dev.stele.client.StoreClient;
+import dev.stele.snapshot.FileAccess;
+import dev.stele.snapshot.WholeFile;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** What makes a new token. */
+abstract class TokenIssueCommand extends TokenSubcommand {
+  @Option(
+      names = "--for",
+      paramLabel = "DURATION",
+      description = "How long the token is valid, such as 30d (default: until it is deleted).")
+  private @Nullable Duration life;
+
+  @Option(
+      names = "--out",
+      paramLabel = "FILE",
+      description =
+          "Write the token to this file instead of printing it. A new file is readable only"
+              + " by you.")
+  private @Nullable Path out;
+
+  TokenIssueCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  protected final void prepare() {
+    if (life != null && life.isZero()) {
+      throw CliException.badInput("--for", "must be greater than 0");
+    }
+  }
+
+  final boolean hasEnd() {
+    return life != null;
+  }
+
+  @Override
+  final int work(StoreClient client) throws Exception {
+    Token token = Token.draw();
+    Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
+    Optional<Instant> until = Optional.ofNullable(life).map(now::plus);
+    Stored stored = token.stored(until.map(Instant::toEpochMilli));
+    if (out == null || FileArguments.isStandardOutput(out)) {
+      store(client, stored, now);
+      printToken(token, until);
+      return ExitCode.OK;
+    }
+    Path file = terminal().resolve(out);
+    storeAndWrite(client, stored, now, token, file);
+    if (isJson()) {
+      print(json(until).put("file", file.toString()));
+    } else {
+      print("wrote the token for " + caller() + " to " + file + ", valid " + end(until));
+    }
+    return ExitCode.OK;
+  }
+
+  /** The file is opened before the store knows the token, and replaced only afterwards. */
+  private void storeAndWrite(StoreClient client, Stored stored, Instant now, Token token, Path file)
+      throws Exception {
+    try {
+      Token unused =
+          WholeFile.write(
+              file,
+              Optional.of(FileAccess.OWNER_ONLY),
+              content -> {
+                try {
+                  store(client, stored, now);
+                } catch (Exception refused) {
+                  throw new StoreFailure(refused);
+                }
+                content.write((token.text() + "\n").getBytes(StandardCharsets.UTF_8));
+                return token;
+              });
+    } catch (StoreFailure failure) {
+      throw failure.cause;
+    } catch (IOException failure) {
+      throw CliException.file(file, failure);
+    }
+  }
+
+  /** Carries a failure of the store through the writing of the file. */
+  private static final class StoreFailure extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    private final Exception cause;
+
+    StoreFailure(Exception cause) {
+      super(cause);
+      this.cause = cause;
+    }
+  }
+
+  private void store(StoreClient client, Stored stored, Instant now) throws Exception {
+    boolean unused =
+        change(
+            client,
+            facts -> {
+              String name = AuthFacts.TOKEN + name();
+              List<String> before = facts.lines(name);
+              List<Stored> all =
+                  new ArrayList<>(kept(facts, before.stream().map(Stored::read).toList(), now));
+              all.add(stored);
+              facts.put(name, all.stream().map(Stored::line).toList());
+              return true;
+            });
+  }
+
+  /** Those of the token's hashes that stay. */
+  abstract List<Stored> kept(AuthFacts facts, List<Stored> before, Instant now);
+
+  private void printToken(Token token, Optional<Instant> until) {
+    if (isJson()) {
+      print(json(until).put("token", token.text()));
+      return;
+    }
+    print(token.text());
+    terminal().out().flush();
+    terminal()
+        .err()
+        .println(
+            "stele: this token is shown only once; it identifies "
+                + caller()
+                + ", valid "
+                + end(until));
+  }
+
+  private ObjectNode json(Optional<Instant> until) {
+    ObjectNode node = Json.object().put("name", caller());
+    until.ifPresent(end -> node.put("until", end.toString()));
+    return node;
+  }
+
+  private static String end(Optional<Instant> until) {
+    return until.map(end -> "until " + end).orElse("until it is deleted");
+  }
+}

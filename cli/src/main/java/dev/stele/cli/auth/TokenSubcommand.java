@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.auth;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.Terminal;
+import dev.stele.client.error.Reason;
+import picocli.CommandLine.Parameters;
+
+/** What the commands have in common. */
+abstract class TokenSubcommand extends AuthSubcommand {
+  @Parameters(paramLabel = "NAME", description = "The token's name, such as ci.")
+  private String given = "";
+
+  TokenSubcommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  /** Without what its caller's name begins with. */
+  final String name() {
+    return given.startsWith(CallerNames.TOKEN)
+        ? given.substring(CallerNames.TOKEN.length())
+        : given;
+  }
+
+  final String caller() {
+    return CallerNames.TOKEN + name();
+  }
+
+  final void require(AuthFacts facts) {
+    if (!facts.has(AuthFacts.TOKEN + name())) {
+      throw new CliException(Reason.NOT_FOUND, "the token " + name() + " does not exist", "NAME");
+    }
+  }
+}

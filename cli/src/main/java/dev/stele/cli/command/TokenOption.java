@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command;
+
+import dev.stele.cli.CliException;
+import dev.stele.client.LeaseRef;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** A lease at one holding of it. */
+final class TokenOption {
+  @Parameters(paramLabel = "NAME", description = "The lease's name, without lease/.")
+  private String name = "";
+
+  @Option(
+      names = "--token",
+      paramLabel = "T",
+      required = true,
+      description = "The lease's fencing token.")
+  private long token;
+
+  LeaseRef lease() {
+    if (token < 1) {
+      throw CliException.badInput("--token", "a fencing token must be at least 1, but is " + token);
+    }
+    return new LeaseRef(name, token);
+  }
+}

@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.server;
+
+import picocli.CommandLine.Command;
+
+/** {@code stele config}. */
+@Command(
+    name = "config",
+    header = "Inspect a node's configuration.",
+    synopsisSubcommandLabel = "COMMAND")
+public final class ConfigCommand {}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.server;
+
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.Terminal;
+import dev.stele.server.boot.config.ConfigLoader;
+import dev.stele.server.boot.config.ConfigSources;
+import dev.stele.server.boot.config.LoadedConfig;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** Where a node's configuration is from: {@code --config}, variables, {@code --set}. */
+public final class ConfigOptions {
+  @Option(
+      names = "--config",
+      paramLabel = "FILE",
+      description = "A YAML file like config/server.yaml, or - for standard input.")
+  private @Nullable Path file;
+
+  @Option(
+      names = "--set",
+      paramLabel = "KEY=VALUE",
+      description = "Set one key, overriding environment variables and the file. May be repeated.")
+  private List<String> overrides = new ArrayList<>();
+
+  /** Whether a file was named. */
+  public boolean hasFile() {
+    return file != null;
+  }
+
+  /**
+   * Reads all of it.
+   *
+   * @throws dev.stele.server.boot.config.ConfigException with everything that is wrong
+   */
+  public LoadedConfig load(Terminal terminal) {
+    return ConfigLoader.load(sources(terminal, List.of()));
+  }
+
+  /**
+   * The same for a command that does not talk Raft. It works without the cluster secret, which may
+   * be in the node's environment only.
+   *
+   * @param more {@code key=value} each, which win over all others
+   */
+  public LoadedConfig loadWithoutSecret(Terminal terminal, List<String> more) {
+    ConfigSources sources = sources(terminal, more);
+    List<String> all = new ArrayList<>(sources.overrides());
+    all.addAll(List.of("cluster.secret-file=", "cluster.secret=unused-by-this-command"));
+    return ConfigLoader.load(sources.withOverrides(all));
+  }
+
+  private ConfigSources sources(Terminal terminal, List<String> more) {
+    List<String> all = new ArrayList<>(overrides);
+    all.addAll(more);
+    ConfigSources sources =
+        ConfigSources.none().withEnvironment(terminal.environment()).withOverrides(all);
+    if (file == null) {
+      return sources;
+    }
+    Path resolved = FileArguments.readable(terminal, "--config", file, FileArguments.SMALL_BYTES);
+    return sources
+        .withFile(resolved)
+        .withEnvironment(ServiceVariables.PACKAGED.addTo(terminal.environment(), resolved));
+  }
+}
