@@ -121,7 +121,7 @@ public final class MemberReports {
         "lease %s is not held with token %d: %s",
         lease.name(),
         lease.token(),
-        standing == 0 ? "nobody holds it" : "its token is " + standing);
+        standing == 0 ? "it has expired or was released" : "its token is " + standing);
   }
 
   private void propose(
@@ -166,8 +166,8 @@ public final class MemberReports {
     }
     Refusal refusal = (Refusal) result;
     return refusal.reason() == Reason.FENCED
-        ? new ReportOutcome.Lost(refusal.message())
-        : new ReportOutcome.Refused(refusal.message());
+        ? new ReportOutcome.Lost(refusal.displayMessage())
+        : new ReportOutcome.Refused(refusal.displayMessage());
   }
 
   /**

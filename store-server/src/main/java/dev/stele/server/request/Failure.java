@@ -51,7 +51,7 @@ public record Failure(
     return new Failure(
         refusal.reason(),
         refusal.field(),
-        refusal.message(),
+        refusal.displayMessage(),
         refusal.details(),
         Duration.ZERO,
         false);

@@ -232,7 +232,7 @@ public final class LocalCluster implements AutoCloseable {
           node(awaitLeader(START_TIMEOUT)).putPermission(name, body, START_TIMEOUT).join();
       if (proposal instanceof Proposal.Decided decided) {
         if (decided.result() instanceof Refusal refusal) {
-          throw new IllegalArgumentException(name + ": " + refusal.message());
+          throw new IllegalArgumentException(name + ": " + refusal.displayMessage());
         }
         return;
       }

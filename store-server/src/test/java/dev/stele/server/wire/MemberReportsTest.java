@@ -217,8 +217,8 @@ final class MemberReportsTest {
                 health(1, Member.Health.DEGRADED),
                 report("2", 1)));
     assertThat(outcomes.get(0).getLost()).contains("token 99", "its token is 1");
-    assertThat(outcomes.get(1).getLost()).contains("nobody holds it");
-    assertThat(outcomes.get(2).getLost()).contains("nobody holds it");
+    assertThat(outcomes.get(1).getLost()).contains("it has expired or was released");
+    assertThat(outcomes.get(2).getLost()).contains("it has expired or was released");
     assertThat(node.revision()).isEqualTo(revision);
     assertThat(counted("lost")).isEqualTo(3);
   }
@@ -242,7 +242,7 @@ final class MemberReportsTest {
           return node.apply(command, deadlineNanos);
         };
     assertThat(send(reports(health(0, Member.Health.DEGRADED))).get(0).getLost())
-        .contains("nobody holds it");
+        .contains("it has expired or was released");
   }
 
   @Test

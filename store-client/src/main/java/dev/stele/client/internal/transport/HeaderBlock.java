@@ -107,7 +107,7 @@ final class HeaderBlock {
     try {
       return new Reader(block).fields();
     } catch (IndexOutOfBoundsException | IllegalArgumentException broken) {
-      throw new IOException("a header that can't be read", broken);
+      throw new IOException("malformed HTTP/2 header block", broken);
     }
   }
 
@@ -169,7 +169,7 @@ final class HeaderBlock {
       do {
         next = block[at++];
         if (shift > 21) {
-          throw new IllegalArgumentException("a number is too large");
+          throw new IllegalArgumentException("a header integer is too large");
         }
         number += (next & 0x7f) << shift;
         shift += 7;
@@ -183,7 +183,7 @@ final class HeaderBlock {
       int from = at;
       at = Math.addExact(at, length);
       if (at > block.length) {
-        throw new IllegalArgumentException("a text goes beyond the block");
+        throw new IllegalArgumentException("a header string exceeds its block");
       }
       return compressed ? Huffman.decode(block, from, at) : Arrays.copyOfRange(block, from, at);
     }
@@ -238,7 +238,7 @@ final class HeaderBlock {
         code = code << 1 | (from[bit / 8] >> (7 - bit % 8) & 1);
         length++;
         if (length > LONGEST) {
-          throw new IllegalArgumentException("no such code");
+          throw new IllegalArgumentException("invalid Huffman code");
         }
         int place = START[length] + code - FIRST[length];
         if (length >= SHORTEST && place < START[length + 1]) {

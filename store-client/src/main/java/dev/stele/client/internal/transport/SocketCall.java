@@ -149,7 +149,7 @@ final class SocketCall<Q, A> extends ClientCall<Q, A> {
     } catch (IOException e) {
       end(Status.UNAVAILABLE.withDescription("io exception: " + e.getMessage()).withCause(e));
     } catch (RuntimeException | Error e) {
-      end(Status.INTERNAL.withDescription("the answer can't be read").withCause(e));
+      end(Status.INTERNAL.withDescription("cannot parse the response").withCause(e));
     }
   }
 
@@ -221,7 +221,10 @@ final class SocketCall<Q, A> extends ClientCall<Q, A> {
       return;
     }
     if (body.read() != 0 || body.readInt() != body.available()) {
-      end(Status.INTERNAL.withDescription("not one message, or a compressed one"), trailers, null);
+      end(
+          Status.INTERNAL.withDescription("the response is not a single uncompressed message"),
+          trailers,
+          null);
       return;
     }
     end(status, trailers, method.parseResponse(body));

@@ -39,6 +39,11 @@ public record Refusal(
     return new Refusal(reason, field, message, Collections.emptySortedMap());
   }
 
+  /** The text for a response. {@link #message} is replicated state, and cannot be reworded. */
+  public String displayMessage() {
+    return RefusalWording.of(message);
+  }
+
   static Refusal at(Reason reason, String field, String message, long revision) {
     SortedMap<String, String> details = new TreeMap<>();
     details.put(REVISION, Long.toString(revision));

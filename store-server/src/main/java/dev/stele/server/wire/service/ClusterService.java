@@ -397,7 +397,7 @@ public final class ClusterService {
       return new Membership.Waiting("the removed node's name is not denied yet", 0);
     }
     return decided.result() instanceof Refusal refusal && refusal.reason() != Reason.ALREADY_EXISTS
-        ? new Membership.Refused(refusal.reason(), refusal.field(), refusal.message())
+        ? new Membership.Refused(refusal.reason(), refusal.field(), refusal.displayMessage())
         : outcome;
   }
 
