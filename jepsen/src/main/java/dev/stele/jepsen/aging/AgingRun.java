@@ -174,9 +174,13 @@ public final class AgingRun {
     change(operator, each -> each.transferLeadership(node.id()));
     change(operator, each -> each.transferLeadership(cluster.nodes().get(0).id()));
     node.restart();
-    long began = System.nanoTime();
     cluster.awaitReady(START_TIMEOUT);
-    record(Resource.RESTART, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began));
+    // CPU time, because the elapsed time mostly shows what else runs on the machine.
+    Duration used =
+        ProcessHandle.of(node.pid())
+            .flatMap(process -> process.info().totalCpuDuration())
+            .orElseThrow(() -> new IOException("cannot read the CPU time of " + node));
+    record(Resource.RESTART, used.toMillis());
   }
 
   private void sampleUntil(long untilNanos, NodeProbe probe)

@@ -34,7 +34,10 @@ final class NodeProbe {
     Metrics metrics = metrics();
     values.put(Resource.HEAP, metrics.sum("jvm_memory_used_bytes", "Old Gen"));
     values.put(Resource.DESCRIPTORS, metrics.sum("process_files_open_files", ""));
-    values.put(Resource.SERIES, (long) metrics.series().size());
+    // Without buckets: the first call with a new outcome adds a whole histogram, which is no leak.
+    values.put(
+        Resource.SERIES,
+        metrics.series().stream().filter(line -> !line.contains("_bucket{")).count());
     values.put(Resource.SESSIONS, metrics.sum("stele_sessions", ""));
     values.put(Resource.LEASES, metrics.sum("stele_leases", ""));
     long jvm = ((long) HEAP_MIB << 20) + metrics.sum("jvm_memory_used_bytes", "nonheap");

@@ -20,7 +20,7 @@ public enum Resource {
   SERIES("metric series", Unit.COUNT, 20),
   SESSIONS("client sessions", Unit.COUNT, 12),
   LEASES("leases", Unit.COUNT, 6),
-  RESTART("restart time", Unit.MILLIS, 3_000);
+  RESTART("restart CPU time", Unit.MILLIS, 3_000);
 
   private final String label;
   private final Unit unit;
