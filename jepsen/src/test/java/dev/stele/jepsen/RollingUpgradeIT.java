@@ -232,8 +232,9 @@ final class RollingUpgradeIT {
     assertThat(source.toFile().mkdir()).isTrue();
     assertThat(run("tar", "-xf", archive.toString(), "-C", source.toString())).isZero();
     Launcher released = new Launcher(source.resolve("stele"));
-    Finished version = released.with(Map.of("STELE_NO_BUILD", "")).run(BUILD, "--version");
-    assertThat(version.exitCode()).as(version.toString()).isZero();
+    // The load needs the benchmarks, which a launcher may build only on demand.
+    Finished help = released.with(Map.of("STELE_NO_BUILD", "")).run(BUILD, "bench", "--help");
+    assertThat(help.exitCode()).as(help.toString()).isZero();
     return released.with(ENVIRONMENT);
   }
 
@@ -266,7 +267,7 @@ final class RollingUpgradeIT {
     }
     replaceAll(next);
     assertThat(loads).as("the load outlasts the restarts").allMatch(it -> it.process().isAlive());
-    if (operator("cluster", "level").json().get("canBeRaised").asBoolean()) {
+    while (operator("cluster", "level").json().get("canBeRaised").asBoolean()) {
       Finished raised = operator("cluster", "level", "--raise");
       assertThat(raised.exitCode()).as(raised.toString()).isZero();
     }
