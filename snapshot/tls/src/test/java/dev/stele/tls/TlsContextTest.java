@@ -80,7 +80,8 @@ final class TlsContextTest {
 
   @Test
   void theWrongHostIsTold() throws IOException {
-    assertRefused(client(anonymous(prod), "10.0.0.9"), n0, "10.0.0.9 presents", "a.test, 127.0.0.1");
+    assertRefused(
+        client(anonymous(prod), "10.0.0.9"), n0, "10.0.0.9 presents", "a.test, 127.0.0.1");
   }
 
   @Test
