@@ -128,6 +128,7 @@
     <jmh.version>1.37</jmh.version>
     <!-- 8.x is built on Jackson 3. -->
     <kubernetes-model.version>7.7.0</kubernetes-model.version>
+    <openapi-generator.version>7.27.0</openapi-generator.version>
     <s3mock.version>5.2.0</s3mock.version>
     <!-- What applications have beside the client. -->
     <older-grpc.version>1.68.0</older-grpc.version>

@@ -38,6 +38,15 @@
   </dependencies>
 
   <build>
+    <resources>
+      <!-- The public protocol, for clients in other languages. -->
+      <resource>
+        <directory>src/main/proto</directory>
+        <includes>
+          <include>stele/v1/*.proto</include>
+        </includes>
+      </resource>
+    </resources>
     <plugins>
       <plugin>
         <groupId>io.github.ascopes</groupId>
@@ -47,6 +56,11 @@
             <goals>
               <goal>generate</goal>
             </goals>
+            <configuration>
+              <!-- With the comments, from which OpenApiTest writes the descriptions. -->
+              <outputDescriptorFile>${project.build.directory}/descriptors.binpb</outputDescriptorFile>
+              <outputDescriptorIncludeSourceInfo>true</outputDescriptorIncludeSourceInfo>
+            </configuration>
           </execution>
         </executions>
       </plugin>

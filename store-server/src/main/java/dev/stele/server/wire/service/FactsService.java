@@ -150,7 +150,7 @@ public final class FactsService {
     return ResponseMessages.answer(
         Txn.Ran.class,
         field -> FieldNames.inRequest(request, field),
-        (ran, duplicate) -> response(header, ran, duplicate));
+        (ran, duplicate) -> response(request, header, ran, duplicate));
   }
 
   public CompletableFuture<CallResult<CompactResponse>> compact(Call call, CompactRequest request) {
@@ -173,14 +173,19 @@ public final class FactsService {
     return call.request() instanceof PipelinedCall pipelined ? pipelined.header(own) : own;
   }
 
-  private static TxnResponse response(ResponseHeader header, Txn.Ran ran, boolean duplicate) {
+  private static TxnResponse response(
+      TxnRequest request, ResponseHeader header, Txn.Ran ran, boolean duplicate) {
     TxnResponse.Builder response =
         TxnResponse.newBuilder()
             .setHeader(header)
             .setRevision(ran.revision())
             .setSucceeded(ran.succeeded())
             .setDuplicate(duplicate);
-    ran.answers().forEach(answer -> response.addResults(ResponseMessages.result(answer)));
+    var branch = ran.succeeded() ? request.getThenList() : request.getElseList();
+    for (int i = 0; i < ran.answers().size(); i++) {
+      boolean keysOnly = i < branch.size() && branch.get(i).getList().getKeysOnly();
+      response.addResults(ResponseMessages.result(ran.answers().get(i), keysOnly));
+    }
     return response.build();
   }
 
@@ -276,6 +281,7 @@ public final class FactsService {
         ListResponse.newBuilder()
             .setHeader(headers.header(meta))
             .setRevision(revision)
+            .setKeysOnly(list.keysOnly())
             .setMore(page.more());
     page.facts().forEach(fact -> response.addFacts(ResponseMessages.fact(fact)));
     if (page.more()) {

@@ -67,7 +67,7 @@ public final class ResponseMessages {
     return message.setType(dev.stele.proto.v1.Change.Type.DELETE).build();
   }
 
-  public static OperationResult result(Operation.Answer answer) {
+  public static OperationResult result(Operation.Answer answer, boolean keysOnly) {
     OperationResult.Builder message = OperationResult.newBuilder();
     if (answer instanceof Operation.PutDone) {
       message.setPut(OperationResult.Put.getDefaultInstance());
@@ -78,15 +78,15 @@ public final class ResponseMessages {
       got.fact().ifPresent(fact -> get.setFact(fact(fact)));
       message.setGet(get);
     } else if (answer instanceof Operation.Listed listed) {
-      message.setList(list(listed.page()));
+      message.setList(list(listed.page()).setKeysOnly(keysOnly));
     }
     return message.build();
   }
 
-  private static OperationResult.List list(FactPage page) {
+  private static OperationResult.List.Builder list(FactPage page) {
     OperationResult.List.Builder message = OperationResult.List.newBuilder().setMore(page.more());
     page.facts().forEach(fact -> message.addFacts(fact(fact)));
-    return message.build();
+    return message;
   }
 
   /**
