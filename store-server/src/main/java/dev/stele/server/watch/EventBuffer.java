@@ -110,14 +110,13 @@ public final class EventBuffer {
   record RingRevision(long revision, List<Event> events, MemoryUse weight) {}
 
   /**
-   * A change with its encoded form, which is made when somebody first needs it. Any thread: if two
+   * A change with its encoded forms, each made when a watch first needs it. Any thread: if two
    * threads encode it at the same time, either result is used.
    */
   static final class Event {
     private final Change change;
     private final @Nullable MemoryUse weight;
-    private volatile @Nullable Bytes alone;
-    private volatile @Nullable Bytes withPrevious;
+    private volatile @Nullable Form forms;
 
     /**
      * @param weight counts the encoded form; null if the event is for one reader only
@@ -132,30 +131,40 @@ public final class EventBuffer {
     }
 
     Bytes alone(EventEncoder encoder) {
-      Bytes known = alone;
-      if (known == null) {
-        known = encoder.event(change);
-        alone = known;
-        count(known);
-      }
-      return known;
+      Bytes known = find(encoder, false);
+      return known != null ? known : keep(encoder, false, encoder.event(change));
     }
 
     Bytes withPrevious(EventEncoder encoder, Previous previous) {
-      Bytes known = withPrevious;
-      if (known == null) {
-        known = encoder.event(change, previous.of(change));
-        withPrevious = known;
-        count(known);
-      }
-      return known;
+      Bytes known = find(encoder, true);
+      return known != null
+          ? known
+          : keep(encoder, true, encoder.event(change, previous.of(change)));
     }
 
-    private void count(Bytes kept) {
-      if (weight != null) {
-        weight.add(kept.length());
+    private @Nullable Bytes find(EventEncoder encoder, boolean previous) {
+      for (Form form = forms; form != null; form = form.next()) {
+        if (form.encoder() == encoder && form.previous() == previous) {
+          return form.bytes();
+        }
       }
+      return null;
     }
+
+    private synchronized Bytes keep(EventEncoder encoder, boolean previous, Bytes bytes) {
+      Bytes known = find(encoder, previous);
+      if (known != null) {
+        return known;
+      }
+      forms = new Form(encoder, previous, bytes, forms);
+      if (weight != null) {
+        weight.add(bytes.length());
+      }
+      return bytes;
+    }
+
+    /** A linked list: most events have one form, and none has more than two per protocol. */
+    private record Form(EventEncoder encoder, boolean previous, Bytes bytes, @Nullable Form next) {}
 
     /** Finds the fact that a change replaced. */
     @FunctionalInterface

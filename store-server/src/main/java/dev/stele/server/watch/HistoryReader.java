@@ -21,13 +21,12 @@ import org.jspecify.annotations.Nullable;
 final class HistoryReader implements AutoCloseable {
   private final StateStore store;
   private final EventBuffer buffer;
-  private final EventEncoder encoder;
+
   private StateStore.@Nullable Snapshot snapshot;
 
-  HistoryReader(StateStore store, EventBuffer buffer, EventEncoder encoder) {
+  HistoryReader(StateStore store, EventBuffer buffer) {
     this.store = store;
     this.buffer = buffer;
-    this.encoder = encoder;
   }
 
   StateStore.Snapshot snapshot() {
@@ -70,7 +69,7 @@ final class HistoryReader implements AutoCloseable {
    *
    * @throws ReclaimedException if the replaced fact is needed and was deleted
    */
-  Bytes encoded(Event event, boolean previous) {
+  Bytes encoded(Event event, EventEncoder encoder, boolean previous) {
     return previous ? event.withPrevious(encoder, this::previous) : event.alone(encoder);
   }
 

@@ -9,8 +9,10 @@ import dev.stele.server.watch.EventBuffer.RingRevision;
 import dev.stele.server.watch.HistoryReader.ReclaimedException;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
@@ -205,6 +207,9 @@ final class SyncedWatches {
     /** Watches that asked for a notification about revisions that were not delivered yet. */
     private final Set<Watcher> asked = new LinkedHashSet<>();
 
+    /** Streams that asked for one notification for all their watches, with its least revision. */
+    private final Map<WatchStream, Long> askedForAll = new LinkedHashMap<>();
+
     /** Timers are compared by their distance from this moment, so that the ticker may overflow. */
     private final long epochNanos;
 
@@ -232,6 +237,10 @@ final class SyncedWatches {
     void remove(Watcher watcher) {
       watcher.alarm().ifPresent(alarms::remove);
       asked.remove(watcher);
+    }
+
+    void remove(WatchStream stream) {
+      askedForAll.remove(stream);
     }
 
     /** Nanoseconds until the next check, at most {@code most}. */
@@ -280,10 +289,44 @@ final class SyncedWatches {
       }
     }
 
-    /** Is called after revisions were delivered. */
+    /** Sends one notification as soon as all watches of {@code stream} have {@code revision}. */
+    void ask(WatchStream stream, long revision) {
+      // An earlier request keeps its revision: frequent requests must not postpone the answer.
+      askedForAll.putIfAbsent(stream, revision);
+    }
+
+    /**
+     * Returns whether the request is finished. Clients resume every watch after the notified
+     * revision, so no watch may be behind it, and none may have been sent a later event.
+     */
+    private boolean tryMarkAll(WatchStream stream, long revision) {
+      long position = synced.position();
+      if (stream.watchers().isEmpty()) {
+        return true;
+      }
+      if (position < revision || stream.isCatchingUp() || !stream.sink().isReady()) {
+        return false;
+      }
+      for (Watcher watcher : stream.watchers()) {
+        if (watcher.state() != Watcher.State.LIVE || watcher.endIfForbidden()) {
+          return false;
+        }
+        if (synced.deliveredTo(watcher) != position) {
+          // A watch that has just caught up is ahead only briefly, unlike one of the future.
+          return synced.deliveredTo(watcher) > context.store().meta().revision();
+        }
+      }
+      stream.sink().send(0, new WatchMessage.Progress(position, context.leader().isKnown()));
+      return true;
+    }
+
+    /** Is called after each turn of deliveries, even if it had no revisions. */
     void delivered() {
       if (!asked.isEmpty()) {
         retry(asked);
+      }
+      if (!askedForAll.isEmpty()) {
+        askedForAll.entrySet().removeIf(ask -> tryMarkAll(ask.getKey(), ask.getValue()));
       }
     }
 

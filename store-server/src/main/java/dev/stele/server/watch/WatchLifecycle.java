@@ -193,6 +193,7 @@ final class WatchLifecycle {
 
   void closed(WatchStream stream) {
     streams.remove(stream);
+    notifier.remove(stream);
   }
 
   /** Ends all streams, and all that are opened later. */
@@ -248,8 +249,9 @@ final class WatchLifecycle {
       }
       StoreMeta meta = context.store().meta();
       boolean settled =
-          watcher.spec().start() instanceof WatchSpec.From from
-              && from.revision() <= meta.revision() + 1;
+          watcher.spec().start() instanceof WatchSpec.FromAny
+              || (watcher.spec().start() instanceof WatchSpec.From from
+                  && from.revision() <= meta.revision() + 1);
       // This node may not have applied yet what declares a kind, or what gives the caller its
       // right.
       if (settled && unknownKind(watcher.spec()).isEmpty() && !isForbidden(watcher)) {
@@ -308,8 +310,7 @@ final class WatchLifecycle {
 
     private void settle(Watcher watcher, StoreMeta meta) {
       WatchSpec spec = watcher.spec();
-      long next =
-          spec.start() instanceof WatchSpec.From from ? from.revision() : meta.revision() + 1;
+      long next = spec.firstRevision().orElse(meta.revision() + 1);
       if (next <= meta.floor()) {
         lifecycle.refuse(watcher, WatchError.compacted(FROM, next, meta.floor()));
         return;

@@ -29,8 +29,15 @@ public sealed interface WatchMessage {
    *
    * @param events encoded by {@link EventEncoder} and shared with other watches
    * @param fragment whether more events of the last revision follow
+   * @param through the last revision that is complete with this message
    */
-  record Events(List<Bytes> events, boolean fragment) implements WatchMessage {}
+  record Events(List<Bytes> events, boolean fragment, long through) implements WatchMessage {}
+
+  /**
+   * Takes the place of the fragments of one revision, if the sink {@link
+   * WatchSink#needsWholeRevisions}. The sink reads the events itself.
+   */
+  record Large(LargeRevision events) implements WatchMessage {}
 
   /** All matching events up to {@code revision} were sent before this message. */
   record Progress(long revision, boolean leaderKnown) implements WatchMessage {}

@@ -3,6 +3,7 @@ package dev.stele.server.watch;
 
 import dev.stele.server.core.auth.Principal;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Sends the messages of one stream. Any thread, even several at a time. Methods never block or
@@ -12,6 +13,16 @@ public interface WatchSink {
   /** Who gets the messages. */
   default Principal caller() {
     return Principal.ANONYMOUS;
+  }
+
+  /** How this sink's events are encoded. Empty for the node's own protocol. */
+  default Optional<EventEncoder> encoder() {
+    return Optional.empty();
+  }
+
+  /** Whether a revision that exceeds one message arrives as {@link WatchMessage.Large}. */
+  default boolean needsWholeRevisions() {
+    return false;
   }
 
   /**

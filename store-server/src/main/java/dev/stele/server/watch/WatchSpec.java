@@ -4,6 +4,7 @@ package dev.stele.server.watch;
 import dev.stele.server.core.model.Change;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 
 /**
  * The options of a watch. Everything that can be checked without the state of the store was
@@ -63,6 +64,14 @@ public record WatchSpec(
    */
   public record From(long revision) implements Start {}
 
+  /**
+   * With the changes of a given revision, which need not exist yet. Until it does, a progress
+   * notification of the watch reports the revision before it.
+   *
+   * @param revision at least 1
+   */
+  public record FromAny(long revision) implements Start {}
+
   /** After every write that was acknowledged before the request. */
   public record Now() implements Start {}
 
@@ -91,6 +100,14 @@ public record WatchSpec(
         && latestOnly == other.latestOnly
         && watcher.isEmpty()
         && other.watcher.isEmpty();
+  }
+
+  /** The revision at which the watch begins, if the request names one. */
+  OptionalLong firstRevision() {
+    if (start instanceof FromAny from) {
+      return OptionalLong.of(from.revision());
+    }
+    return start instanceof From from ? OptionalLong.of(from.revision()) : OptionalLong.empty();
   }
 
   /** Whether the options accept {@code change}. This does not check the selector. */

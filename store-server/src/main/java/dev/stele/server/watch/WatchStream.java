@@ -127,6 +127,22 @@ public final class WatchStream {
   }
 
   /**
+   * Requests one progress notification for all watches of the stream, with the watch id 0. It is
+   * sent once they all have reached the same revision, at least the one that this node has applied
+   * now. The request is dropped if there is no watch, or if one begins in the future.
+   */
+  public void progressOfAll() {
+    take(
+        () -> {
+          long revision = context.store().meta().revision();
+          if (watchers.values().stream()
+              .allMatch(it -> it.spec().firstRevision().orElse(0) <= revision + 1)) {
+            lifecycle.notifier().ask(this, revision);
+          }
+        });
+  }
+
+  /**
    * Reports what a named watcher has done.
    *
    * @param revision at least 1
@@ -292,6 +308,11 @@ public final class WatchStream {
   /** Watches that still have to send a progress notification. */
   Set<Watcher> unmarked() {
     return unmarked;
+  }
+
+  /** Whether a watch is behind. */
+  boolean isCatchingUp() {
+    return reader > 0 || !waiting.isEmpty();
   }
 
   boolean mayRead() {

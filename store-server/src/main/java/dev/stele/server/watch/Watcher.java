@@ -46,6 +46,7 @@ final class Watcher {
   private final WatchContext context;
   private final List<KeyRange> ranges;
   private final WatchRights rights;
+  private final EventEncoder encoder;
   private final EventBatch batch = new EventBatch(this::send);
 
   private State state = State.STARTING;
@@ -79,6 +80,7 @@ final class Watcher {
     ranges =
         spec.selector().ranges().stream().sorted(Comparator.comparing(KeyRange::from)).toList();
     rights = new WatchRights(stream.sink().caller(), ranges, spec.watcher(), context);
+    encoder = stream.sink().encoder().orElse(context.encoder());
     lastSentNanos = context.ticker().nanos();
   }
 
@@ -150,12 +152,24 @@ final class Watcher {
     if (blocked) {
       return false;
     }
-    if (change.at().compareTo(cursor) < 0
-        || !spec.wants(change)
-        || rights.leavesOut(change.key())) {
+    if (change.at().compareTo(cursor) < 0 || !accepts(change)) {
       return true;
     }
-    return passed(batch.add(change.at(), reader.encoded(event, spec.previous())));
+    boolean went = passed(batch.add(change.at(), encoded(event, reader)));
+    if (went && change.at().compareTo(cursor) < 0) {
+      // The revision has just been handed to the sink as a whole, including this event.
+      batch.clear();
+    }
+    return went;
+  }
+
+  /** Whether the watch delivers {@code change}, which matches the selector. */
+  boolean accepts(Change change) {
+    return spec.wants(change) && !rights.leavesOut(change.key());
+  }
+
+  Bytes encoded(Event event, HistoryReader reader) {
+    return reader.encoded(event, encoder, spec.previous());
   }
 
   /**
@@ -211,9 +225,19 @@ final class Watcher {
     if (stopping || !stream.sink().isReady() || endIfForbidden()) {
       return false;
     }
+    if (stream.sink().needsWholeRevisions()) {
+      // Such messages can take several MiB. Like a watch that is behind, they wait for memory.
+      if (batch.bytes() > 2 * EventBatch.ENOUGH_BYTES && !stream.sink().hasRoom()) {
+        return false;
+      }
+      if (fragment) {
+        handOver(through + 1);
+        return true;
+      }
+    }
     boolean live = state == State.LIVE;
     context.metrics().sent(events.size() * (1 + twins.size()), live);
-    WatchMessage.Events message = new WatchMessage.Events(events, fragment);
+    WatchMessage.Events message = new WatchMessage.Events(events, fragment, through);
     beforeSending(through);
     if (live && spec.sharedEvents()) {
       stream.share(spec.id(), message);
@@ -224,6 +248,15 @@ final class Watcher {
       stream.sink().sendToAll(withTwins().stream().map(it -> it.spec.id()).toList(), message);
     }
     return true;
+  }
+
+  /** Lets the sink read all of {@code revision} itself, and continues after it. */
+  private void handOver(long revision) {
+    beforeSending(revision);
+    cursor(Position.behind(revision));
+    stream
+        .sink()
+        .send(spec.id(), new WatchMessage.Large(new LargeRevision(revision, this, context)));
   }
 
   /** Not afterwards, because the report may come back at once. */

@@ -91,8 +91,9 @@ enum Mutant {
         return last == 0
             ? List.of(message)
             : List.of(
-                new WatchMessage.Events(events.subList(0, last), false),
-                new WatchMessage.Events(events.subList(last, last + 1), message.fragment()));
+                new WatchMessage.Events(events.subList(0, last), false, message.through()),
+                new WatchMessage.Events(
+                    events.subList(last, last + 1), message.fragment(), message.through()));
       }
       case COMPACTED_FOR_NOTHING -> {
         return List.of(new WatchMessage.Ended(Optional.of(WatchError.compacted("", 1, 0))));
@@ -103,7 +104,7 @@ enum Mutant {
     }
     return events.isEmpty()
         ? List.of()
-        : List.of(new WatchMessage.Events(events, message.fragment()));
+        : List.of(new WatchMessage.Events(events, message.fragment(), message.through()));
   }
 
   /** The encoder that a node uses. */
