@@ -19,6 +19,9 @@ public sealed interface CallResult<R> {
   /** A response of another node, which is passed on as it is. */
   record Passed<R>(Bytes message) implements CallResult<R> {}
 
+  /** A response that is too large for memory. Its listener knows how to produce it. */
+  non-sealed interface Streamed<R> extends CallResult<R> {}
+
   /** An error of another node. The listener that forwarded the call passes it on unchanged. */
   non-sealed interface PassedFailure<R> extends CallResult<R> {
     boolean isNotLeader();

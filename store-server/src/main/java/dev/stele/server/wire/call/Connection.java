@@ -156,7 +156,7 @@ public final class Connection {
     }
   }
 
-  boolean isEncrypted() {
+  public boolean isEncrypted() {
     return !plaintext;
   }
 

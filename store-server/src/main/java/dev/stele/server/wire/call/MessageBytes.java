@@ -25,12 +25,49 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Passes requests and responses to and from gRPC as bytes, and parses requests. */
 public final class MessageBytes {
   private MessageBytes() {}
+
+  /**
+   * Stands for a request that a transport could not read. The method refuses it with {@code
+   * failure}, so the refusal passes the interceptors like any other.
+   */
+  public static InputStream unreadable(Failure failure) {
+    return new Unreadable(failure);
+  }
+
+  private static final class Unreadable extends InputStream {
+    private final Failure failure;
+
+    Unreadable(Failure failure) {
+      this.failure = failure;
+    }
+
+    @Override
+    public int read() throws IOException {
+      throw new IOException(failure.message());
+    }
+
+    @Override
+    public int read(byte[] target, int from, int length) throws IOException {
+      return read();
+    }
+  }
+
+  /** The length of the message that {@code response} is a piece of. Empty for a whole message. */
+  public static OptionalInt pieceOf(InputStream response) {
+    return response instanceof PartsStream parts ? parts.pieceOf : OptionalInt.empty();
+  }
+
+  /** The refusal of a request that is longer than {@code maxBytes}. */
+  public static Failure tooLarge(int maxBytes) {
+    return Failure.of(Reason.BODY_TOO_LARGE, "request", "more than " + maxBytes + " bytes");
+  }
 
   /**
    * A request as gRPC delivers it. gRPC itself does not parse it: its callers would get no reason
@@ -51,17 +88,32 @@ public final class MessageBytes {
         };
 
     private final byte @Nullable [] bytes;
+    private final @Nullable Failure failure;
 
     private RequestBytes(byte @Nullable [] bytes) {
       this.bytes = bytes;
+      this.failure = null;
     }
 
-    /** The request, which must not be changed; null if it is too long. */
+    private RequestBytes(Failure failure) {
+      this.bytes = null;
+      this.failure = failure;
+    }
+
+    /** Why {@link #bytes} is null. */
+    Failure failure() {
+      return failure == null ? tooLarge(ApiSettings.REQUEST_MAX_BYTES) : failure;
+    }
+
+    /** The request, which must not be changed; null if it is too long or unreadable. */
     byte @Nullable [] bytes() {
       return bytes;
     }
 
     private static RequestBytes read(InputStream stream) {
+      if (stream instanceof Unreadable unreadable) {
+        return new RequestBytes(unreadable.failure);
+      }
       try {
         int most = ApiSettings.REQUEST_MAX_BYTES + 1;
         byte[] bytes =
@@ -71,7 +123,7 @@ public final class MessageBytes {
         return new RequestBytes(bytes.length > ApiSettings.REQUEST_MAX_BYTES ? null : bytes);
       } catch (StatusRuntimeException e) {
         // A compressed request, which is longer than gRPC's limit when it is uncompressed.
-        return new RequestBytes(null);
+        return new RequestBytes(tooLarge(ApiSettings.REQUEST_MAX_BYTES));
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
@@ -114,7 +166,14 @@ public final class MessageBytes {
     /** A message that consists of {@code parts}. */
     static ResponseBytes of(List<Bytes> parts) {
       int size = parts.stream().mapToInt(Bytes::length).sum();
-      return new ResponseBytes(size, () -> new PartsStream(parts, size));
+      return new ResponseBytes(size, () -> new PartsStream(parts, size, OptionalInt.empty()));
+    }
+
+    /** The next piece of a message of {@code totalBytes}. */
+    static ResponseBytes piece(List<Bytes> parts, int totalBytes) {
+      int size = parts.stream().mapToInt(Bytes::length).sum();
+      return new ResponseBytes(
+          size, () -> new PartsStream(parts, size, OptionalInt.of(totalBytes)));
     }
 
     static ResponseBytes of(Bytes message) {
@@ -129,12 +188,14 @@ public final class MessageBytes {
    */
   static final class PartsStream extends InputStream implements Drainable, KnownLength {
     private final List<Bytes> parts;
+    private final OptionalInt pieceOf;
     private int part;
     private int offset;
     private int rest;
 
-    PartsStream(List<Bytes> parts, int size) {
+    PartsStream(List<Bytes> parts, int size, OptionalInt pieceOf) {
       this.parts = parts;
+      this.pieceOf = pieceOf;
       this.rest = size;
     }
 

@@ -10,8 +10,11 @@ import dev.stele.server.wire.call.MessageBytes.ResponseBytes;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
+import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
+import java.util.Queue;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the responses of one streaming call, and asks for its next request.
@@ -23,6 +26,14 @@ import java.util.Optional;
 public final class ResponseStream {
   private final ServerCall<RequestBytes, ResponseBytes> call;
   private final CallTracer tracer;
+  private final CallRuntime runtime;
+
+  /** What was sent while a message in pieces was in progress. */
+  private final Queue<Queued> queued = new ArrayDeque<>();
+
+  private volatile @Nullable PieceWriter writer;
+  private Runnable afterPieces = () -> {};
+  private boolean endsAfterPieces;
   private Credential required = Credential.PERMANENT;
   private int maxUnanswered = Integer.MAX_VALUE;
   private int maxPerRequest;
@@ -32,7 +43,12 @@ public final class ResponseStream {
   private boolean finishing;
   private boolean ended;
 
-  ResponseStream(ServerCall<RequestBytes, ResponseBytes> call, CallTracer tracer) {
+  /** Either a whole message or {@code pieces}. */
+  private record Queued(List<Bytes> parts, @Nullable Pieces pieces) {}
+
+  ResponseStream(
+      ServerCall<RequestBytes, ResponseBytes> call, CallTracer tracer, CallRuntime runtime) {
+    this.runtime = runtime;
     this.call = call;
     this.tracer = tracer;
   }
@@ -54,7 +70,7 @@ public final class ResponseStream {
 
   /** Whether a response that is sent now goes out soon, and does not wait in memory. */
   public boolean isReady() {
-    return call.isReady();
+    return writer == null && call.isReady();
   }
 
   /** The connection that the call uses. */
@@ -100,10 +116,89 @@ public final class ResponseStream {
     if (refusal.isPresent()) {
       fail(refusal.get());
     }
-    if (!ended) {
-      sendHeaders();
-      call.sendMessage(ResponseBytes.of(parts));
+    if (ended) {
+      return;
     }
+    if (writer != null) {
+      queued.add(new Queued(parts, null));
+      return;
+    }
+    sendHeaders();
+    call.sendMessage(ResponseBytes.of(parts));
+  }
+
+  /**
+   * Sends one message in pieces. Until it is complete the stream is not ready, and later messages
+   * are queued behind it. Then the method is told that it is ready, as usual.
+   */
+  public synchronized void send(Pieces pieces) {
+    if (ended) {
+      connection().execute(pieces::close);
+    } else if (writer != null) {
+      queued.add(new Queued(List.of(), pieces));
+    } else {
+      sendHeaders();
+      PieceWriter started = new PieceWriter(call, tracer, runtime, required, pieces, this::sent);
+      writer = started;
+      started.start();
+    }
+  }
+
+  /** {@code task} runs on the event loop after each message in pieces. */
+  synchronized void afterPieces(Runnable task) {
+    afterPieces = task;
+  }
+
+  private void sent(Optional<Failure> failure) {
+    Runnable task;
+    synchronized (this) {
+      failure.ifPresent(this::fail);
+      writer = null;
+      if (ended) {
+        return;
+      }
+      tracer.expireNever();
+      sendQueued();
+      task = afterPieces;
+    }
+    task.run();
+  }
+
+  private void sendQueued() {
+    while (writer == null && !queued.isEmpty()) {
+      Queued next = queued.remove();
+      if (next.pieces() == null) {
+        send(next.parts());
+      } else {
+        send(next.pieces());
+      }
+    }
+    if (endsAfterPieces) {
+      end();
+    }
+  }
+
+  private void dropPieces() {
+    PieceWriter running = writer;
+    if (running != null) {
+      running.cancel();
+    }
+    for (Queued next = queued.poll(); next != null; next = queued.poll()) {
+      if (next.pieces() != null) {
+        connection().execute(next.pieces()::close);
+      }
+    }
+  }
+
+  /** The caller can take more. Returns false if a message in pieces goes first. */
+  boolean ready() {
+    PieceWriter running = writer;
+    if (running != null) {
+      running.ready();
+      return false;
+    }
+    requestIfReady();
+    return true;
   }
 
   private void sendHeaders() {
@@ -125,7 +220,7 @@ public final class ResponseStream {
 
   synchronized void requestIfReady() {
     boolean hasRoom = maxUnanswered - unanswered >= maxPerRequest;
-    if (awaitsRequest && hasRoom && !ended && call.isReady()) {
+    if (awaitsRequest && hasRoom && !ended && isReady()) {
       awaitsRequest = false;
       call.request(1);
     }
@@ -145,7 +240,8 @@ public final class ResponseStream {
 
   /** Ends the call without an error. */
   public synchronized void end() {
-    if (!ended) {
+    endsAfterPieces = writer != null;
+    if (!ended && !endsAfterPieces) {
       ended = true;
       sendHeaders();
       call.close(Status.OK, new Metadata());
@@ -156,6 +252,7 @@ public final class ResponseStream {
   public synchronized void fail(Failure failure) {
     if (!ended) {
       ended = true;
+      dropPieces();
       call.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
     }
   }
@@ -167,5 +264,6 @@ public final class ResponseStream {
 
   synchronized void closed() {
     ended = true;
+    dropPieces();
   }
 }

@@ -54,7 +54,7 @@ public final class ServiceBuilder {
     methods.add(
         ServerMethodDefinition.create(
             method.toBuilder(RequestBytes.MARSHALLER, ResponseBytes.MARSHALLER).build(),
-            new StreamCall<>(prototype(method), handler)));
+            new StreamCall<>(prototype(method), handler, runtime)));
     return this;
   }
 

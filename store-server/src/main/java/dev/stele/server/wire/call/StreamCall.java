@@ -2,7 +2,6 @@
 package dev.stele.server.wire.call;
 
 import com.google.protobuf.Message;
-import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Credential;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
@@ -33,8 +32,10 @@ public final class StreamCall<Q extends Message>
 
   private final Parsing<Q> parsing;
   private final StreamMethod<Q> method;
+  private final CallRuntime runtime;
 
-  StreamCall(Q prototype, StreamMethod<Q> method) {
+  StreamCall(Q prototype, StreamMethod<Q> method, CallRuntime runtime) {
+    this.runtime = runtime;
     this.parsing = new Parsing<>(prototype, false);
     this.method = method;
   }
@@ -44,8 +45,9 @@ public final class StreamCall<Q extends Message>
       ServerCall<RequestBytes, ResponseBytes> call, Metadata headers) {
     CallTracer tracer = CallTracer.KEY.get();
     Credential credential = CallRuntime.SOURCE.get().credential();
-    ResponseStream responses = new ResponseStream(call, tracer);
+    ResponseStream responses = new ResponseStream(call, tracer, runtime);
     Listener listener = new Listener(method.open(responses), responses, tracer, credential);
+    responses.afterPieces(listener::onReady);
     listener.follow();
     call.request(1);
     return listener;
@@ -137,11 +139,7 @@ public final class StreamCall<Q extends Message>
       }
       byte[] bytes = message.bytes();
       if (bytes == null) {
-        fail(
-            Failure.of(
-                Reason.BODY_TOO_LARGE,
-                "request",
-                "more than " + ApiSettings.REQUEST_MAX_BYTES + " bytes"));
+        fail(message.failure());
         return;
       }
       // A compressed request is longer than the bytes that were received.
@@ -168,8 +166,9 @@ public final class StreamCall<Q extends Message>
 
     @Override
     public void onReady() {
-      responses.requestIfReady();
-      requests.ready();
+      if (responses.ready()) {
+        requests.ready();
+      }
     }
 
     @Override

@@ -6,6 +6,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Credential;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.Forwarded;
 import dev.stele.server.request.RefusedException;
@@ -20,6 +21,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.Status;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -105,11 +107,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
       }
       byte[] bytes = message.bytes();
       if (bytes == null) {
-        refuse(
-            Failure.of(
-                Reason.BODY_TOO_LARGE,
-                "request",
-                "more than " + ApiSettings.REQUEST_MAX_BYTES + " bytes"));
+        refuse(message.failure());
         return;
       }
       // A compressed request is longer than the bytes that were received.
@@ -157,11 +155,18 @@ public final class UnaryCall<Q extends Message, R extends Message>
     }
 
     private void answer(@Nullable CallResult<R> answer, @Nullable Throwable thrown) {
-      if (answer != null) {
+      if (answer instanceof Pieces.Answer<R> large && call != null) {
+        responder.send(large.pieces(), tracer, call.source().credential());
+      } else if (answer != null) {
         responder.answer(answer);
       } else if (thrown != null) {
         responder.refuse(runtime.unexpected(thrown));
       }
+    }
+
+    @Override
+    public void onReady() {
+      responder.ready();
     }
 
     @Override
@@ -218,6 +223,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
     private long held = NOTHING;
 
     private boolean ended;
+    private volatile @Nullable PieceWriter writer;
 
     Responder(ServerCall<RequestBytes, ResponseBytes> call, Access effect, CallRuntime runtime) {
       this.call = call;
@@ -263,6 +269,33 @@ public final class UnaryCall<Q extends Message, R extends Message>
       }
     }
 
+    void send(Pieces pieces, CallTracer tracer, Credential credential) {
+      PieceWriter started = new PieceWriter(call, tracer, runtime, credential, pieces, this::sent);
+      boolean isWanted;
+      synchronized (this) {
+        isWanted = !ended;
+        writer = started;
+      }
+      if (isWanted) {
+        call.sendHeaders(new Metadata());
+        started.start();
+      } else {
+        started.cancel();
+      }
+    }
+
+    private void sent(Optional<Failure> failure) {
+      failure.ifPresentOrElse(this::refuse, () -> close(Status.OK, new Metadata()));
+    }
+
+    /** The caller can take more. */
+    void ready() {
+      PieceWriter running = writer;
+      if (running != null) {
+        running.ready();
+      }
+    }
+
     private boolean hold(long bytes) {
       if (effect == Access.WRITE) {
         runtime.replies().take(bytes);
@@ -289,6 +322,10 @@ public final class UnaryCall<Q extends Message, R extends Message>
       }
       if (bytes != NOTHING) {
         runtime.replies().giveBack(bytes);
+      }
+      PieceWriter running = writer;
+      if (running != null) {
+        running.cancel();
       }
     }
   }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.wire.call.LimitInterceptor.CallTracer;
 import dev.stele.server.wire.call.MessageBytes.PartsStream;
 import dev.stele.server.wire.call.MessageBytes.RequestBytes;
@@ -28,7 +29,11 @@ final class ResponseStreamTest {
       List.of(Bytes.utf8("one"), Bytes.EMPTY, Bytes.utf8("two"), Bytes.utf8("x"));
 
   private final FakeCall call = new FakeCall();
-  private final ResponseStream responses = new ResponseStream(call, new CallTracer());
+  private final ResponseStream responses =
+      new ResponseStream(
+          call,
+          new CallTracer(),
+          new CallRuntime(() -> 0, (what, cause) -> {}, new InFlightLimit(1, 1), null));
 
   @Test
   void whoTakesNoAnswersIsAskedForNoMoreRequests() {
