@@ -9,6 +9,7 @@ import static dev.stele.server.wire.call.Role.PEER;
 import static dev.stele.server.wire.call.UnaryCall.Access.READ;
 import static dev.stele.server.wire.call.UnaryCall.Access.WRITE;
 
+import dev.stele.proto.peer.v1.EtcdPeerGrpc;
 import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.proto.v1.ClaimsGrpc;
 import dev.stele.proto.v1.ClusterGrpc;
@@ -29,6 +30,7 @@ import dev.stele.server.wire.call.PeerClient;
 import dev.stele.server.wire.call.RequestLimits;
 import dev.stele.server.wire.call.Role;
 import dev.stele.server.wire.call.ServiceBuilder;
+import dev.stele.server.wire.etcd.EtcdServices;
 import dev.stele.server.wire.service.AwaitApplied;
 import dev.stele.server.wire.service.BackupReports;
 import dev.stele.server.wire.service.CheckpointSender;
@@ -63,6 +65,7 @@ final class GrpcServices implements AutoCloseable {
   final SlowWatchLimiter watchLimiter;
   final NodeStatusReader statuses;
   final PeerClient peers;
+  final EtcdServices etcd;
 
   /** What each method requires, by its full name. Filled by {@link #all}. */
   final Map<String, Role> roles = new HashMap<>();
@@ -101,6 +104,7 @@ final class GrpcServices implements AutoCloseable {
     keepAlives = new LeaseKeepAlives(context, new ResponseHeaders(context), renewalPeers, timer);
     watchLimiter = new SlowWatchLimiter(limits.replyBytes(), context.ticker(), context.meters());
     checkpoints = new CheckpointSender(context);
+    etcd = new EtcdServices(requests, runtime, statuses, timer);
   }
 
   List<ServerServiceDefinition> all() {
@@ -115,6 +119,7 @@ final class GrpcServices implements AutoCloseable {
         maintenance(facts, new BackupReports(requests, headers, peers)),
         cluster(new ClusterService(requests, headers, statuses)),
         peer(new PeerService(context, statuses, watchers)),
+        etcdPeer(),
         watch(new WatchService(context, headers, watchLimiter), applied),
         leases(new LeasesService(requests, headers)),
         members(new MembersService(requests, headers)),
@@ -232,6 +237,13 @@ final class GrpcServices implements AutoCloseable {
         .add(PeerGrpc.getBelongingMethod(), PEER, READ, peer::belonging)
         .add(PeerGrpc.getOpenCheckpointMethod(), PEER, READ, checkpoints::open)
         .addStream(PeerGrpc.getReadCheckpointMethod(), PEER, checkpoints)
+        .build();
+  }
+
+  private ServerServiceDefinition etcdPeer() {
+    return service(EtcdPeerGrpc.getServiceDescriptor())
+        .add(EtcdPeerGrpc.getForwardMethod(), PEER, WRITE, etcd.leader()::forwarded)
+        .add(EtcdPeerGrpc.getMemberMethod(), PEER, READ, etcd.members()::own)
         .build();
   }
 

@@ -142,6 +142,10 @@ final class AccessMatrixTest {
     if (status.getCode() == Status.Code.UNAVAILABLE && heard.reason().isEmpty()) {
       return NO_CONNECTION;
     }
+    if (String.valueOf(status.getDescription()).contains("does not know the operation ''")) {
+      // EtcdPeer.Forward reached its handler. Each operation checks the client's rights itself.
+      return SERVED;
+    }
     if (!status.isOk()) {
       return heard.reason().equals(FORBIDDEN) || heard.reason().equals(UNAUTHENTICATED)
           ? heard.reason()

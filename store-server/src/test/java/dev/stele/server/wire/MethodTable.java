@@ -10,6 +10,9 @@ import com.google.protobuf.Message;
 import dev.stele.proto.peer.v1.BelongingRequest;
 import dev.stele.proto.peer.v1.ConfirmTermRequest;
 import dev.stele.proto.peer.v1.ConfirmedIndexRequest;
+import dev.stele.proto.peer.v1.EtcdForwardRequest;
+import dev.stele.proto.peer.v1.EtcdMemberRequest;
+import dev.stele.proto.peer.v1.EtcdPeerGrpc;
 import dev.stele.proto.peer.v1.NodeRequest;
 import dev.stele.proto.peer.v1.OpenCheckpointRequest;
 import dev.stele.proto.peer.v1.PeerGrpc;
@@ -432,6 +435,8 @@ final class MethodTable {
     peerRow(
         PeerGrpc.getConfirmedIndexMethod(),
         () -> ConfirmedIndexRequest.newBuilder().setGroupId(group).setFrom(SecuredNode.OTHER));
+    peerRow(EtcdPeerGrpc.getForwardMethod(), EtcdForwardRequest::newBuilder);
+    peerRow(EtcdPeerGrpc.getMemberMethod(), () -> EtcdMemberRequest.newBuilder().setGroupId(group));
     peerRow(PeerGrpc.getNodeMethod(), () -> NodeRequest.newBuilder().setGroupId(group));
     peerRow(
         PeerGrpc.getStateHashMethod(),

@@ -91,6 +91,7 @@ final class RolesTest {
             "stele.v1.Claims",
             "stele.v1.Maintenance",
             "stele.peer.v1.Peer",
+            "stele.peer.v1.EtcdPeer",
             "grpc.health.v1.Health",
             "grpc.reflection.v1.ServerReflection",
             "grpc.reflection.v1alpha.ServerReflection");
@@ -132,6 +133,6 @@ final class RolesTest {
                     method -> node.server().roles().get(method.getFullMethodName()) == Role.PEER)
                 .map(MethodDescriptor::getServiceName)
                 .distinct())
-        .containsExactly("stele.peer.v1.Peer");
+        .containsExactlyInAnyOrder("stele.peer.v1.Peer", "stele.peer.v1.EtcdPeer");
   }
 }

@@ -2,14 +2,19 @@
 package dev.stele.server.wire.call;
 
 import com.google.protobuf.Any;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.rpc.BadRequest;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
+import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.protobuf.ProtoUtils;
 import java.time.Duration;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /** Makes gRPC statuses and trailers from failures, by Google's error model. */
 public final class StatusMapping {
@@ -72,6 +77,31 @@ public final class StatusMapping {
       status.addDetails(Any.pack(retryInfo(delay)));
     }
     return status.build();
+  }
+
+  /** The failure that {@link #trailers} encoded, without its delay. Empty for other trailers. */
+  public static Optional<Failure> failure(Metadata trailers) {
+    com.google.rpc.Status status = trailers.get(DETAILS);
+    if (status == null || status.getDetailsCount() == 0) {
+      return Optional.empty();
+    }
+    try {
+      ErrorInfo info = status.getDetails(0).unpack(ErrorInfo.class);
+      SortedMap<String, String> details = new TreeMap<>(info.getMetadataMap());
+      details.remove("mayHaveHappened");
+      String field = details.remove("field");
+      return Optional.of(
+          new Failure(
+              Reason.valueOf(info.getReason()),
+              field == null ? "" : field,
+              status.getMessage(),
+              details,
+              Duration.ZERO,
+              status.getCode() == Status.Code.DEADLINE_EXCEEDED.value()));
+    } catch (InvalidProtocolBufferException | IllegalArgumentException e) {
+      // A node of a newer release may know more reasons.
+      return Optional.empty();
+    }
   }
 
   public static Status.Code code(Failure failure) {

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.wire.etcd;
+
+import static dev.stele.server.wire.call.Role.ANYBODY;
+import static dev.stele.server.wire.call.UnaryCall.Access.READ;
+
+import dev.stele.proto.etcd.ClusterGrpc;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.wire.call.CallRuntime;
+import dev.stele.server.wire.call.Role;
+import dev.stele.server.wire.call.ServiceBuilder;
+import dev.stele.server.wire.service.NodeStatusReader;
+import io.grpc.ServerInterceptors;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.ServiceDescriptor;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.stream.Stream;
+
+/**
+ * The table of etcd's RPCs: each row has a method, who may call it, its access and its handler.
+ *
+ * <p>Every node has one, with or without an etcd listener, because any node may become the leader
+ * to which the others forward. The constructor builds only what that needs.
+ */
+public final class EtcdServices {
+  private final RequestLayer requests;
+  private final ServerContext context;
+  private final CallRuntime runtime;
+  private final NodeStatusReader statuses;
+  private final ScheduledExecutorService timer;
+  private final EtcdHeaders headers;
+  private final EtcdLeader leader;
+  private final EtcdMembers members;
+  private final Map<String, Role> roles = new HashMap<>();
+
+  public EtcdServices(
+      RequestLayer requests,
+      CallRuntime runtime,
+      NodeStatusReader statuses,
+      ScheduledExecutorService timer) {
+    this.requests = requests;
+    this.context = requests.context();
+    this.runtime = runtime;
+    this.statuses = statuses;
+    this.timer = timer;
+    headers = new EtcdHeaders(context);
+    leader = new EtcdLeader(context, runtime.peers());
+    members = new EtcdMembers(context, runtime.peers(), headers);
+  }
+
+  public EtcdLeader leader() {
+    return leader;
+  }
+
+  public EtcdMembers members() {
+    return members;
+  }
+
+  /** Sets the URLs at which clients reach this node's etcd listener. */
+  public void advertise(List<String> clientUrls) {
+    members.advertise(clientUrls);
+  }
+
+  /**
+   * Builds the services of the etcd listener. It must wrap them in the shared interceptors, and
+   * those in {@link EtcdErrors}. For other methods it responds with {@link
+   * EtcdErrors#unimplemented}.
+   */
+  public List<ServerServiceDefinition> all() {
+    EtcdGate gate = new EtcdGate(context);
+    return Stream.of(cluster())
+        .map(service -> ServerInterceptors.intercept(service, gate))
+        .toList();
+  }
+
+  /** What each method requires, by its full name. Filled by {@link #all}. */
+  public Map<String, Role> roles() {
+    return Map.copyOf(roles);
+  }
+
+  private ServiceBuilder service(ServiceDescriptor descriptor) {
+    return new ServiceBuilder(descriptor, runtime, roles);
+  }
+
+  /** Older releases of Patroni list the members before they authenticate. */
+  private ServerServiceDefinition cluster() {
+    return service(ClusterGrpc.getServiceDescriptor())
+        .add(ClusterGrpc.getMemberListMethod(), ANYBODY, READ, members::list)
+        .build();
+  }
+}
