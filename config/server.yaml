@@ -131,6 +131,53 @@ http:
   # STELE_HTTP_TLS: true or false
   tls: false
 
+# The listener for etcd's v3 protocol.
+etcd:
+  # The address for etcd v3 clients, with gRPC and JSON, such as 127.0.0.1:7403. Empty: off. Needs
+  # feature level 4. tls.mode and authorization apply as on api.listen.
+  # STELE_ETCD_LISTEN: host:port to listen on, with a port from 1 to 65535, or empty
+  listen: ""
+
+  # This node's client URLs in etcd's member list, which clients such as Patroni connect to. Empty:
+  # etcd.listen, with the host from cluster.nodes in place of 0.0.0.0, and with https if tls.mode is
+  # require or etcd.cert is set.
+  # STELE_ETCD_ADVERTISE: comma-separated URLs such as https://n0.example:7403, or empty
+  advertise: ""
+
+  # How often an idle etcd watch with progress_notify receives a progress notification.
+  # STELE_ETCD_PROGRESS_INTERVAL: a duration from 100ms to 1h
+  progress-interval: 5s
+
+  # A certificate (PEM) that etcd.listen presents instead of tls.cert, such as the one that etcd
+  # used. Reloaded when it changes, like all TLS files.
+  # STELE_ETCD_CERT: a file path, or empty
+  cert: ""
+
+  # The private key of etcd.cert.
+  # STELE_ETCD_KEY: a file path, or empty
+  key: ""
+
+  # CA certificates for clients that are named by their common name, as etcd's are. Such a client is
+  # the caller cn:NAME, and is accepted on etcd.listen only.
+  # STELE_ETCD_CLIENT_CA: a file path, or empty
+  client-ca: ""
+
+# The listener for the JSON API.
+web:
+  # The address for the JSON API, such as 127.0.0.1:7404. Empty: off. tls.mode and authorization
+  # apply as on api.listen.
+  # STELE_WEB_LISTEN: host:port to listen on, with a port from 1 to 65535, or empty
+  listen: ""
+
+  # More names that a request without TLS may have in its Host header. IP addresses, localhost and
+  # the nodes' hosts are always accepted. This prevents DNS rebinding.
+  # STELE_WEB_HOSTS: comma-separated host names without a port, or empty
+  hosts: ""
+
+  # The origins of web pages that may call the JSON API from a browser, besides the node's own.
+  # STELE_WEB_ORIGINS: comma-separated origins such as https://app.example, or empty
+  origins: ""
+
 # Encryption and certificates.
 tls:
   # TLS for client and peer connections. off: plaintext only. allow: both, for migration. require:

@@ -2,6 +2,7 @@
 package dev.stele.server.boot;
 
 import dev.stele.server.admission.ReportSettings;
+import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.ratis.ConsensusSettings;
@@ -10,7 +11,9 @@ import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.storage.StorageSettings;
 import dev.stele.server.wire.HttpListener.HttpSettings;
 import dev.stele.server.wire.call.ApiSettings;
+import dev.stele.server.wire.call.EtcdSettings;
 import dev.stele.server.wire.call.RequestLimits;
+import dev.stele.server.wire.call.WebSettings;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.HexFormat;
@@ -83,7 +86,31 @@ final class PartSettings {
         defaults.maxCallsPerConnection(),
         defaults.maxMetadataBytes(),
         limits(config.api().maxConnections(), defaults.limits()),
-        config.node().stopTimeout());
+        config.node().stopTimeout(),
+        config.etcd().listen().map(at -> etcd(config, at)),
+        config.web().listen().map(at -> web(config.web(), at)));
+  }
+
+  private static EtcdSettings etcd(StoreConfig config, Endpoint at) {
+    StoreConfig.Etcd etcd = config.etcd();
+    return new EtcdSettings(
+        at.host(),
+        at.port(),
+        etcd.advertise().isEmpty() ? List.of(etcdUrl(config, at)) : etcd.advertise(),
+        etcd.progressInterval());
+  }
+
+  private static String etcdUrl(StoreConfig config, Endpoint at) {
+    boolean encrypted =
+        config.tls().mode() == NodeTls.Mode.REQUIRE || !config.etcd().cert().isEmpty();
+    String api = config.address().api();
+    boolean isWildcard = at.host().matches("0\\.0\\.0\\.0|[0:]+");
+    return (encrypted ? "https://" : "http://")
+        + (isWildcard ? api.substring(0, api.lastIndexOf(':') + 1) + at.port() : at);
+  }
+
+  private static WebSettings web(StoreConfig.Web web, Endpoint at) {
+    return new WebSettings(at.host(), at.port(), web.hosts(), web.origins());
   }
 
   private static RequestLimits limits(int maxConnections, RequestLimits defaults) {

@@ -3,6 +3,7 @@ package dev.stele.server.testing;
 
 import dev.stele.server.boot.StartException;
 import dev.stele.server.boot.StoreServer;
+import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.command.Refusal;
@@ -26,6 +27,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +35,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
@@ -50,6 +53,12 @@ import org.jspecify.annotations.Nullable;
 public final class LocalCluster implements AutoCloseable {
   /** The timeout for all nodes to become ready after a start. */
   public static final Duration START_TIMEOUT = Duration.ofSeconds(60);
+
+  /**
+   * The value for {@code etcd.listen} or {@code web.listen} that opens the listener on a free port
+   * of each node.
+   */
+  public static final String FREE_PORT = "127.0.0.1:0";
 
   private static final int PORTS_TRIES = 3;
   private static final Duration POLL = Duration.ofMillis(10);
@@ -84,7 +93,7 @@ public final class LocalCluster implements AutoCloseable {
    *
    * @param settings configuration keys and values for every node. The cluster itself sets
    *     addresses, ids and the data directory, and creates certificates if {@code tls.mode} is
-   *     given
+   *     given. See also {@link #FREE_PORT}
    * @throws StartException if not all nodes are ready within {@link #START_TIMEOUT}
    */
   public static LocalCluster start(int nodes, Map<String, String> settings)
@@ -272,6 +281,23 @@ public final class LocalCluster implements AutoCloseable {
   /** The client addresses of all nodes, {@code host:port} each, including those that are down. */
   public List<String> endpoints() {
     return places.stream().map(place -> place.config().address().api()).toList();
+  }
+
+  /** The addresses of all nodes' etcd listeners, {@code host:port} each; empty if they are off. */
+  public List<String> etcdEndpoints() {
+    return addresses(config -> config.etcd().listen());
+  }
+
+  /** The addresses of all nodes' JSON listeners, {@code host:port} each; empty if they are off. */
+  public List<String> webEndpoints() {
+    return addresses(config -> config.web().listen());
+  }
+
+  private List<String> addresses(Function<StoreConfig, Optional<Endpoint>> listener) {
+    return places.stream()
+        .flatMap(place -> listener.apply(place.config()).stream())
+        .map(Endpoint::toString)
+        .toList();
   }
 
   /**
@@ -551,6 +577,11 @@ public final class LocalCluster implements AutoCloseable {
       // A fixed port and not "any": a node that reopens itself on a copied state needs the same
       // port again.
       all.put("http.listen", "127.0.0.1:" + FreePorts.find());
+      for (String listener : List.of("etcd.listen", "web.listen")) {
+        if (FREE_PORT.equals(all.get(listener))) {
+          all.put(listener, "127.0.0.1:" + FreePorts.find());
+        }
+      }
       if (!all.getOrDefault(TLS_MODE, "off").equals("off") && !all.containsKey("tls.cert")) {
         TlsFiles files = certificates(root, settings).node(id(node));
         all.put("tls.cert", files.certificate().orElseThrow().toString());

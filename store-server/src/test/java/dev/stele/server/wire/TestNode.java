@@ -161,7 +161,16 @@ final class TestNode implements AutoCloseable {
 
   private static ApiSettings settings(int port, RequestLimits limits) {
     return new ApiSettings(
-        "127.0.0.1", port, 1, 2, 1_024, 16 * 1024, limits, Duration.ofMillis(200));
+        "127.0.0.1",
+        port,
+        1,
+        2,
+        1_024,
+        16 * 1024,
+        limits,
+        Duration.ofMillis(200),
+        Optional.empty(),
+        Optional.empty());
   }
 
   static ManagedChannel channel(int port) {

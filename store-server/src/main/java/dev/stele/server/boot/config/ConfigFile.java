@@ -150,6 +150,12 @@ final class ConfigFile {
     if (value instanceof SequenceNode sequence && key.equals(Settings.CLUSTER_NODES.name())) {
       return nodes(sequence);
     }
+    if (value instanceof SequenceNode sequence
+        && Settings.isList(key)
+        && sequence.getValue().stream().allMatch(ScalarNode.class::isInstance)) {
+      return String.join(
+          ",", sequence.getValue().stream().map(item -> ((ScalarNode) item).getValue()).toList());
+    }
     problem(key, "(" + where(value) + ") is invalid; expected a single value");
     return null;
   }

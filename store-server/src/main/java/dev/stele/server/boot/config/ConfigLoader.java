@@ -231,18 +231,7 @@ public final class ConfigLoader {
               beside(file, get(Settings.TLS_KEY)),
               beside(file, get(Settings.TLS_CA)),
               beside(file, get(Settings.TLS_CLIENT_CA))),
-          new StoreConfig.Storage(
-              get(Settings.STORAGE_BLOCK_CACHE),
-              get(Settings.STORAGE_ROW_CACHE),
-              get(Settings.STORAGE_WRITE_BUFFER),
-              get(Settings.STORAGE_COMPRESSION),
-              get(Settings.STORAGE_BACKGROUND_JOBS),
-              get(Settings.STORAGE_FLUSH_COMMANDS),
-              get(Settings.STORAGE_FLUSH_BYTES),
-              get(Settings.STORAGE_FLUSH_INTERVAL),
-              get(Settings.STORAGE_SCRUB_INTERVAL),
-              get(Settings.STORAGE_SCRUB_RATE),
-              get(Settings.STORAGE_RESERVE)),
+          storage(),
           new StoreConfig.Compaction(
               get(Settings.COMPACTION_KEEP_AGE),
               get(Settings.COMPACTION_KEEP_REVISIONS),
@@ -252,7 +241,35 @@ public final class ConfigLoader {
               get(Settings.MEMBERS_REPORT_INTERVAL),
               get(Settings.MEMBERS_REPORT_WRITES_PER_SECOND)),
           new StoreConfig.Auth(get(Settings.AUTH_STALE_ACCESS)),
-          new StoreConfig.Log(get(Settings.LOG_FORMAT), get(Settings.LOG_LEVEL)));
+          new StoreConfig.Log(get(Settings.LOG_FORMAT), get(Settings.LOG_LEVEL)),
+          etcd(file),
+          new StoreConfig.Web(
+              get(Settings.WEB_LISTEN), get(Settings.WEB_HOSTS), get(Settings.WEB_ORIGINS)));
+    }
+
+    private StoreConfig.Etcd etcd(Path file) {
+      return new StoreConfig.Etcd(
+          get(Settings.ETCD_LISTEN),
+          get(Settings.ETCD_ADVERTISE),
+          get(Settings.ETCD_PROGRESS_INTERVAL),
+          beside(file, get(Settings.ETCD_CERT)),
+          beside(file, get(Settings.ETCD_KEY)),
+          beside(file, get(Settings.ETCD_CLIENT_CA)));
+    }
+
+    private StoreConfig.Storage storage() {
+      return new StoreConfig.Storage(
+          get(Settings.STORAGE_BLOCK_CACHE),
+          get(Settings.STORAGE_ROW_CACHE),
+          get(Settings.STORAGE_WRITE_BUFFER),
+          get(Settings.STORAGE_COMPRESSION),
+          get(Settings.STORAGE_BACKGROUND_JOBS),
+          get(Settings.STORAGE_FLUSH_COMMANDS),
+          get(Settings.STORAGE_FLUSH_BYTES),
+          get(Settings.STORAGE_FLUSH_INTERVAL),
+          get(Settings.STORAGE_SCRUB_INTERVAL),
+          get(Settings.STORAGE_SCRUB_RATE),
+          get(Settings.STORAGE_RESERVE));
     }
   }
 

@@ -7,7 +7,9 @@ import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.port.NodeAddress;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /** The rules that several keys must keep together. */
@@ -25,26 +27,32 @@ final class ConfigRules {
       StoreConfig.Api api,
       StoreConfig.Raft raft,
       StoreConfig.Http http,
-      StoreConfig.Tls tls) {
+      StoreConfig.Tls tls,
+      StoreConfig.Etcd etcd,
+      StoreConfig.Web web) {
     ConfigRules rules = new ConfigRules();
     rules.nodesDiffer(cluster.nodes());
     rules.nodeIsListed(cluster.nodes(), node.id());
-    rules.listenersDiffer(api, raft, http);
+    rules.listenersDiffer(api, raft, http, etcd, web);
     rules.electionTimeoutsAreARange(raft);
     rules.secretIsSet(cluster, api.listen(), raft.listen());
     rules.openRaftPortIsMeant(raft, tls);
     rules.certificatesAreSet(http, tls);
     rules.portIsKnownToTheOthers(cluster, api.listen());
     rules.modeCanBegin(cluster.auth(), node, tls);
+    rules.etcdCertificatesFit(etcd, tls);
     return rules.problems;
   }
 
   /** Warnings about settings that are allowed but risky. */
   static List<String> warnings(StoreConfig config) {
     List<String> warnings = new ArrayList<>();
-    if (!config.api().listen().isLoopback()) {
-      warnOfOpenApi(config, warnings);
-    }
+    warnOfOpenApi(Settings.API_LISTEN, config.api().listen(), config, warnings);
+    config
+        .etcd()
+        .listen()
+        .ifPresent(at -> warnOfOpenApi(Settings.ETCD_LISTEN, at, config, warnings));
+    config.web().listen().ifPresent(at -> warnOfOpenApi(Settings.WEB_LISTEN, at, config, warnings));
     if (!config.raft().listen().isLoopback() && config.tls().mode() != Mode.REQUIRE) {
       warnings.add(
           "raft.listen is "
@@ -60,8 +68,12 @@ final class ConfigRules {
     return warnings;
   }
 
-  private static void warnOfOpenApi(StoreConfig config, List<String> warnings) {
-    String listen = "api.listen is " + config.api().listen() + ": ";
+  private static void warnOfOpenApi(
+      Setting<?> key, Endpoint address, StoreConfig config, List<String> warnings) {
+    if (address.isLoopback()) {
+      return;
+    }
+    String listen = key + " is " + address + ": ";
     if (config.tls().mode() != Mode.REQUIRE) {
       warnings.add(
           listen
@@ -121,14 +133,26 @@ final class ConfigRules {
     }
   }
 
-  private void listenersDiffer(StoreConfig.Api api, StoreConfig.Raft raft, StoreConfig.Http http) {
-    differ(Settings.RAFT_LISTEN, raft.listen(), Settings.API_LISTEN, api.listen());
-    differ(Settings.HTTP_LISTEN, http.listen(), Settings.API_LISTEN, api.listen());
-    differ(Settings.HTTP_LISTEN, http.listen(), Settings.RAFT_LISTEN, raft.listen());
+  private void listenersDiffer(
+      StoreConfig.Api api,
+      StoreConfig.Raft raft,
+      StoreConfig.Http http,
+      StoreConfig.Etcd etcd,
+      StoreConfig.Web web) {
+    Map<Setting<?>, Endpoint> listeners = new LinkedHashMap<>();
+    addListener(listeners, Settings.API_LISTEN, api.listen());
+    addListener(listeners, Settings.RAFT_LISTEN, raft.listen());
+    addListener(listeners, Settings.HTTP_LISTEN, http.listen());
+    etcd.listen().ifPresent(at -> addListener(listeners, Settings.ETCD_LISTEN, at));
+    web.listen().ifPresent(at -> addListener(listeners, Settings.WEB_LISTEN, at));
   }
 
-  private void differ(
-      Setting<Endpoint> key, Endpoint value, Setting<Endpoint> otherKey, Endpoint other) {
+  private void addListener(Map<Setting<?>, Endpoint> listeners, Setting<?> key, Endpoint value) {
+    listeners.forEach((otherKey, other) -> differ(key, value, otherKey, other));
+    listeners.put(key, value);
+  }
+
+  private void differ(Setting<?> key, Endpoint value, Setting<?> otherKey, Endpoint other) {
     if (value.port() > 0 && value.equals(other)) {
       report(
           "\"" + value + "\" is also " + otherKey + "; each listener needs its own port",
@@ -206,6 +230,25 @@ final class ConfigRules {
     fileIsSet(Settings.TLS_CERT, tls.cert(), tls);
     fileIsSet(Settings.TLS_KEY, tls.key(), tls);
     fileIsSet(Settings.TLS_CA, tls.ca(), tls);
+  }
+
+  private void etcdCertificatesFit(StoreConfig.Etcd etcd, StoreConfig.Tls tls) {
+    if (etcd.cert().isEmpty() != etcd.key().isEmpty()) {
+      report("must be set together with etcd.cert", Settings.ETCD_KEY, Settings.ETCD_CERT);
+    }
+    if (tls.mode() == Mode.OFF) {
+      needsTls(Settings.ETCD_CERT, etcd.cert());
+      needsTls(Settings.ETCD_CLIENT_CA, etcd.clientCa());
+    }
+  }
+
+  private void needsTls(Setting<String> key, String file) {
+    if (!file.isEmpty()) {
+      report(
+          "\"" + file + "\" requires tls.mode: allow or require; 'stele cert' creates the files",
+          key,
+          Settings.TLS_MODE);
+    }
   }
 
   private void fileIsSet(Setting<String> key, String file, StoreConfig.Tls tls) {

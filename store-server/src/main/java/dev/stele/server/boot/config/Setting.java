@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
@@ -263,6 +264,27 @@ public final class Setting<T> {
           Endpoint::parse,
           Endpoint::toString,
           endpoint -> anyPort || endpoint.port() > 0);
+    }
+
+    /** Where a listener that may be off listens. */
+    static ValueType<Optional<Endpoint>> optionalListener() {
+      return new Simple<>(
+          "host:port to listen on, with a port from 1 to 65535, or empty",
+          text -> text.isEmpty() ? Optional.empty() : Optional.of(Endpoint.parse(text)),
+          value -> value.map(Endpoint::toString).orElse(""),
+          value -> value.isEmpty() || value.get().port() > 0);
+    }
+
+    /** Texts that each match {@code pattern}, separated by commas. */
+    static ValueType<List<String>> list(String pattern, String each) {
+      return new Simple<>(
+          "comma-separated " + each + ", or empty",
+          text ->
+              text.isEmpty()
+                  ? List.of()
+                  : Arrays.stream(text.split(",", -1)).map(String::strip).toList(),
+          items -> String.join(",", items),
+          items -> items.stream().allMatch(item -> item.matches(pattern)));
     }
   }
 

@@ -4,8 +4,10 @@ package dev.stele.server.boot.config;
 import static dev.stele.server.boot.config.Setting.ValueTypes.choice;
 import static dev.stele.server.boot.config.Setting.ValueTypes.duration;
 import static dev.stele.server.boot.config.Setting.ValueTypes.flag;
+import static dev.stele.server.boot.config.Setting.ValueTypes.list;
 import static dev.stele.server.boot.config.Setting.ValueTypes.listener;
 import static dev.stele.server.boot.config.Setting.ValueTypes.number;
+import static dev.stele.server.boot.config.Setting.ValueTypes.optionalListener;
 import static dev.stele.server.boot.config.Setting.ValueTypes.path;
 import static dev.stele.server.boot.config.Setting.ValueTypes.size;
 import static dev.stele.server.boot.config.Setting.ValueTypes.text;
@@ -24,6 +26,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -36,6 +39,9 @@ public final class Settings {
   private static final long KIB = 1L << 10;
   private static final long MIB = 1L << 20;
   private static final long GIB = 1L << 30;
+
+  private static final String HOST = "([0-9A-Za-z._-]+|\\[[0-9A-Fa-f:.]+])";
+  private static final String URL = "https?://" + HOST + "(:[0-9]{1,5})?";
 
   private static final StorageSettings STORAGE = StorageSettings.defaults();
   private static final ScrubSettings SCRUBS = ScrubSettings.standard();
@@ -231,6 +237,74 @@ public final class Settings {
       new Setting<>(
           "http.tls", flag(), false, "Serves the HTTP endpoints over HTTPS only, with tls.cert.");
 
+  static final Setting<Optional<Endpoint>> ETCD_LISTEN =
+      new Setting<>(
+          "etcd.listen",
+          optionalListener(),
+          Optional.empty(),
+          "The address for etcd v3 clients, with gRPC and JSON, such as 127.0.0.1:7403. Empty:"
+              + " off. Needs feature level 4. tls.mode and authorization apply as on api.listen.");
+
+  static final Setting<List<String>> ETCD_ADVERTISE =
+      new Setting<>(
+          "etcd.advertise",
+          list(URL, "URLs such as https://n0.example:7403"),
+          List.of(),
+          "This node's client URLs in etcd's member list, which clients such as Patroni connect"
+              + " to. Empty: etcd.listen, with the host from cluster.nodes in place of 0.0.0.0, and"
+              + " with https if tls.mode is require or etcd.cert is set.");
+
+  static final Setting<Duration> ETCD_PROGRESS_INTERVAL =
+      new Setting<>(
+          "etcd.progress-interval",
+          duration(Duration.ofMillis(100), Duration.ofHours(1)),
+          Duration.ofSeconds(5),
+          "How often an idle etcd watch with progress_notify receives a progress notification.");
+
+  static final Setting<String> ETCD_CERT =
+      new Setting<>(
+          "etcd.cert",
+          file(),
+          "",
+          "A certificate (PEM) that etcd.listen presents instead of tls.cert, such as the one"
+              + " that etcd used. Reloaded when it changes, like all TLS files.");
+
+  static final Setting<String> ETCD_KEY =
+      new Setting<>("etcd.key", file(), "", "The private key of etcd.cert.");
+
+  static final Setting<String> ETCD_CLIENT_CA =
+      new Setting<>(
+          "etcd.client-ca",
+          file(),
+          "",
+          "CA certificates for clients that are named by their common name, as etcd's are."
+              + " Such a client is the caller cn:NAME, and is accepted on etcd.listen only.");
+
+  static final Setting<Optional<Endpoint>> WEB_LISTEN =
+      new Setting<>(
+          "web.listen",
+          optionalListener(),
+          Optional.empty(),
+          "The address for the JSON API, such as 127.0.0.1:7404. Empty: off. tls.mode and"
+              + " authorization apply as on api.listen.");
+
+  static final Setting<List<String>> WEB_HOSTS =
+      new Setting<>(
+          "web.hosts",
+          list(HOST, "host names without a port"),
+          List.of(),
+          "More names that a request without TLS may have in its Host header. IP addresses,"
+              + " localhost and the nodes' hosts are always accepted. This prevents DNS"
+              + " rebinding.");
+
+  static final Setting<List<String>> WEB_ORIGINS =
+      new Setting<>(
+          "web.origins",
+          list(URL, "origins such as https://app.example"),
+          List.of(),
+          "The origins of web pages that may call the JSON API from a browser, besides the"
+              + " node's own.");
+
   static final Setting<NodeTls.Mode> TLS_MODE =
       new Setting<>(
           "tls.mode",
@@ -415,6 +489,8 @@ public final class Settings {
           Map.entry("api", "The listener for client and peer RPCs."),
           Map.entry("raft", "Consensus between the nodes."),
           Map.entry("http", "The listener for metrics and health."),
+          Map.entry("etcd", "The listener for etcd's v3 protocol."),
+          Map.entry("web", "The listener for the JSON API."),
           Map.entry("tls", "Encryption and certificates."),
           Map.entry("storage", "The store on disk."),
           Map.entry("compaction", "History retention. The leader's settings apply."),
@@ -447,6 +523,15 @@ public final class Settings {
           RAFT_MIN_FREE_SPACE,
           HTTP_LISTEN,
           HTTP_TLS,
+          ETCD_LISTEN,
+          ETCD_ADVERTISE,
+          ETCD_PROGRESS_INTERVAL,
+          ETCD_CERT,
+          ETCD_KEY,
+          ETCD_CLIENT_CA,
+          WEB_LISTEN,
+          WEB_HOSTS,
+          WEB_ORIGINS,
           TLS_MODE,
           TLS_CERT,
           TLS_KEY,
@@ -482,6 +567,11 @@ public final class Settings {
   /** Every key, in the order in which they are shown. */
   public static List<Setting<?>> all() {
     return ALL;
+  }
+
+  /** Whether {@code key} has several values, which a file may give as a YAML sequence. */
+  static boolean isList(String key) {
+    return ALL.stream().anyMatch(it -> it.name().equals(key) && it.defaultValue() instanceof List);
   }
 
   static Stream<String> names() {

@@ -31,12 +31,44 @@ public record StoreConfig(
     Compaction compaction,
     Members members,
     Auth auth,
-    Log log) {
+    Log log,
+    Etcd etcd,
+    Web web) {
   public StoreConfig {
-    List<ConfigProblem> problems = ConfigRules.broken(cluster, node, api, raft, http, tls);
+    List<ConfigProblem> problems =
+        ConfigRules.broken(cluster, node, api, raft, http, tls, etcd, web);
     if (!problems.isEmpty()) {
       throw new ConfigException(problems);
     }
+  }
+
+  /** Without the etcd listener and the JSON listener. */
+  public StoreConfig(
+      Cluster cluster,
+      Node node,
+      Api api,
+      Raft raft,
+      Http http,
+      Tls tls,
+      Storage storage,
+      Compaction compaction,
+      Members members,
+      Auth auth,
+      Log log) {
+    this(
+        cluster,
+        node,
+        api,
+        raft,
+        http,
+        tls,
+        storage,
+        compaction,
+        members,
+        auth,
+        log,
+        Etcd.OFF,
+        Web.OFF);
   }
 
   /** Without TLS, and with the default authorization settings. */
@@ -88,7 +120,9 @@ public record StoreConfig(
         compaction,
         members,
         auth,
-        log);
+        log,
+        etcd,
+        web);
   }
 
   /** This node's addresses for its peers. */
@@ -215,6 +249,60 @@ public record StoreConfig(
     /** Without TLS. */
     public Http(Endpoint listen) {
       this(listen, false);
+    }
+  }
+
+  /**
+   * The listener for etcd's protocol. The files are paths; empty if not set.
+   *
+   * @param listen empty if the listener is off
+   * @param advertise this node's client URLs; empty: derived from {@code listen}
+   * @param progressInterval between the progress notifications of an idle watch
+   * @param cert presented instead of the node's certificate
+   * @param clientCa the CA certificates for clients that are named by their common name
+   */
+  public record Etcd(
+      Optional<Endpoint> listen,
+      List<String> advertise,
+      Duration progressInterval,
+      String cert,
+      String key,
+      String clientCa) {
+    /** The listener is off. */
+    public static final Etcd OFF =
+        new Etcd(
+            Optional.empty(),
+            List.of(),
+            Settings.ETCD_PROGRESS_INTERVAL.defaultValue(),
+            "",
+            "",
+            "");
+
+    public Etcd {
+      listen = Settings.ETCD_LISTEN.require(listen);
+      advertise = Settings.ETCD_ADVERTISE.require(List.copyOf(advertise));
+      progressInterval = Settings.ETCD_PROGRESS_INTERVAL.require(progressInterval);
+      cert = Settings.ETCD_CERT.require(cert);
+      key = Settings.ETCD_KEY.require(key);
+      clientCa = Settings.ETCD_CLIENT_CA.require(clientCa);
+    }
+  }
+
+  /**
+   * The listener for the JSON API.
+   *
+   * @param listen empty if the listener is off
+   * @param hosts more names that the Host header may have without TLS
+   * @param origins of the web pages that may call it
+   */
+  public record Web(Optional<Endpoint> listen, List<String> hosts, List<String> origins) {
+    /** The listener is off. */
+    public static final Web OFF = new Web(Optional.empty(), List.of(), List.of());
+
+    public Web {
+      listen = Settings.WEB_LISTEN.require(listen);
+      hosts = Settings.WEB_HOSTS.require(List.copyOf(hosts));
+      origins = Settings.WEB_ORIGINS.require(List.copyOf(origins));
     }
   }
 

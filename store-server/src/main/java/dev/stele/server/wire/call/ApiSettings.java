@@ -2,9 +2,10 @@
 package dev.stele.server.wire.call;
 
 import java.time.Duration;
+import java.util.Optional;
 
 /**
- * Settings of the API listener.
+ * Settings of the API listener, and of the listeners that share its threads and limits.
  *
  * @param host address to listen at
  * @param port 0 lets the system choose
@@ -14,6 +15,8 @@ import java.time.Duration;
  * @param maxCallsPerConnection unanswered calls of one connection, at least 1
  * @param maxMetadataBytes of the headers of one call
  * @param closeGrace time that unanswered calls get to end when the listener closes
+ * @param etcd empty if the etcd listener is off
+ * @param web empty if the JSON listener is off
  */
 public record ApiSettings(
     String host,
@@ -23,7 +26,9 @@ public record ApiSettings(
     int maxCallsPerConnection,
     int maxMetadataBytes,
     RequestLimits limits,
-    Duration closeGrace) {
+    Duration closeGrace,
+    Optional<EtcdSettings> etcd,
+    Optional<WebSettings> web) {
   /** Greatest request, in bytes. */
   public static final int REQUEST_MAX_BYTES = 4 << 20;
 
@@ -51,7 +56,9 @@ public record ApiSettings(
         8_192,
         16 * 1024,
         RequestLimits.forHeap(Runtime.getRuntime().maxMemory()),
-        Duration.ofSeconds(2));
+        Duration.ofSeconds(2),
+        Optional.empty(),
+        Optional.empty());
   }
 
   private static void atLeastOne(String name, int value) {

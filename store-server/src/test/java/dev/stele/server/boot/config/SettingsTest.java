@@ -67,6 +67,22 @@ final class SettingsTest {
         row("tls.key", List.of("", "a/n0.key"), List.of("a\0b")),
         row("tls.ca", List.of("", "a/ca.crt"), List.of("a\0b")),
         row("tls.client-ca", List.of("", "a/ca.crt"), List.of("a\0b")),
+        row("etcd.listen", List.of("", "[::1]:7403"), List.of("7403", "127.0.0.1:0")),
+        row(
+            "etcd.advertise",
+            List.of("", "http://a:1", "https://a.example:7403, https://[::1]:7403"),
+            List.of("a:7403", "http://a:7403/", "http://a,", "unix://a")),
+        row("etcd.progress-interval", List.of("100ms", "1h"), List.of("99ms", "61m")),
+        // ConfigRulesTest checks what the files need.
+        row("etcd.cert", List.of(""), List.of("a\0b")),
+        row("etcd.key", List.of(""), List.of("a\0b")),
+        row("etcd.client-ca", List.of(""), List.of("a\0b")),
+        row("web.listen", List.of("", "0.0.0.0:7404"), List.of("7404", "127.0.0.1:0")),
+        row("web.hosts", List.of("", "a.example,b"), List.of("a:7404", "*", "a,,b")),
+        row(
+            "web.origins",
+            List.of("", "http://a:80,https://b"),
+            List.of("*", "null", "https://a/")),
         row("http.tls", List.of("false"), List.of("yes", "")),
         row("http.listen", List.of("127.0.0.1:0", "0.0.0.0:7402"), List.of("7402")),
         row(
