@@ -31,6 +31,9 @@ final class KindPolicyCache {
   private static final Optional<KnownKind> PERMISSIONS =
       Optional.of(new KnownKind(KindPolicy.OF_PERMISSIONS, null));
 
+  private static final Optional<KnownKind> ETCD =
+      Optional.of(new KnownKind(KindPolicy.OF_ETCD, null));
+
   private final StateStore store;
   private final Ticker ticker;
   private final Object loading = new Object();
@@ -46,9 +49,12 @@ final class KindPolicyCache {
 
   /** The kind {@code name}; empty if there is none. */
   Optional<KnownKind> find(String name) {
-    // Its policy is no fact, and comes with the feature level instead of a revision.
+    // These policies are no facts, and come with the feature level instead of a revision.
     if (name.equals(KindNames.AUTH) && store.meta().hasPermissions()) {
       return PERMISSIONS;
+    }
+    if (name.equals(KindNames.ETCD) && store.meta().hasEtcd()) {
+      return ETCD;
     }
     return Optional.ofNullable(current().kinds().get(name));
   }

@@ -187,6 +187,10 @@ public final class WriteAdmission {
 
   /** The error message for an unknown kind. */
   public static String unknownKind(String kind, String field) {
+    if (kind.equals(KindNames.ETCD)) {
+      return "%s is of kind %s, and the etcd API needs feature level 4; `stele cluster level --raise` raises the level"
+          .formatted(field, kind);
+    }
     if (kind.equals(KindNames.AUTH)) {
       // Declaring this kind would block the level that it needs.
       return "%s is of kind %s, and permissions need feature level 3; `stele cluster level --raise` raises the level"

@@ -89,15 +89,17 @@ final class ClusterBootstrap {
   /** The policies that the settings name, but for a kind that the store has for itself. */
   private SortedMap<String, KindPolicy> kinds() {
     SortedMap<String, KindPolicy> kinds = new TreeMap<>(settings.kinds());
-    if (settings.maxFeatureLevel() >= FeatureLevels.PERMISSIONS
-        && kinds.remove(KindNames.AUTH) != null) {
-      LOG.atWarn()
-          .addKeyValue("kind", KindNames.AUTH)
-          .log(
-              "ignored the policy for kind {} in cluster.kinds-file: the kind is reserved",
-              KindNames.AUTH);
-    }
+    removeReserved(kinds, KindNames.AUTH, FeatureLevels.PERMISSIONS);
+    removeReserved(kinds, KindNames.ETCD, FeatureLevels.ETCD);
     return kinds;
+  }
+
+  private void removeReserved(SortedMap<String, KindPolicy> kinds, String kind, int fromLevel) {
+    if (settings.maxFeatureLevel() >= fromLevel && kinds.remove(kind) != null) {
+      LOG.atWarn()
+          .addKeyValue("kind", kind)
+          .log("ignored the policy for kind {} in cluster.kinds-file: the kind is reserved", kind);
+    }
   }
 
   /** Whoever set the mode after the cluster was formed would think that it counts. */

@@ -5,7 +5,9 @@ import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.kind.Session;
 import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.EntryProgress;
+import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.core.view.EtcdReader;
 import dev.stele.server.core.view.History;
 import dev.stele.server.core.view.View;
 import java.util.Optional;
@@ -114,6 +116,11 @@ public interface StateStore extends AutoCloseable {
      * nothing was reclaimed.
      */
     long reclaimed();
+
+    /** See {@link EtcdReader#before}. */
+    default Optional<EtcdReader> etcdBefore(Position position) {
+      return EtcdReader.before(position, this, this, reclaimed());
+    }
 
     /**
      * Shows the client sessions with ids after {@code after} to {@code visitor}, in the order of

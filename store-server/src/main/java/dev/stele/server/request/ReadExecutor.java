@@ -7,6 +7,7 @@ import dev.stele.server.core.kind.Session;
 import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Limits;
@@ -402,6 +403,16 @@ public final class ReadExecutor {
           row -> {
             count();
             return visitor.visit(row);
+          });
+    }
+
+    @Override
+    public void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
+      snapshot.scanHeads(
+          range,
+          head -> {
+            count();
+            return visitor.test(head);
           });
     }
 

@@ -12,6 +12,7 @@ import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.ClusterIdentity;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
@@ -132,7 +133,7 @@ public final class SnapshotRestore implements AutoCloseable {
   public Restored restore(Path directory, StorageSettings settings, LongConsumer progress)
       throws IOException {
     SnapshotContents contents = new SnapshotContents(reader.header());
-    try (StoreBuilder store = StoreBuilder.create(directory, settings)) {
+    try (StoreBuilder store = StoreBuilder.create(directory, settings, header().featureLevel())) {
       long facts = 0;
       Optional<SnapshotFact> next = reader.next();
       while (next.isPresent()) {
@@ -351,7 +352,7 @@ public final class SnapshotRestore implements AutoCloseable {
     /** Adds the next fact. Its index within its revision is not known, and nobody needs it. */
     Fact take(SnapshotFact saved) throws RestoreException {
       Bytes text = Bytes.utf8(saved.key());
-      Optional<String> violation = Key.violation(text);
+      Optional<String> violation = keyViolation(text);
       if (violation.isPresent()) {
         throw wrong(saved, "its key " + violation.get());
       }
@@ -387,6 +388,15 @@ public final class SnapshotRestore implements AutoCloseable {
       bytes += fact.sizeBytes();
       hash += fact.hash();
       return fact;
+    }
+
+    private Optional<String> keyViolation(Bytes text) {
+      if (header.featureLevel() < FeatureLevels.ETCD || !EtcdKeys.contains(Key.trusted(text))) {
+        return Key.violation(text);
+      }
+      return EtcdKeys.isCanonical(Key.trusted(text))
+          ? Key.storedViolation(text)
+          : Optional.of("does not encode an etcd key");
     }
 
     private static String by(SnapshotFact saved) throws RestoreException {
@@ -473,7 +483,8 @@ public final class SnapshotRestore implements AutoCloseable {
           SessionUsage.NONE,
           hash + sidesHash,
           // Permissions are looked for only if they were ever changed.
-          hasPermissions() ? revision : 0);
+          hasPermissions() ? revision : 0,
+          0);
     }
 
     static RestoreException wrong(SnapshotFact saved, String what) {

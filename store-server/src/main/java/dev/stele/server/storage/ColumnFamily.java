@@ -15,7 +15,10 @@ enum ColumnFamily {
   SESSIONS("sessions"),
   /** From names of leases to their states. */
   LEASES("leases"),
-  /** From pairs of a lease's name and the key of a fact that is bound to it to nothing. */
+  /**
+   * From pairs of a lease's name and the key of a fact that is bound to it to nothing. Also holds
+   * the heads of etcd keys: see {@link HeadCodec}.
+   */
   BINDINGS("bindings"),
   /**
    * One row with the format, the applied position and the store's numbers; another one with the

@@ -6,6 +6,7 @@ import dev.stele.server.core.kind.Session;
 import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
@@ -102,6 +103,27 @@ final class MergedView {
             stamp,
             (key, row) -> visitor.visit(row));
     base.scan(range, row -> merge.below(row.key(), row));
+    merge.finish();
+  }
+
+  void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
+    if (range.isEmpty()) {
+      return;
+    }
+    MergeIterator<Key, Row> merge =
+        new MergeIterator<>(
+            within(active.rows().ordered(), range),
+            within(sealed.rows().ordered(), range),
+            stamp,
+            (key, row) -> visitor.test(EtcdHead.of(row)));
+    base.scanHeads(
+        range,
+        head -> {
+          if (merge.reaches(head.key())) {
+            merge.wantsMore = visitor.test(head);
+          }
+          return merge.wantsMore;
+        });
     merge.finish();
   }
 
@@ -248,17 +270,25 @@ final class MergedView {
 
     /** Adds the next row of the base. Returns whether more are wanted. */
     boolean below(K key, V value) {
+      if (reaches(key)) {
+        wantsMore = sink.visit(key, value);
+      }
+      return wantsMore;
+    }
+
+    /**
+     * Shows the rows of the memtables through {@code key}. Returns whether the base's row of that
+     * key is to be shown next.
+     */
+    private boolean reaches(K key) {
       Source<K, V> next = next();
       while (wantsMore && next != null && next.requireKey().compareTo(key) < 0) {
         show(next);
         next = next();
       }
-      if (wantsMore) {
-        if (next != null && next.requireKey().compareTo(key) == 0) {
-          show(next);
-        } else {
-          wantsMore = sink.visit(key, value);
-        }
+      if (wantsMore && next != null && next.requireKey().compareTo(key) == 0) {
+        show(next);
+        return false;
       }
       return wantsMore;
     }

@@ -53,7 +53,13 @@ final class MetaCodec {
    */
   static final int FORMAT_PARTIAL = 7;
 
-  static final int FORMAT_MAX = FORMAT_PARTIAL;
+  /**
+   * The format of a store that has ever had an etcd key or an etcd compaction. It has the index of
+   * {@link HeadCodec}, and may have everything that format 6 has.
+   */
+  static final int FORMAT_ETCD = 8;
+
+  static final int FORMAT_MAX = FORMAT_ETCD;
 
   private static final byte[] KEY = {'m'};
 
@@ -69,7 +75,7 @@ final class MetaCodec {
   }
 
   static void write(Standing standing, BinaryWriter out) {
-    if (standing.storedFormat() == FORMAT_PARTIAL) {
+    if (!standing.progress().equals(EntryProgress.NONE)) {
       out.putByte(FORMAT_PARTIAL);
       out.putVarint(standing.progress().commands());
       out.putVarint(standing.progress().loadedBytes());
@@ -102,6 +108,9 @@ final class MetaCodec {
     out.putLong(meta.contentHash());
     if (format >= FORMAT_NAMED) {
       out.putVarint(meta.authRevision());
+    }
+    if (format >= FORMAT_ETCD) {
+      out.putVarint(meta.etcdCompacted());
     }
   }
 
@@ -139,6 +148,7 @@ final class MetaCodec {
     SessionUsage sessions = new SessionUsage(in.readVarint(), in.readVarint());
     long contentHash = in.readLong();
     long authRevision = format >= FORMAT_NAMED ? in.readVarint() : 0;
+    long etcdCompacted = format >= FORMAT_ETCD ? in.readVarint() : 0;
     in.requireEnd();
     StoreMeta meta =
         new StoreMeta(
@@ -151,7 +161,8 @@ final class MetaCodec {
             kindsRevision,
             sessions,
             contentHash,
-            authRevision);
+            authRevision,
+            etcdCompacted);
     return new Standing(format, applied, meta, progress);
   }
 
@@ -168,7 +179,7 @@ final class MetaCodec {
 
     /** The format that a reader of the store must know. */
     int storedFormat() {
-      return progress.equals(EntryProgress.NONE) ? format : FORMAT_PARTIAL;
+      return progress.equals(EntryProgress.NONE) ? format : Math.max(format, FORMAT_PARTIAL);
     }
   }
 

@@ -8,6 +8,7 @@ import dev.stele.server.core.kind.StoredReply;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.MalformedException;
@@ -231,6 +232,29 @@ final class RocksView {
       try (RocksIterator iterator = database.iterator(ColumnFamily.FACTS, bounded)) {
         visit(iterator, range.from(), visitor);
       }
+    }
+  }
+
+  /**
+   * Shows the heads in {@code range}, which has an upper bound, until the visitor returns false.
+   */
+  void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
+    try (Slice end = new Slice(HeadCodec.key(range.to().orElseThrow()));
+        ReadOptions bounded = new ReadOptions(options).setIterateUpperBound(end);
+        RocksIterator iterator = database.iterator(HeadCodec.FAMILY, bounded)) {
+      iterator.seek(HeadCodec.key(range.from()));
+      while (iterator.isValid() && visitor.test(decodeHead(iterator.key(), iterator.value()))) {
+        iterator.next();
+      }
+      database.check(HeadCodec.FAMILY, iterator);
+    }
+  }
+
+  private EtcdHead decodeHead(byte[] key, byte[] value) {
+    try {
+      return HeadCodec.read(key, value);
+    } catch (MalformedException e) {
+      throw damaged(HeadCodec.FAMILY, HexFormat.of().formatHex(key), e);
     }
   }
 

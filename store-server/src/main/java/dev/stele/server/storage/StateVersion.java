@@ -7,6 +7,7 @@ import dev.stele.server.core.kind.Session;
 import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;
@@ -334,6 +335,16 @@ final class StateVersion {
       calls.beginOrThrow(NAME);
       try {
         view.scan(range, visitor);
+      } finally {
+        calls.done();
+      }
+    }
+
+    @Override
+    public void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
+      calls.beginOrThrow(NAME);
+      try {
+        view.scanHeads(range, visitor);
       } finally {
         calls.done();
       }

@@ -4,7 +4,10 @@ package dev.stele.server.storage;
 import dev.stele.server.common.DurableFiles;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.model.BinaryWriter;
+import dev.stele.server.core.model.EtcdHead;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.LogPosition;
@@ -45,7 +48,11 @@ public final class StoreBuilder implements AutoCloseable {
   /** Whether a row names a caller, which older formats can't. */
   private boolean named;
 
-  private StoreBuilder(StoreDirectory layout, RocksDatabase database) {
+  private final boolean indexesHeads;
+  private boolean hasHeads;
+
+  private StoreBuilder(StoreDirectory layout, RocksDatabase database, int featureLevel) {
+    indexesHeads = featureLevel >= FeatureLevels.ETCD;
     this.layout = layout;
     this.database = database;
     batch.begin();
@@ -55,8 +62,9 @@ public final class StoreBuilder implements AutoCloseable {
    * Starts a store.
    *
    * @param directory is created; must be empty
+   * @param featureLevel that the store will have
    */
-  public static StoreBuilder create(Path directory, StorageSettings settings) {
+  public static StoreBuilder create(Path directory, StorageSettings settings, int featureLevel) {
     StoreDirectory layout = new StoreDirectory(directory, DurableFiles.REAL);
     try {
       Files.createDirectories(directory);
@@ -66,7 +74,8 @@ public final class StoreBuilder implements AutoCloseable {
     } catch (IOException e) {
       throw new StoreFault("cannot create " + directory, e);
     }
-    return new StoreBuilder(layout, RocksDatabase.open(layout.database(FIRST), settings));
+    return new StoreBuilder(
+        layout, RocksDatabase.open(layout.database(FIRST), settings), featureLevel);
   }
 
   /**
@@ -78,6 +87,12 @@ public final class StoreBuilder implements AutoCloseable {
     RowCodec.write(fact, value);
     named |= !fact.by().isEmpty();
     batch.put(database.id(ColumnFamily.FACTS), fact.key().bytes().unsafeArray(), value);
+    if (indexesHeads && EtcdKeys.contains(fact.key())) {
+      hasHeads = true;
+      value.clear();
+      HeadCodec.write(EtcdHead.of(fact), value);
+      batch.put(database.id(HeadCodec.FAMILY), HeadCodec.key(fact.key().bytes()), value);
+    }
     fact.lease()
         .ifPresent(
             lease -> {
@@ -121,8 +136,7 @@ public final class StoreBuilder implements AutoCloseable {
     ReclaimedCodec.write(Position.endOf(meta.floor()), value);
     batch.put(database.id(ColumnFamily.META), ReclaimedCodec.key(), value);
     value.clear();
-    int format = named || meta.authRevision() > 0 ? MetaCodec.FORMAT_NAMED : MetaCodec.FORMAT;
-    MetaCodec.write(format, applied, meta, value);
+    MetaCodec.write(format(meta), applied, meta, value);
     batch.put(database.id(ColumnFamily.META), MetaCodec.key(), value);
     write();
     database.flush();
@@ -132,6 +146,13 @@ public final class StoreBuilder implements AutoCloseable {
     } catch (IOException e) {
       throw new StoreFault("cannot write to " + layout.directory(), e);
     }
+  }
+
+  private int format(StoreMeta meta) {
+    if (hasHeads || meta.etcdCompacted() > 0) {
+      return MetaCodec.FORMAT_ETCD;
+    }
+    return named || meta.authRevision() > 0 ? MetaCodec.FORMAT_NAMED : MetaCodec.FORMAT;
   }
 
   @Override

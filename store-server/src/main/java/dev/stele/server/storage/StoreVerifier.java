@@ -2,7 +2,11 @@
 package dev.stele.server.storage;
 
 import dev.stele.server.core.kind.Session;
+import dev.stele.server.core.model.BinaryWriter;
+import dev.stele.server.core.model.EtcdHead;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.MalformedException;
 import dev.stele.server.core.model.StoreMeta;
@@ -44,6 +48,10 @@ final class StoreVerifier {
   private final RocksDatabase database;
   private final Pace pace;
   private long sum;
+
+  /** The hashes of the heads that the rows should have, minus those of the heads in the index. */
+  private long headsDifference;
+
   private long unpaced;
   private boolean goesOn = true;
 
@@ -69,7 +77,12 @@ final class StoreVerifier {
             .setFillCache(false)
             .setReadaheadSize(READAHEAD_BYTES)) {
       StoreMeta meta = MetaRows.standing(database, options).meta();
-      add(new RocksView(database, options));
+      add(new RocksView(database, options), meta);
+      if (goesOn && sum == meta.contentHash() && headsDifference != 0) {
+        return Optional.of(
+            "the index of etcd keys in %s does not match the facts"
+                .formatted(database.directory()));
+      }
       return !goesOn || sum == meta.contentHash()
           ? Optional.empty()
           : Optional.of(
@@ -90,16 +103,39 @@ final class StoreVerifier {
     }
   }
 
-  private void add(RocksView view) {
+  private void add(RocksView view, StoreMeta meta) {
     view.scan(
         KeyRange.ALL,
-        row -> row instanceof Fact fact ? add(fact.hash(), fact.sizeBytes()) : add(0, ROW_BYTES));
+        row -> {
+          if (HeadCodec.isIndexed(row.key(), meta)) {
+            headsDifference += hash(EtcdHead.of(row), meta);
+          }
+          return row instanceof Fact fact ? add(fact.hash(), fact.sizeBytes()) : add(0, ROW_BYTES);
+        });
+    if (goesOn) {
+      view.scanHeads(
+          EtcdKeys.ALL,
+          head -> {
+            headsDifference -= hash(head, meta);
+            return add(0, head.key().bytes().length());
+          });
+    }
     if (goesOn) {
       view.scanSessions(Optional.empty(), session -> add(view, session));
     }
     if (goesOn) {
       view.scanLeaseStates((name, leaseState) -> add(leaseState.hash(name), name.length()));
     }
+  }
+
+  /** Compacted tombstones count as 0: those from before feature level 4 have no heads. */
+  private static long hash(EtcdHead head, StoreMeta meta) {
+    if (head.isTombstone() && head.modRevision() <= Math.max(meta.floor(), meta.etcdCompacted())) {
+      return 0;
+    }
+    BinaryWriter value = new BinaryWriter(32);
+    HeadCodec.write(head, value);
+    return Fingerprint.of(0).add(head.key().bytes()).add(value.finish()).value();
   }
 
   private boolean add(RocksView view, Session session) {

@@ -8,6 +8,8 @@ import dev.stele.server.core.kind.StoredReply;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EtcdHead;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Position;
@@ -134,6 +136,7 @@ final class WriteBatches {
     private final int sessionsId;
     private final int leasesId;
     private final int bindingsId;
+    private final int headsId;
     private final int metaId;
     private final BinaryWriter key = new BinaryWriter(16);
     private final BinaryWriter value = new BinaryWriter(1024);
@@ -154,6 +157,7 @@ final class WriteBatches {
       this.sessionsId = id.applyAsInt(ColumnFamily.SESSIONS);
       this.leasesId = id.applyAsInt(ColumnFamily.LEASES);
       this.bindingsId = id.applyAsInt(ColumnFamily.BINDINGS);
+      this.headsId = id.applyAsInt(HeadCodec.FAMILY);
       this.metaId = id.applyAsInt(ColumnFamily.META);
     }
 
@@ -192,6 +196,12 @@ final class WriteBatches {
       batch.begin(overflow);
       for (VersionedRows.Cell<Key, Row> cell : memTable.rows().sorted()) {
         put(cell.newest());
+        if (HeadCodec.isIndexed(cell.key(), memTable.sealedMeta())) {
+          putHead(cell.newest());
+        }
+      }
+      if (memTable.sealedMeta().etcdCompacted() > 0) {
+        needFormat(MetaCodec.FORMAT_ETCD);
       }
       ChangeList changes = memTable.changes();
       for (int i = 0; i < changes.size(); i++) {
@@ -235,6 +245,13 @@ final class WriteBatches {
       value.clear();
       RowCodec.write(row, value);
       batch.put(factsId, row.key().bytes().unsafeArray(), value);
+    }
+
+    private void putHead(Row row) {
+      needFormat(MetaCodec.FORMAT_ETCD);
+      value.clear();
+      HeadCodec.write(EtcdHead.of(row), value);
+      batch.put(headsId, HeadCodec.key(row.key().bytes()), value);
     }
 
     private void putDelete(Tombstone tombstone) {
@@ -300,6 +317,7 @@ final class WriteBatches {
   static final class ReclaimBatch {
     private final int factsId;
     private final int tombstonesId;
+    private final int headsId;
     private final int metaId;
     private final BinaryWriter key = new BinaryWriter(16);
     private final BinaryWriter value = new BinaryWriter(32);
@@ -311,6 +329,7 @@ final class WriteBatches {
     ReclaimBatch(ToIntFunction<ColumnFamily> id) {
       this.factsId = id.applyAsInt(ColumnFamily.FACTS);
       this.tombstonesId = id.applyAsInt(ColumnFamily.TOMBSTONES);
+      this.headsId = id.applyAsInt(HeadCodec.FAMILY);
       this.metaId = id.applyAsInt(ColumnFamily.META);
     }
 
@@ -324,6 +343,9 @@ final class WriteBatches {
       for (Tombstone tombstone : deletes) {
         if (stands.test(tombstone)) {
           batch.delete(factsId, tombstone.key().bytes().unsafeArray());
+          if (EtcdKeys.contains(tombstone.key())) {
+            batch.delete(headsId, HeadCodec.key(tombstone.key().bytes()));
+          }
         }
         key.clear();
         TombstoneCodec.writeKey(tombstone.modified(), key);

@@ -17,6 +17,10 @@ import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.EntryApplier;
+import dev.stele.server.core.command.EtcdCompact;
+import dev.stele.server.core.command.EtcdCompare;
+import dev.stele.server.core.command.EtcdStep;
+import dev.stele.server.core.command.EtcdTxn;
 import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Delete;
 import dev.stele.server.core.command.FactCommands.Put;
@@ -154,7 +158,42 @@ final class CommandRightsTest {
         new ReleaseClaim(CLAIM, 0, LEASE, false), List.of("write claim/p/7", "write lease/l"));
     needs.put(new Compact(1), List.of("write cluster"));
     needs.put(new RaiseFeatureLevel(3), List.of("write cluster"));
+    needs.put(new EtcdCompact(1), List.of("write stele-etcd/"));
+    needs.put(etcdTxn(false), etcdNeeds());
+    needs.put(etcdTxn(true), etcdNeeds("read stele-etcd/=put", "read stele-etcd/=deleted/"));
     return needs;
+  }
+
+  private static List<String> etcdNeeds(String... more) {
+    List<String> needs = new ArrayList<>(List.of(more));
+    needs.addAll(
+        List.of(
+            "read stele-etcd/=outer",
+            "read stele-etcd/=/=inner/",
+            "write stele-etcd/=put",
+            "write lease/stele-etcd/00000000000000ff",
+            "write stele-etcd/=deleted/",
+            "read stele-etcd/=got"));
+    return needs;
+  }
+
+  /** Every step is nested, and most are in branches that do not run. */
+  private static EtcdTxn etcdTxn(boolean returnsPrevious) {
+    EtcdStep put = new EtcdStep.Put(Bytes.utf8("put"), EMPTY, 255, false, false, returnsPrevious);
+    EtcdStep delete =
+        new EtcdStep.Delete(Bytes.utf8("deleted/"), Bytes.utf8("deleted0"), returnsPrevious);
+    EtcdStep get = new EtcdStep.Range(Bytes.utf8("got"), Bytes.utf8("got\0"), 0);
+    return new EtcdTxn(
+        List.of(etcdCompare("outer", "")),
+        List.of(EtcdTxn.of(get)),
+        List.of(
+            new EtcdTxn(
+                List.of(etcdCompare("/inner/", "/inner0")), List.of(put), List.of(delete))));
+  }
+
+  private static EtcdCompare etcdCompare(String key, String end) {
+    return new EtcdCompare(
+        Bytes.utf8(key), Bytes.utf8(end), EtcdCompare.Target.MOD, Compare.Relation.EQUAL, 0, EMPTY);
   }
 
   private static Txn txn() {

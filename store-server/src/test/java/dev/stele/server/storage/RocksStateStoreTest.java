@@ -52,18 +52,18 @@ final class RocksStateStoreTest extends StateStoreContract {
   @Test
   void aNewerFormatIsRefused() {
     store.close();
-    writeMeta(new byte[] {8, 1, 1, 1, 1});
+    writeMeta(new byte[] {9, 1, 1, 1, 1});
 
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
         .hasMessageContaining(directory.toString())
         .hasMessageContaining(
-            "it has format 8, but this version supports formats 4 to 7. Run the version that"
+            "it has format 9, but this version supports formats 4 to 8. Run the version that"
                 + " wrote it: a newer version");
     // The failed opening released the directory and changed nothing.
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("has format 8");
+        .hasMessageContaining("has format 9");
   }
 
   @Test
@@ -72,7 +72,7 @@ final class RocksStateStoreTest extends StateStoreContract {
     writeMeta(new byte[] {3, 1, 1, 1, 1});
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("it has format 3, but this version supports formats 4 to 7")
+        .hasMessageContaining("it has format 3, but this version supports formats 4 to 8")
         .hasMessageContaining("a build from before");
   }
 

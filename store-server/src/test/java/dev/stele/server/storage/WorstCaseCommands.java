@@ -16,6 +16,10 @@ import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.EtcdCompact;
+import dev.stele.server.core.command.EtcdCompare;
+import dev.stele.server.core.command.EtcdStep;
+import dev.stele.server.core.command.EtcdTxn;
 import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Delete;
 import dev.stele.server.core.command.FactCommands.Put;
@@ -37,6 +41,7 @@ import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.ClusterIdentity;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Limits;
@@ -64,6 +69,8 @@ final class WorstCaseCommands {
     generators.put(Put.class, this::put);
     generators.put(Delete.class, () -> new Delete(range(), OptionalLong.empty(), List.of()));
     generators.put(Txn.class, this::txn);
+    generators.put(EtcdTxn.class, () -> etcdTxn(1));
+    generators.put(EtcdCompact.class, () -> new EtcdCompact(state.drained));
     generators.put(IdempotentWrite.class, this::once);
     generators.put(CallerCommand.class, () -> WorstCaseStore.asStore(write()));
     addLeasesAndMembers();
@@ -158,6 +165,45 @@ final class WorstCaseCommands {
       case 2 -> new Operation.GetFact(key());
       default -> new Operation.ListFacts(range(), pick(List.of(1, 1_000)), true);
     };
+  }
+
+  private EtcdTxn etcdTxn(int depth) {
+    List<EtcdCompare> compares =
+        Stream.generate(this::etcdCompare).limit(random.nextInt(3)).toList();
+    List<EtcdStep> then =
+        Stream.generate(() -> etcdStep(depth)).limit(1 + random.nextInt(2)).toList();
+    return new EtcdTxn(compares, then, List.of());
+  }
+
+  private EtcdCompare etcdCompare() {
+    return new EtcdCompare(
+        etcdKey(),
+        etcdEnd(),
+        EtcdCompare.Target.VERSION,
+        Compare.Relation.GREATER,
+        -1,
+        Bytes.EMPTY);
+  }
+
+  private EtcdStep etcdStep(int depth) {
+    return switch (random.nextInt(depth < 3 ? 5 : 4)) {
+      case 0 -> new EtcdStep.Put(etcdKey(), Bytes.EMPTY, EtcdKeys.NO_LEASE, true, false, false);
+      case 1 ->
+          new EtcdStep.Put(etcdKey(), Bytes.EMPTY, WorstCaseStore.ETCD_LEASE, false, false, false);
+      case 2 -> new EtcdStep.Delete(etcdKey(), etcdEnd(), false);
+      case 3 -> new EtcdStep.Range(etcdKey(), etcdEnd(), 0);
+      default -> etcdTxn(depth + 1);
+    };
+  }
+
+  private Bytes etcdKey() {
+    String prefix = pick(List.of("tiny/", "dead/", "huge/", WorstCaseStore.ETCD_LONG));
+    int keys = prefix.equals("huge/") ? WorstCaseStore.ETCD_HUGE_KEYS : WorstCaseStore.ETCD_KEYS;
+    return Bytes.utf8(prefix + random.nextInt(keys));
+  }
+
+  private Bytes etcdEnd() {
+    return random.nextInt(4) == 0 ? Bytes.wrap(new byte[1]) : Bytes.EMPTY;
   }
 
   private Command register() {

@@ -14,6 +14,8 @@ import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Command.Deferred;
 import dev.stele.server.core.command.EntryApplier;
 import dev.stele.server.core.command.EntryEffects;
+import dev.stele.server.core.command.EtcdStep;
+import dev.stele.server.core.command.EtcdTxn;
 import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.IdempotentWrite;
@@ -35,6 +37,7 @@ import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.ClusterIdentity;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
@@ -69,6 +72,10 @@ public final class WorstCaseStore {
 
   static final Stamp STAMP = new Stamp(1, 0, 0);
   static final int HUGE_FACTS = 8;
+  static final int ETCD_KEYS = 200;
+  static final int ETCD_HUGE_KEYS = 2;
+  static final long ETCD_LEASE = 7;
+  static final String ETCD_LONG = "long/" + "k".repeat(4_080);
   static final int CLAIMS = 300;
   static final int SESSIONS = 12;
   static final long NOW_MILLIS = 2 * Limits.SESSION_TTL_MILLIS;
@@ -110,7 +117,22 @@ public final class WorstCaseStore {
     each(MANY / 3, i -> put("claim/orphan/" + i, idleClaim()));
     apply(new RegisterMember("m", member(250_000), 60_000, List.of()));
     member = new LeaseRef("member/m", store.meta().revision());
+    fillEtcd();
     fillSessions();
+  }
+
+  private void fillEtcd() {
+    apply(new AcquireLease(EtcdKeys.leaseName(ETCD_LEASE), "etcd", 60_000, Bytes.EMPTY));
+    each(ETCD_KEYS, i -> etcdPut("tiny/" + i, 0, EtcdKeys.NO_LEASE));
+    each(ETCD_KEYS, i -> etcdPut(ETCD_LONG + i, 0, ETCD_LEASE));
+    each(ETCD_KEYS, i -> etcdPut("dead/" + i, 0, EtcdKeys.NO_LEASE));
+    apply(EtcdTxn.of(new EtcdStep.Delete(Bytes.utf8("dead/"), Bytes.utf8("dead0"), false)));
+    each(ETCD_HUGE_KEYS, i -> etcdPut("huge/" + i, Limits.ETCD_REQUEST_MAX_BYTES - 6, 0));
+  }
+
+  private static Command etcdPut(String key, int valueBytes, long lease) {
+    Bytes value = Bytes.wrap(new byte[valueBytes]);
+    return EtcdTxn.of(new EtcdStep.Put(Bytes.utf8(key), value, lease, false, false, false));
   }
 
   /** Full sessions with long replies, all of which have expired. */

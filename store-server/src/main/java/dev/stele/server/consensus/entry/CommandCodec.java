@@ -18,6 +18,8 @@ import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
+import dev.stele.server.core.command.EtcdCompact;
+import dev.stele.server.core.command.EtcdTxn;
 import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Delete;
 import dev.stele.server.core.command.FactCommands.Put;
@@ -109,6 +111,18 @@ final class CommandCodec {
               Command::getCompact,
               in -> new Compact(in.getRevision()),
               (it, out) -> out.getCompactBuilder().setRevision(it.revision())),
+          new Row<>(
+              EtcdTxn.class,
+              CommandCase.ETCD_TXN,
+              Command::getEtcdTxn,
+              EtcdTxnCodec::read,
+              (it, out) -> out.setEtcdTxn(EtcdTxnCodec.write(it))),
+          new Row<>(
+              EtcdCompact.class,
+              CommandCase.ETCD_COMPACT,
+              Command::getEtcdCompact,
+              in -> new EtcdCompact(in.getRevision()),
+              (it, out) -> out.getEtcdCompactBuilder().setRevision(it.revision())),
           new Row<>(
               RaiseFeatureLevel.class,
               CommandCase.RAISE_FEATURE_LEVEL,
@@ -437,7 +451,7 @@ final class CommandCodec {
     return Key.trusted(bytes(key));
   }
 
-  private static Bytes bytes(ByteString bytes) {
+  static Bytes bytes(ByteString bytes) {
     return Bytes.wrap(bytes.toByteArray());
   }
 
@@ -672,7 +686,7 @@ final class CommandCodec {
   }
 
   /** Needs no copy, because nobody writes to {@link Bytes}. */
-  private static ByteString bytes(Bytes bytes) {
+  static ByteString bytes(Bytes bytes) {
     return UnsafeByteOperations.unsafeWrap(bytes.unsafeArray());
   }
 

@@ -13,7 +13,6 @@ import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Weight;
 import dev.stele.server.core.model.FeatureLevels;
-import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.port.CommandLog;
@@ -65,15 +64,13 @@ import org.slf4j.LoggerFactory;
  */
 public final class Proposer implements CommandLog, AutoCloseable {
   /**
-   * Entries that may be in flight; with {@link Limits#ENTRY_MAX_BYTES} this bounds their bytes as
+   * Entries that may be in flight; with {@link Command#maxEntryBytes} this bounds their bytes as
    * well. More entries than fit into a round trip would only be smaller ones.
    */
   public static final int MAX_IN_FLIGHT = 4;
 
   /** How long closing waits for an append to return. */
   private static final long CLOSE_MILLIS = 5_000;
-
-  private static final int COMMAND_MAX_BYTES = Limits.ENTRY_MAX_BYTES - EntryCodec.overheadBytes();
 
   private static final Proposal NOT_FORMED =
       new Proposal.NotProposed(
@@ -198,7 +195,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
       return CompletableFuture.completedFuture(notLeader(leadership.standing()));
     }
     int bytes = EntryCodec.encodedBytes(command);
-    if (bytes > COMMAND_MAX_BYTES) {
+    if (bytes > maxBytes(command)) {
       return CompletableFuture.completedFuture(new Proposal.Decided(tooLarge(command, bytes)));
     }
     Pending pending = new Pending(command, bytes, deadlineNanos, entriesDecided.get(), origin);
@@ -209,6 +206,10 @@ public final class Proposer implements CommandLog, AutoCloseable {
     return pending;
   }
 
+  private static int maxBytes(Command command) {
+    return command.maxEntryBytes() - EntryCodec.overheadBytes();
+  }
+
   private static Refusal tooLarge(Command command, int bytes) {
     String field = EntryCodec.largestField(command);
     String message =
@@ -216,7 +217,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
             + "the request needs "
             + bytes
             + " bytes in the Raft log, but the limit is "
-            + COMMAND_MAX_BYTES;
+            + maxBytes(command);
     return Refusal.of(Reason.BODY_TOO_LARGE, field, message);
   }
 

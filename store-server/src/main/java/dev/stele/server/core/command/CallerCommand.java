@@ -72,6 +72,11 @@ public record CallerCommand(Principal caller, Command command) implements Comman
   }
 
   @Override
+  public int maxEntryBytes() {
+    return command.maxEntryBytes();
+  }
+
+  @Override
   public long maxAnswerBytes() {
     return command.maxAnswerBytes();
   }

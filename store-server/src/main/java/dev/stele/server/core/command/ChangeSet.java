@@ -4,6 +4,7 @@ package dev.stele.server.core.command;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
 import dev.stele.server.core.command.WriteRules.AuthRule;
 import dev.stele.server.core.command.WriteRules.ClaimRule;
+import dev.stele.server.core.command.WriteRules.EtcdRule;
 import dev.stele.server.core.command.WriteRules.KindRule;
 import dev.stele.server.core.command.WriteRules.PoolRule;
 import dev.stele.server.core.command.WriteRules.RecordRule;
@@ -12,6 +13,7 @@ import dev.stele.server.core.kind.LeaseChanges;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Fact.FactHead;
 import dev.stele.server.core.model.FeatureLevels;
@@ -57,6 +59,9 @@ final class ChangeSet {
   private long kindsRevision;
   private long contentHash;
   private long loadedBytes;
+
+  /** Of the etcd keys that deletes have found. */
+  private long deletedKeyBytes;
 
   ChangeSet(View below) {
     view = new OverlayView(below);
@@ -151,6 +156,49 @@ final class ChangeSet {
     return refusal;
   }
 
+  /**
+   * Puts an etcd key for a transaction that was checked. {@code lease} is either held, or the one
+   * that the key is bound to already.
+   */
+  Optional<Refusal> putEtcd(Key key, Bytes body, Optional<LeaseRef> lease) {
+    Step step = new Step(key, body, lease);
+    Optional<Refusal> refusal = fullRefusal(KindPolicy.OF_ETCD, step, "key", "value");
+    boolean binds =
+        lease.isPresent() && (step.before == null || !step.before.lease().equals(lease));
+    if (refusal.isEmpty() && binds) {
+      refusal = bondRefusal(step, lease.get(), "lease").or(() -> longKeyRefusal(key, lease.get()));
+    }
+    if (refusal.isEmpty()) {
+      step.take();
+    }
+    return refusal;
+  }
+
+  /**
+   * The end of a lease holds all its keys in memory, and cannot be refused. So keys beyond the
+   * native length share {@link Limits#LEASE_REWRITE_BYTES}.
+   */
+  private Optional<Refusal> longKeyRefusal(Key key, LeaseRef lease) {
+    long bound = view.leaseState(lease.name()).boundFacts();
+    long most = Math.max(Limits.KEY_MAX_BYTES, Limits.LEASE_REWRITE_BYTES / (bound + 1));
+    if (key.bytes().length() <= most) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        Refusal.of(
+            Reason.LIMIT_REACHED,
+            "lease",
+            "lease "
+                + lease.name()
+                + " has "
+                + bound
+                + " keys, so another one may have at most "
+                + most
+                + " bytes after encoding, but this one has "
+                + key.bytes().length()
+                + ": use another lease"));
+  }
+
   /** Puts a fact, whatever the limits are. */
   void set(Key key, Bytes body, Optional<LeaseRef> lease) {
     new Step(key, body, lease).take();
@@ -174,6 +222,7 @@ final class ChangeSet {
         switch (key.kind()) {
           case KindNames.KIND -> KindRule.putRefusal(view, usage, key, step.after.body(), field);
           case KindNames.AUTH -> AuthRule.putRefusal(view, step.after, field);
+          case KindNames.ETCD -> EtcdRule.putRefusal(view, key, field + "key");
           case KindNames.MEMBER -> RecordRule.putRefusal(key, step.after.body(), field);
           case KindNames.POOL -> PoolRule.putRefusal(view, key, step.after.body(), field);
           case KindNames.CLAIM ->
@@ -276,9 +325,22 @@ final class ChangeSet {
           if (row instanceof Fact fact) {
             loaded(fact.sizeBytes());
             found.add(FactHead.of(fact));
+            if (base.hasEtcd() && EtcdKeys.contains(fact.key())) {
+              deletedKeyBytes += fact.key().bytes().length();
+            }
           }
-          return found.size() <= Limits.DELETE_MAX_FACTS - changes.size();
+          return found.size() <= Limits.DELETE_MAX_FACTS - changes.size()
+              && deletedKeyBytes <= Limits.ETCD_DELETE_MAX_KEY_BYTES;
         });
+    if (deletedKeyBytes > Limits.ETCD_DELETE_MAX_KEY_BYTES) {
+      return Deletion.refused(
+          Refusal.of(
+              Reason.LIMIT_REACHED,
+              field,
+              "the keys to delete have more than "
+                  + Limits.ETCD_DELETE_MAX_KEY_BYTES
+                  + " bytes: delete them in several ranges"));
+    }
     if (found.size() + changes.size() > Limits.DELETE_MAX_FACTS) {
       return Deletion.refused(
           Refusal.of(
@@ -330,7 +392,8 @@ final class ChangeSet {
         Reason.INVALID_FIELD, field, key + " is written twice in one branch, once is allowed");
   }
 
-  private Position nextPosition() {
+  /** The position of the next change. */
+  Position nextPosition() {
     return new Position(revision, changes.size());
   }
 

@@ -11,10 +11,13 @@ import dev.stele.server.core.kind.SessionChange;
 import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.ClusterIdentity;
+import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.SessionUsage;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
@@ -153,7 +156,37 @@ public final class ClusterCommands {
                 + " for itself: delete your facts of this kind, and its policy";
         return Decision.refused(Refusal.of(Reason.INVALID_FIELD, TO, message), meta);
       }
-      return Decision.unchanged(new Raised(to), meta.withFeatureLevel(to));
+      return to == FeatureLevels.ETCD
+          ? reserveEtcd(view)
+          : Decision.unchanged(new Raised(to), meta.withFeatureLevel(to));
+    }
+
+    private Decision reserveEtcd(View view) {
+      StoreMeta meta = view.meta();
+      Optional<Row> policy = view.standing(Kinds.key(KindNames.ETCD));
+      boolean[] hasLease = {false};
+      view.scan(
+          EtcdKeys.LEASES,
+          row -> {
+            hasLease[0] = row instanceof Fact;
+            return !hasLease[0];
+          });
+      if (hasLease[0] || policy.filter(Fact.class::isInstance).isPresent()) {
+        String message =
+            "feature level "
+                + to
+                + " reserves the name "
+                + KindNames.ETCD
+                + " for the etcd API: "
+                + (hasLease[0]
+                    ? "release your leases under " + EtcdKeys.LEASE_PREFIX
+                    : "delete your facts of this kind, and its policy");
+        return Decision.refused(Refusal.of(Reason.INVALID_FIELD, TO, message), meta);
+      }
+      // If users once had such a kind, etcd clients must not read its history.
+      long compacted = policy.map(deleted -> deleted.modified().revision()).orElse(0L);
+      return Decision.unchanged(
+          new Raised(to), meta.withFeatureLevel(to).withEtcdCompacted(compacted));
     }
 
     @Override

@@ -2,6 +2,7 @@
 package dev.stele.server.core.command;
 
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
+import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.view.View;
 import java.util.List;
@@ -14,7 +15,13 @@ import java.util.List;
  * from a new feature level on: logs still contain entries that were decided by the old rule.
  */
 public sealed interface Command
-    permits ClientWrite, InternalCommand, RaiseFeatureLevel, IdempotentWrite, CallerCommand {
+    permits ClientWrite,
+        InternalCommand,
+        RaiseFeatureLevel,
+        IdempotentWrite,
+        CallerCommand,
+        EtcdTxn,
+        EtcdCompact {
   /** Decides this command on {@code view}. A refusal is a result and never an exception. */
   Decision decide(View view, Stamp stamp);
 
@@ -29,6 +36,11 @@ public sealed interface Command
 
   /** An upper bound on the work of this command on any state: see {@link Weight}. */
   long weight();
+
+  /** The size limit of a log entry that holds only this command. */
+  default int maxEntryBytes() {
+    return Limits.ENTRY_MAX_BYTES;
+  }
 
   /** The approximate maximum size of the keys and bodies in the result. */
   default long maxAnswerBytes() {

@@ -36,4 +36,6 @@ public sealed interface Result
         ExpireSessions.Expired,
         Compact.Compacted,
         RaiseFeatureLevel.Raised,
+        EtcdOutcome,
+        EtcdCompact.Marked,
         Deferred {}

@@ -209,7 +209,11 @@ public record Txn(
 
   @Override
   public long weight() {
-    return Math.max(Weight.ONE_FACT, compares.size() + Math.max(weight(then), weight(orElse)));
+    long weight = Math.max(weight(then), weight(orElse));
+    for (Compare compare : compares) {
+      weight += Weight.ofRead(compare.key());
+    }
+    return Math.max(Weight.ONE_FACT, weight);
   }
 
   private static long weight(List<Operation> branch) {
@@ -245,8 +249,8 @@ public record Txn(
   private static long maxAnswerBytes(List<Operation> branch) {
     long bytes = 0;
     for (Operation operation : branch) {
-      if (operation instanceof Operation.GetFact) {
-        bytes += Limits.KEY_MAX_BYTES + Limits.BODY_MAX_BYTES;
+      if (operation instanceof Operation.GetFact get) {
+        bytes += get.weight() * (Limits.KEY_MAX_BYTES + Limits.BODY_MAX_BYTES);
       } else if (operation instanceof Operation.ListFacts) {
         bytes += Limits.TXN_MAX_REPLY_BYTES;
       }
@@ -462,7 +466,7 @@ public record Txn(
     record GetFact(Key key) implements Operation {
       @Override
       public long weight() {
-        return Weight.ONE_FACT;
+        return Weight.ofRead(key);
       }
 
       @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
@@ -26,13 +27,27 @@ public final class Weight {
 
   static final int ONE_FACT = 1;
 
+  /** One fact of the kind {@code stele-etcd}, which may be this many times larger. */
+  static final int ETCD_FACT =
+      1
+          + (Limits.ETCD_KEY_MAX_BYTES + Limits.ETCD_REQUEST_MAX_BYTES)
+              / (Limits.KEY_MAX_BYTES + Limits.BODY_MAX_BYTES);
+
   private Weight() {}
+
+  static int ofRead(Key key) {
+    return key.kind().equals(KindNames.ETCD) ? ETCD_FACT : ONE_FACT;
+  }
+
+  static int ofEtcdRange(Bytes rangeEnd) {
+    return rangeEnd.length() == 0 ? ETCD_FACT : SCAN;
+  }
 
   static int ofWrite(Key key) {
     return switch (key.kind()) {
       case KindNames.POOL -> SCAN; // It may count the claims of the pool.
       case KindNames.CLAIM -> REWRITE;
-      default -> ONE_FACT;
+      default -> ofRead(key);
     };
   }
 

@@ -13,6 +13,7 @@ import dev.stele.server.core.kind.PoolRange;
 import dev.stele.server.core.kind.PoolRange.ListedItems;
 import dev.stele.server.core.kind.PoolRecord;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
@@ -77,7 +78,8 @@ final class WriteRules {
       boolean isFixed =
           kind.equals(KindNames.KIND)
               || kind.equals(KindNames.LEASE)
-              || (kind.equals(KindNames.AUTH) && view.meta().hasPermissions());
+              || (kind.equals(KindNames.AUTH) && view.meta().hasPermissions())
+              || (kind.equals(KindNames.ETCD) && view.meta().hasEtcd());
       if (isFixed) {
         return invalid(field, "names the kind " + kind + ", whose policy is fixed");
       }
@@ -330,6 +332,25 @@ final class WriteRules {
 
     private static Optional<Refusal> invalid(String field, String message) {
       return Optional.of(Refusal.of(Reason.INVALID_FIELD, field, field + " " + message));
+    }
+  }
+
+  /** A native put of the kind {@code stele-etcd} must name a key that etcd clients can see. */
+  static final class EtcdRule {
+    private EtcdRule() {}
+
+    static Optional<Refusal> putRefusal(View view, Key key, String field) {
+      if (!view.meta().hasEtcd() || EtcdKeys.isCanonical(key)) {
+        return Optional.empty();
+      }
+      return Optional.of(
+          Refusal.of(
+              Reason.INVALID_FIELD,
+              field,
+              field
+                  + " "
+                  + key
+                  + " does not encode an etcd key: for example, /a b is stele-etcd/=/=a!20b"));
     }
   }
 

@@ -50,6 +50,16 @@ public record KindPolicy(
       new KindPolicy(
           BodyType.BYTES, 64 * 1024, Long.MAX_VALUE, Optional.empty(), "", Optional.empty());
 
+  /** The policy of the keys of etcd clients. Nobody can change it. */
+  public static final KindPolicy OF_ETCD =
+      new KindPolicy(
+          BodyType.BYTES,
+          Limits.ETCD_REQUEST_MAX_BYTES,
+          Long.MAX_VALUE,
+          Optional.empty(),
+          "",
+          Optional.empty());
+
   /** What happens to a fact of {@code kind}, which has this policy, when its lease ends. */
   public LeaseLoss onLeaseLoss(String kind) {
     return onLeaseLoss.orElseGet(() -> LeaseLoss.standard(kind));

@@ -47,5 +47,11 @@ public final class FeatureLevels {
   /** The role {@code backup} is built in, unless a fact defines a role of that name. */
   public static final int BACKUP_ROLE = 4;
 
+  /**
+   * The kind {@code stele-etcd} holds the keys of etcd clients, and the log knows their commands.
+   * Before, it was a kind like any that users declare.
+   */
+  public static final int ETCD = 4;
+
   private FeatureLevels() {}
 }

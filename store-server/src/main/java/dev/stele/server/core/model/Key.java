@@ -58,6 +58,19 @@ public final class Key implements Comparable<Key> {
    * valid.
    */
   public static Optional<String> violation(Bytes candidate) {
+    return violation(candidate, Limits.NAME_MAX_BYTES);
+  }
+
+  /**
+   * Like {@link #violation(Bytes)}, for the key of an existing fact. Only etcd clients can put the
+   * longer names of the kind {@code stele-etcd}, but everybody can read and delete them.
+   */
+  public static Optional<String> storedViolation(Bytes candidate) {
+    boolean isEtcd = EtcdKeys.contains(trusted(candidate));
+    return violation(candidate, isEtcd ? Limits.ETCD_NAME_MAX_BYTES : Limits.NAME_MAX_BYTES);
+  }
+
+  private static Optional<String> violation(Bytes candidate, int nameMaxBytes) {
     int slash = candidate.indexOf((byte) '/');
     if (slash < 0) {
       return Optional.of("is not of the form kind/name");
@@ -67,9 +80,9 @@ public final class Key implements Comparable<Key> {
       return kind;
     }
     int nameLength = candidate.length() - slash - 1;
-    if (nameLength < 1 || nameLength > Limits.NAME_MAX_BYTES) {
+    if (nameLength < 1 || nameLength > nameMaxBytes) {
       return Optional.of(
-          "has a name of " + nameLength + " bytes, 1 to " + Limits.NAME_MAX_BYTES + " are allowed");
+          "has a name of " + nameLength + " bytes, 1 to " + nameMaxBytes + " are allowed");
     }
     return nameViolation(candidate, slash + 1);
   }

@@ -34,6 +34,9 @@ public final class KindNames {
   /** What callers may do. Only callers with the role {@code admin} read or write these facts. */
   public static final String AUTH = "stele-auth";
 
+  /** The keys of etcd clients: see {@link EtcdKeys}. */
+  public static final String ETCD = "stele-etcd";
+
   private KindNames() {}
 
   /** Why {@code name} is not a valid name of a kind. Empty if it is valid. */
@@ -65,7 +68,9 @@ public final class KindNames {
         return kind;
       }
     }
-    return new String(bytes.unsafeArray(), 0, length, StandardCharsets.US_ASCII);
+    return matches(ETCD, bytes, length)
+        ? ETCD
+        : new String(bytes.unsafeArray(), 0, length, StandardCharsets.US_ASCII);
   }
 
   private static boolean matches(String kind, Bytes bytes, int length) {

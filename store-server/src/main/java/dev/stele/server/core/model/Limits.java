@@ -15,7 +15,7 @@ public final class Limits {
   /** Bytes in a whole key. */
   public static final int KEY_MAX_BYTES = KIND_MAX_CHARS + 1 + NAME_MAX_BYTES;
 
-  /** Bytes in any body, whatever its kind allows. */
+  /** Bytes in the body of a native put, whatever its kind allows. */
   public static final int BODY_MAX_BYTES = 256 * 1024;
 
   /** Bytes in a body if its kind sets no limit. */
@@ -55,6 +55,30 @@ public final class Limits {
 
   /** Encoded bytes of one log entry. */
   public static final int ENTRY_MAX_BYTES = 1 << 20;
+
+  /** Encoded bytes of a log entry that holds one {@code EtcdTxn} alone. */
+  public static final int ETCD_ENTRY_MAX_BYTES = 2 << 20;
+
+  /** Bytes in the name of an etcd key after encoding: see {@link EtcdKeys}. */
+  public static final int ETCD_NAME_MAX_BYTES = 4_096;
+
+  /** Bytes in the longest key that the store can hold. */
+  public static final int ETCD_KEY_MAX_BYTES = KindNames.ETCD.length() + 1 + ETCD_NAME_MAX_BYTES;
+
+  /** Bytes of all keys and values in an etcd request, and so the bound of one value. */
+  public static final int ETCD_REQUEST_MAX_BYTES = 3 << 19;
+
+  /** Levels of an etcd transaction, including the outermost one. */
+  public static final int ETCD_TXN_MAX_DEPTH = 32;
+
+  /** Compares and steps of an etcd transaction, in all its branches and levels. */
+  public static final int ETCD_TXN_MAX_PARTS = 4_096;
+
+  /** Bytes of the values that the puts of an etcd transaction keep with {@code ignore_value}. */
+  public static final long ETCD_TXN_MAX_KEPT_BYTES = 8L << 20;
+
+  /** Bytes of the encoded etcd keys that one command may delete. */
+  public static final long ETCD_DELETE_MAX_KEY_BYTES = 32L << 20;
 
   /**
    * Bytes of keys and bodies that the commands of one entry may read, so that no entry blocks the

@@ -18,6 +18,7 @@ import java.util.Optional;
  * @param sessions client sessions that the store remembers
  * @param contentHash the sum of the hashes of all facts, sessions and lease states
  * @param authRevision of the last change to what callers may do; 0 before the first
+ * @param etcdCompacted the revision of the last compaction by an etcd client; 0 before the first
  */
 public record StoreMeta(
     Optional<ClusterIdentity> identity,
@@ -29,7 +30,8 @@ public record StoreMeta(
     long kindsRevision,
     SessionUsage sessions,
     long contentHash,
-    long authRevision) {
+    long authRevision,
+    long etcdCompacted) {
   public static final StoreMeta EMPTY =
       new StoreMeta(Optional.empty(), 0, 0, 0, 0, Usage.NONE, 0, SessionUsage.NONE, 0);
 
@@ -56,6 +58,7 @@ public record StoreMeta(
         kindsRevision,
         sessions,
         contentHash,
+        0,
         0);
   }
 
@@ -71,12 +74,34 @@ public record StoreMeta(
         kindsRevision,
         sessions,
         contentHash,
-        authRevision);
+        authRevision,
+        etcdCompacted);
   }
 
   /** Whether the store knows callers and what they may do. */
   public boolean hasPermissions() {
     return featureLevel >= FeatureLevels.PERMISSIONS;
+  }
+
+  /** Whether the kind {@code stele-etcd} holds the keys of etcd clients. */
+  public boolean hasEtcd() {
+    return featureLevel >= FeatureLevels.ETCD;
+  }
+
+  /** The store after an etcd client compacted it at {@code compacted}. */
+  public StoreMeta withEtcdCompacted(long compacted) {
+    return new StoreMeta(
+        identity,
+        featureLevel,
+        revision,
+        floor,
+        storeTimeMillis,
+        usage,
+        kindsRevision,
+        sessions,
+        contentHash,
+        authRevision,
+        compacted);
   }
 
   /** The store at another feature level. */
@@ -91,7 +116,8 @@ public record StoreMeta(
         kindsRevision,
         sessions,
         contentHash,
-        authRevision);
+        authRevision,
+        etcdCompacted);
   }
 
   public StoreMeta withStoreTimeMillis(long millis) {
@@ -105,7 +131,8 @@ public record StoreMeta(
         kindsRevision,
         sessions,
         contentHash,
-        authRevision);
+        authRevision,
+        etcdCompacted);
   }
 
   /** The store after compaction through {@code newFloor}. */
@@ -120,7 +147,8 @@ public record StoreMeta(
         kindsRevision,
         sessions,
         contentHash,
-        authRevision);
+        authRevision,
+        etcdCompacted);
   }
 
   /** The store after a change of facts. */
@@ -136,7 +164,8 @@ public record StoreMeta(
         newKindsRevision,
         sessions,
         newContentHash,
-        authRevision);
+        authRevision,
+        etcdCompacted);
   }
 
   /** The store after a change, at {@code changed}, to what callers may do. */
@@ -151,7 +180,8 @@ public record StoreMeta(
         kindsRevision,
         sessions,
         contentHash,
-        changed);
+        changed,
+        etcdCompacted);
   }
 
   /** The store after a change of lease states alone. */
@@ -171,7 +201,8 @@ public record StoreMeta(
         kindsRevision,
         newSessions,
         newContentHash,
-        authRevision);
+        authRevision,
+        etcdCompacted);
   }
 
   /**
@@ -194,6 +225,10 @@ public record StoreMeta(
     identity.ifPresent(formed -> print.add(formed.clusterId()).add(formed.epoch()));
     if (authRevision > 0) {
       print.add(authRevision);
+    }
+    if (etcdCompacted > 0) {
+      // The label distinguishes it from an equal authRevision.
+      print.add("etcdCompacted").add(etcdCompacted);
     }
     for (Map.Entry<String, Long> kind : usage.byKind().entrySet()) {
       print.add(kind.getKey()).add(kind.getValue());

@@ -19,6 +19,7 @@ public final class Kinds {
   // Every put asks for a policy.
   private static final Optional<KindPolicy> OF_KINDS = Optional.of(KindPolicy.OF_KINDS);
   private static final Optional<KindPolicy> OF_PERMISSIONS = Optional.of(KindPolicy.OF_PERMISSIONS);
+  private static final Optional<KindPolicy> OF_ETCD = Optional.of(KindPolicy.OF_ETCD);
   private static final Optional<KindPolicy> STANDARD = Optional.of(KindPolicy.STANDARD);
 
   private Kinds() {}
@@ -33,6 +34,9 @@ public final class Kinds {
     }
     if (kind.equals(KindNames.AUTH) && view.meta().hasPermissions()) {
       return OF_PERMISSIONS;
+    }
+    if (kind.equals(KindNames.ETCD) && view.meta().hasEtcd()) {
+      return OF_ETCD;
     }
     // Most stores have no policy facts, and every put asks.
     if (view.meta().kindsRevision() > 0) {
@@ -49,7 +53,7 @@ public final class Kinds {
     return KindNames.BUILT_IN.contains(kind) ? STANDARD : Optional.empty();
   }
 
-  /** The policies of all kinds that accept puts, except for the kind of policies itself. */
+  /** The policies of all kinds that accept puts, except for those whose policy is fixed. */
   public static SortedMap<String, KindPolicy> all(View view) {
     SortedMap<String, KindPolicy> all = new TreeMap<>();
     KindNames.BUILT_IN.forEach(kind -> all.put(kind, KindPolicy.STANDARD));

@@ -8,6 +8,7 @@ import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Session;
 import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
@@ -15,6 +16,7 @@ import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.StoreMeta;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /** The state of the store at one moment, as commands and reads see it. */
 public interface View {
@@ -77,6 +79,14 @@ public interface View {
    * returns false.
    */
   void scan(KeyRange range, RowVisitor visitor);
+
+  /**
+   * Like {@link #scan}, without bodies, for a range within {@code EtcdKeys.ALL}. This default reads
+   * the rows; implementations that keep an index read that.
+   */
+  default void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
+    scan(range, row -> visitor.test(EtcdHead.of(row)));
+  }
 
   /** The client session {@code id}, if the store remembers it. */
   Optional<Session> session(SessionId id);

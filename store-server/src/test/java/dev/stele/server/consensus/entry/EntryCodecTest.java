@@ -12,6 +12,7 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClientWrite;
 import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.EtcdCompact;
 import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.Txn;
 import dev.stele.server.core.command.Txn.Compare;
@@ -131,6 +132,14 @@ final class EntryCodecTest {
                   EveryCommand.endDrain(),
                   "0801120c080510e8071880d095ffbc311a"
                       + "190801aa01140807120e636c61696d2f7368617264732f371803"),
+              new Golden(
+                  EveryCommand.etcdTxn(),
+                  "0801120c080510e8071880d095ffbc311a440801ba013f"
+                      + "0a0f0a0161120162180220022803320176"
+                      + "12100a0e0a01611201761805200128013001"
+                      + "1a1a2218120a12080a016112016218011a0a1a080a01611201621804"),
+              new Golden(
+                  new EtcdCompact(300), "0801120c080510e8071880d095ffbc311a080801c2010308ac02"),
               new Golden(
                   EveryCommand.raise(), "0801120c080510e8071880d095ffbc311a070801b201020802"))
           .collect(Collectors.toMap(golden -> golden.command().getClass(), golden -> golden));

@@ -14,6 +14,10 @@ import dev.stele.server.core.command.ClusterCommands.ExpireSessions;
 import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.EtcdCompact;
+import dev.stele.server.core.command.EtcdCompare;
+import dev.stele.server.core.command.EtcdStep;
+import dev.stele.server.core.command.EtcdTxn;
 import dev.stele.server.core.command.Expect;
 import dev.stele.server.core.command.FactCommands.Delete;
 import dev.stele.server.core.command.FactCommands.Put;
@@ -62,6 +66,8 @@ final class EveryCommand {
         Map.entry(Put.class, puts()),
         Map.entry(Delete.class, deletes()),
         Map.entry(Txn.class, txns()),
+        Map.entry(EtcdTxn.class, etcdTxns(2)),
+        Map.entry(EtcdCompact.class, numbers().map(EtcdCompact::new)),
         Map.entry(IdempotentWrite.class, onces()),
         Map.entry(CallerCommand.class, sent()),
         Map.entry(ExpireSessions.class, expiries()),
@@ -131,6 +137,43 @@ final class EveryCommand {
         Arbitraries.oneOf(puts().map(c -> (Command) c), onces().map(c -> c));
     return Combinators.combine(Arbitraries.oneOf(callers, withJwt), commands)
         .as(CallerCommand::new);
+  }
+
+  static EtcdTxn etcdTxn() {
+    Bytes a = Bytes.utf8("a");
+    Bytes b = Bytes.utf8("b");
+    Bytes v = Bytes.utf8("v");
+    return new EtcdTxn(
+        List.of(new EtcdCompare(a, b, EtcdCompare.Target.MOD, Txn.Compare.Relation.GREATER, 3, v)),
+        List.of(new EtcdStep.Put(a, v, 5, true, true, true)),
+        List.of(
+            new EtcdTxn(
+                List.of(),
+                List.of(new EtcdStep.Delete(a, b, true)),
+                List.of(new EtcdStep.Range(a, b, 4)))));
+  }
+
+  private static Arbitrary<EtcdTxn> etcdTxns(int levels) {
+    Arbitrary<Boolean> flags = Arbitraries.of(true, false);
+    Arbitrary<EtcdCompare> compares =
+        Combinators.combine(
+                bytes(),
+                bytes(),
+                Arbitraries.of(EtcdCompare.Target.values()),
+                Arbitraries.of(Txn.Compare.Relation.values()),
+                numbers(),
+                bytes())
+            .as(EtcdCompare::new);
+    Arbitrary<EtcdStep> plain =
+        Arbitraries.oneOf(
+            Combinators.combine(bytes(), bytes(), numbers(), flags, flags, flags)
+                .as(EtcdStep.Put::new),
+            Combinators.combine(bytes(), bytes(), flags).as(EtcdStep.Delete::new),
+            Combinators.combine(bytes(), bytes(), numbers()).as(EtcdStep.Range::new));
+    Arbitrary<EtcdStep> steps = levels > 1 ? Arbitraries.oneOf(plain, etcdTxns(levels - 1)) : plain;
+    return Combinators.combine(
+            compares.list().ofMaxSize(2), steps.list().ofMaxSize(2), steps.list().ofMaxSize(2))
+        .as(EtcdTxn::new);
   }
 
   private static Arbitrary<ExpireSessions> expiries() {

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.core.command;
+
+import dev.stele.server.core.auth.Access;
+import dev.stele.server.core.command.Footprint.DeleteStep;
+import dev.stele.server.core.command.Footprint.PutStep;
+import dev.stele.server.core.command.Footprint.Step;
+import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.EtcdRevisions;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.model.Limits;
+import dev.stele.server.core.model.Stamp;
+import dev.stele.server.core.view.View;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A transaction with etcd's semantics; also a lone Put or DeleteRange. All compares, nested ones
+ * too, see the state before the transaction. Steps see the steps before them, and all changes share
+ * one revision. The result is an {@link EtcdOutcome} or a {@link Refusal}.
+ *
+ * <p>It is no {@link ClientWrite}, because etcd's protocol has no sessions.
+ */
+public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<EtcdStep> orElse)
+    implements Command, EtcdStep {
+  /**
+   * The empty transaction, which needs no permission. In the log it raises the revision by one,
+   * unless that {@link EtcdRevisions#isServable is servable} already.
+   */
+  public static final EtcdTxn ADVANCE = new EtcdTxn(List.of(), List.of(), List.of());
+
+  public EtcdTxn {
+    compares = List.copyOf(compares);
+    then = List.copyOf(then);
+    orElse = List.copyOf(orElse);
+  }
+
+  /** The transaction that only runs {@code step}. */
+  public static EtcdTxn of(EtcdStep step) {
+    return new EtcdTxn(List.of(), List.of(step), List.of());
+  }
+
+  /** Why this is refused on any state. Check it before proposing the transaction. */
+  public Optional<Refusal> violation() {
+    return EtcdTxnCheck.violation(this);
+  }
+
+  /** Whether no branch puts or deletes. Such a transaction needs no log entry. */
+  public boolean isReadOnly() {
+    return writes(then).isEmpty() && writes(orElse).isEmpty();
+  }
+
+  /**
+   * Decides a read-only transaction on a snapshot. The caller checks the permissions.
+   *
+   * @throws IllegalStateException unless {@link #isReadOnly}
+   */
+  public Result evaluate(View view) {
+    if (!isReadOnly()) {
+      throw new IllegalStateException("a transaction that writes must go through the log");
+    }
+    return new EtcdTxnRun(view).decide(this).result();
+  }
+
+  @Override
+  public Decision decide(View view, Stamp stamp) {
+    EtcdTxnRun run = new EtcdTxnRun(view);
+    return equals(ADVANCE) ? run.advance() : run.decide(this);
+  }
+
+  @Override
+  public void requirePermissions(CommandRights rights) {
+    // Both branches count: which one runs would reveal what the caller may not read.
+    compares.forEach(compare -> rights.range(Access.READ, compare.range(), "compare"));
+    then.forEach(step -> requirePermissions(rights, step, "success"));
+    orElse.forEach(step -> requirePermissions(rights, step, "failure"));
+  }
+
+  private static void requirePermissions(CommandRights rights, EtcdStep step, String field) {
+    if (step instanceof Put put) {
+      Key key = EtcdKeys.encode(put.key());
+      rights.key(Access.WRITE, key, field);
+      if (put.returnsPrevious()) {
+        rights.key(Access.READ, key, field);
+      }
+      if (put.lease() != EtcdKeys.NO_LEASE) {
+        rights.lease(Access.WRITE, EtcdKeys.leaseName(put.lease()), field);
+      }
+    } else if (step instanceof Delete delete) {
+      rights.range(Access.WRITE, delete.range(), field);
+      if (delete.returnsPrevious()) {
+        rights.range(Access.READ, delete.range(), field);
+      }
+    } else if (step instanceof Range range) {
+      rights.range(Access.READ, range.range(), field);
+    } else {
+      ((EtcdTxn) step).requirePermissions(rights);
+    }
+  }
+
+  @Override
+  public Footprint footprint() {
+    List<Step> thenSteps = writes(then);
+    List<Step> elseSteps = writes(orElse);
+    return new Footprint(
+        List.of(), thenSteps, elseSteps, puts(thenSteps) || puts(elseSteps), Optional.empty());
+  }
+
+  /** The puts and deletes of a branch, with those of both branches of nested transactions. */
+  private static List<Step> writes(List<EtcdStep> branch) {
+    List<Step> steps = new ArrayList<>(branch.size());
+    for (EtcdStep step : branch) {
+      if (step instanceof Put put) {
+        steps.add(new PutStep(EtcdKeys.encode(put.key()), put.value(), ""));
+      } else if (step instanceof Delete) {
+        steps.add(new DeleteStep(KindNames.ETCD, "key"));
+      } else if (step instanceof EtcdTxn nested) {
+        steps.addAll(writes(nested.then));
+        steps.addAll(writes(nested.orElse));
+      }
+    }
+    return steps;
+  }
+
+  private static boolean puts(List<Step> steps) {
+    return steps.stream().anyMatch(PutStep.class::isInstance);
+  }
+
+  @Override
+  public long weight() {
+    long weight = Math.max(weight(then), weight(orElse));
+    for (EtcdCompare compare : compares) {
+      weight += Weight.ofEtcdRange(compare.rangeEnd());
+    }
+    return Math.max(Weight.ONE_FACT, weight);
+  }
+
+  private static long weight(List<EtcdStep> branch) {
+    return branch.stream().mapToLong(EtcdStep::weight).sum();
+  }
+
+  @Override
+  public int maxEntryBytes() {
+    return Limits.ETCD_ENTRY_MAX_BYTES;
+  }
+
+  @Override
+  public long sizeBytes() {
+    return compares.stream().mapToLong(EtcdCompare::sizeBytes).sum()
+        + then.stream().mapToLong(EtcdStep::sizeBytes).sum()
+        + orElse.stream().mapToLong(EtcdStep::sizeBytes).sum();
+  }
+}
