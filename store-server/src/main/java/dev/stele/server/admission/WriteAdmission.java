@@ -90,6 +90,11 @@ public final class WriteAdmission {
     }
   }
 
+  /** The body type of {@code kind}, as far as this node has applied its policy. */
+  public Optional<BodyType> bodyType(String kind) {
+    return kinds.find(kind).map(known -> known.policy().bodyType());
+  }
+
   /** How long a check may take. */
   public enum Effort {
     /** Microseconds, which any thread can spend. */

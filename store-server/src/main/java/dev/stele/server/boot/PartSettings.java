@@ -126,7 +126,10 @@ final class PartSettings {
 
   static HttpSettings http(StoreConfig config) {
     return new HttpSettings(
-        config.http().listen().host(), config.http().listen().port(), config.http().tls());
+        config.http().listen().host(),
+        config.http().listen().port(),
+        config.http().tls(),
+        config.web().hosts());
   }
 
   /**

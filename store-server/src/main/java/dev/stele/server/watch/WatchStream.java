@@ -38,6 +38,7 @@ public final class WatchStream {
   private final Set<Watcher> unmarked = new LinkedHashSet<>();
   private int reader;
   private boolean closed;
+  private boolean draining;
 
   /** The last events for watches that take shared ones. Others may get the same. */
   private @Nullable SharedEvents shared;
@@ -209,6 +210,17 @@ public final class WatchStream {
             });
   }
 
+  /** The caller sends no more requests. Its watches continue, and the stream ends with the last. */
+  public void drain() {
+    context
+        .inbox()
+        .execute(
+            () -> {
+              draining = true;
+              endIfDone();
+            });
+  }
+
   /** The connection is gone. */
   public void gone() {
     context.inbox().execute(this::close);
@@ -251,7 +263,7 @@ public final class WatchStream {
    * reader's turn.
    */
   private void endIfDone() {
-    if (ending != null && !closed && watchers.isEmpty()) {
+    if ((ending != null || draining) && !closed && watchers.isEmpty()) {
       closed = true;
       lifecycle.closed(this);
       sink.end();
@@ -345,6 +357,11 @@ public final class WatchStream {
     watchers.remove(watcher.spec().id(), watcher);
     waiting.remove(watcher);
     unmarked.remove(watcher);
-    endIfDone();
+    if (draining && ending == null) {
+      // The watch has yet to send its last message.
+      context.inbox().execute(this::endIfDone);
+    } else {
+      endIfDone();
+    }
   }
 }

@@ -14,6 +14,7 @@ import dev.stele.server.request.Failure;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.wire.call.EventLoops;
 import dev.stele.server.wire.call.TokenCallers;
+import dev.stele.server.wire.json.TrustedHosts;
 import dev.stele.tls.TlsContext;
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
@@ -119,7 +120,11 @@ public final class HttpListener implements AutoCloseable {
             routes,
             lane,
             tls,
-            new HttpVisitors(tls, TokenCallers.of(context, scraper), context.ticker()));
+            new HttpVisitors(
+                tls,
+                TokenCallers.of(context, scraper),
+                new TrustedHosts(settings.hosts(), context.cluster()),
+                context.ticker()));
     ChannelFuture bound =
         new ServerBootstrap()
             .group(loop.group())
@@ -177,8 +182,13 @@ public final class HttpListener implements AutoCloseable {
    * @param host address to listen at
    * @param port 0 lets the system choose
    * @param tls whether it speaks HTTPS only
+   * @param hosts more names by which a caller on this machine may ask: {@code web.hosts}
    */
-  public record HttpSettings(String host, int port, boolean tls) {}
+  public record HttpSettings(String host, int port, boolean tls, List<String> hosts) {
+    public HttpSettings(String host, int port, boolean tls) {
+      this(host, port, tls, List.of());
+    }
+  }
 
   /**
    * One response.
@@ -455,9 +465,10 @@ public final class HttpListener implements AutoCloseable {
               ? Routes.Route.NOT_HTTP
               : routes.route(request.method().name(), request.uri());
       String token = request.headers().get(HttpHeaderNames.AUTHORIZATION);
+      String host = request.headers().get(HttpHeaderNames.HOST);
       boolean headOnly = request.method().name().equals("HEAD");
       try {
-        lane.execute(() -> answer(context, route, token, headOnly));
+        lane.execute(() -> answer(context, route, token, host, headOnly));
       } catch (RejectedExecutionException closing) {
         ChannelFuture unused = context.close();
       }
@@ -467,10 +478,11 @@ public final class HttpListener implements AutoCloseable {
         ChannelHandlerContext context,
         Routes.Route route,
         @Nullable String token,
+        @Nullable String host,
         boolean headOnly) {
       CompletableFuture<Visitor> visitor =
           route.asksWho()
-              ? visitors.find(context.channel(), token)
+              ? visitors.find(context.channel(), token, host)
               : CompletableFuture.completedFuture(Visitor.ANYBODY);
       CompletableFuture<Void> unused =
           visitor.thenAcceptAsync(

@@ -6,6 +6,7 @@ import dev.stele.server.port.Ticker;
 import dev.stele.server.request.Failure;
 import dev.stele.server.wire.call.TlsAcceptor;
 import dev.stele.server.wire.call.TokenCallers;
+import dev.stele.server.wire.json.TrustedHosts;
 import dev.stele.tls.TlsContext;
 import dev.stele.tls.TlsContext.Peer;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
@@ -21,16 +22,19 @@ import org.jspecify.annotations.Nullable;
  *
  * @param tls certificates for HTTPS; empty for HTTP
  */
-record HttpVisitors(Optional<TlsContext> tls, TokenCallers tokens, Ticker ticker)
+record HttpVisitors(
+    Optional<TlsContext> tls, TokenCallers tokens, TrustedHosts hosts, Ticker ticker)
     implements Visitor.Finder {
   /** How long it may take to find out whether there is such a token. */
   private static final Duration PATIENCE = Duration.ofSeconds(5);
 
   @Override
-  public CompletableFuture<Visitor> find(Channel channel, @Nullable String token) {
+  public CompletableFuture<Visitor> find(
+      Channel channel, @Nullable String token, @Nullable String host) {
     boolean isLocal =
         channel.remoteAddress() instanceof InetSocketAddress address
-            && address.getAddress().isLoopbackAddress();
+            && address.getAddress().isLoopbackAddress()
+            && (host == null || tls.isPresent() || hosts.accepts(host));
     if (token == null || !tokens.areKnown()) {
       return CompletableFuture.completedFuture(new Visitor(certified(channel), isLocal));
     }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Who asks for a page.
  *
  * @param caller by its token or its certificate; anonymous without one
- * @param isLocal whether it is on this machine
+ * @param isLocal whether it is on this machine, and not a web page that a browser here has open
  * @param failure why its token is not taken; empty if it is, or if there is none
  */
 record Visitor(Caller caller, boolean isLocal, Optional<Failure> failure) {
@@ -24,8 +24,9 @@ record Visitor(Caller caller, boolean isLocal, Optional<Failure> failure) {
     /**
      * @param channel the visitor's connection
      * @param token the value of the header {@code authorization}; null without it
+     * @param host the value of the header {@code host}; null without it
      */
-    CompletableFuture<Visitor> find(Channel channel, @Nullable String token);
+    CompletableFuture<Visitor> find(Channel channel, @Nullable String token, @Nullable String host);
   }
 
   Visitor(Caller caller, boolean isLocal) {

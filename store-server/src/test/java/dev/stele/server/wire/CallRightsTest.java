@@ -256,6 +256,31 @@ final class CallRightsTest {
   }
 
   @Test
+  void aCallerOnThisMachineWithAForeignHostIsAStranger() throws IOException {
+    put("stele-auth/mode", "enforce");
+    try (HttpListener pages =
+        HttpListener.start(
+            new HttpListener.HttpSettings("127.0.0.1", 0, false, List.of("listed.test")),
+            node.context,
+            new Readiness(node.context),
+            new PrometheusMeterRegistry(PrometheusConfig.DEFAULT))) {
+      for (String path : List.of("/metrics", "/version")) {
+        for (String host : List.of("localhost:1", "127.0.0.1", "[::1]:1", "Listed.test:1")) {
+          assertThat(status(pages, path, host)).as(host).isEqualTo(200);
+        }
+        assertThat(status(pages, path, "rebound.test:" + pages.port())).isEqualTo(403);
+      }
+      assertThat(status(pages, "/livez", "rebound.test")).isEqualTo(200);
+    }
+  }
+
+  private static int status(HttpListener pages, String path, String host) throws IOException {
+    try (RawHttp http = RawHttp.connect(pages.port())) {
+      return http.exchange("GET", path, Map.of("Host", host), "").status();
+    }
+  }
+
+  @Test
   void onlyAdministratorsWritePermissionsByEachKindOfWrite() {
     Message put = putRequest("stele-auth/role/written", "read config/");
     ByteString written = ByteString.copyFromUtf8("stele-auth/role/written");

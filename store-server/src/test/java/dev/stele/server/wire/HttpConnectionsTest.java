@@ -27,7 +27,7 @@ final class HttpConnectionsTest {
           ROUTES,
           Runnable::run,
           Optional.empty(),
-          (channel, token) -> CompletableFuture.completedFuture(Visitor.ANYBODY));
+          (channel, token, host) -> CompletableFuture.completedFuture(Visitor.ANYBODY));
 
   private EmbeddedChannel open() {
     EmbeddedChannel channel = new EmbeddedChannel();

@@ -116,7 +116,7 @@ public final class StreamCall<Q extends Message>
     private void expire() {
       if (!failed && !expired) {
         expired = true;
-        requests.finished();
+        requests.expired();
       }
     }
 
@@ -228,6 +228,11 @@ public final class StreamCall<Q extends Message>
 
     /** The caller sends no more requests. */
     void finished();
+
+    /** The caller's credential has expired. No more requests arrive, and the call must end soon. */
+    default void expired() {
+      finished();
+    }
 
     /** The call is over. Responses that are sent from now on are dropped. */
     void closed();

@@ -13,7 +13,6 @@ import dev.stele.proto.v1.Claim;
 import dev.stele.proto.v1.ConfigDocument;
 import dev.stele.proto.v1.Endpoint;
 import dev.stele.proto.v1.Failover;
-import dev.stele.proto.v1.Kinds;
 import dev.stele.proto.v1.LeaseHolding;
 import dev.stele.proto.v1.Member;
 import dev.stele.proto.v1.Pool;
@@ -38,7 +37,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -246,40 +244,6 @@ final class BodyValidator {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
       throw new LinkageError("every JDK has SHA-256", e);
-    }
-  }
-
-  /** The message type of each built-in kind: the one with the option {@code kind}. */
-  static final class BodyTypes {
-    private static final Map<String, Message> PROTOTYPES = prototypes();
-
-    private BodyTypes() {}
-
-    /** An empty message of the type of {@code kind}; none if the kind is not built in. */
-    static Optional<Message> prototype(String kind) {
-      return Optional.ofNullable(PROTOTYPES.get(kind));
-    }
-
-    private static Map<String, Message> prototypes() {
-      Map<String, Message> prototypes = new TreeMap<>();
-      for (Descriptor type : Kinds.getDescriptor().getMessageTypes()) {
-        String kind = type.getOptions().getExtension(Kinds.kind);
-        if (!kind.isEmpty()) {
-          prototypes.put(kind, generated(type));
-        }
-      }
-      return prototypes;
-    }
-
-    /** An instance of the generated class, which is several times faster than a dynamic message. */
-    private static Message generated(Descriptor type) {
-      // Not the descriptor's java_package: stele-testing relocates these classes.
-      String name = Kinds.class.getPackageName() + "." + type.getName();
-      try {
-        return (Message) Class.forName(name).getMethod("getDefaultInstance").invoke(null);
-      } catch (ReflectiveOperationException e) {
-        throw new LinkageError("no generated class for " + type.getFullName(), e);
-      }
     }
   }
 

@@ -32,6 +32,7 @@ import dev.stele.server.wire.call.ResponseStream;
 import dev.stele.server.wire.call.StreamCall.RequestListener;
 import dev.stele.server.wire.call.StreamCall.StreamMethod;
 import dev.stele.server.wire.parse.WatchParser;
+import io.grpc.Context;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -45,6 +46,10 @@ import org.jspecify.annotations.Nullable;
  * sends what is no request at all.
  */
 public final class WatchService implements StreamMethod<WatchRequest> {
+  /** True for a call whose watches continue after its caller has sent its last request. */
+  public static final Context.Key<Boolean> OUTLIVES_REQUESTS =
+      Context.keyWithDefault("stele-outlives-requests", false);
+
   private final WatchManager watches;
   private final ResponseHeaders headers;
   private final SharedHeader header;
@@ -65,6 +70,7 @@ public final class WatchService implements StreamMethod<WatchRequest> {
   private final class Requests implements RequestListener<WatchRequest> {
     private final ResponseSink sink;
     private final WatchStream stream;
+    private final boolean outlivesRequests = OUTLIVES_REQUESTS.get();
     private boolean checked;
 
     Requests(Principal caller, ResponseStream responses) {
@@ -119,6 +125,15 @@ public final class WatchService implements StreamMethod<WatchRequest> {
 
     @Override
     public void finished() {
+      if (outlivesRequests) {
+        stream.drain();
+      } else {
+        stream.finish();
+      }
+    }
+
+    @Override
+    public void expired() {
       stream.finish();
     }
 
