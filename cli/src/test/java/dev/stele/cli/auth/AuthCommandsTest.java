@@ -13,6 +13,7 @@ import dev.stele.client.LeaseOptions;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Watch;
+import dev.stele.client.kind.Kinds;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.ConfigLoader;
 import dev.stele.server.boot.config.ConfigSources;
@@ -403,7 +404,7 @@ final class AuthCommandsTest {
           carol
               .watch(Selector.prefix("desired/carol/"))
               .fromInitialState()
-              .start(batch -> batch.events().forEach(event -> seen.add(event.key().toString())));
+              .start(Kinds.DESIRED, event -> seen.add(event.key().toString()));
       did("alice", "put desired/carol/before --replicas 1");
       await().atMost(Duration.ofSeconds(30)).until(() -> seen.contains("desired/carol/before"));
       cli.run("cert", "client", "carol", "--replace", "--dir", folder.toString());
