@@ -10,7 +10,6 @@ import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.CommandRights.Objection;
 import dev.stele.server.core.command.Refusal;
-import dev.stele.server.core.command.Txn;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.LeaseRef;
@@ -100,7 +99,7 @@ public final class CallRights {
   }
 
   /** Requires that {@code caller} may do all of {@code txn}, which only reads. */
-  public void requireReads(Snapshot snapshot, Principal caller, Txn txn) {
+  public void requireReads(Snapshot snapshot, Principal caller, Command txn) {
     Optional<Refusal> refusal = refusal(snapshot, caller, txn);
     if (refusal.isPresent()) {
       throw new RefusedException(Failure.of(refusal.get()));

@@ -111,6 +111,18 @@ public final class WatchManager implements AutoCloseable {
         });
   }
 
+  /**
+   * Keeps the state at {@code revision} and all later changes from being reclaimed, for a minute at
+   * most. Any thread.
+   *
+   * @return releases the hold
+   */
+  public Runnable holdHistory(long revision) {
+    WatchFeed.Holds holds = context.feed().holds();
+    WatchFeed.Holds.Hold hold = holds.hold(revision);
+    return () -> holds.release(hold);
+  }
+
   /** Opens a stream of watches. Any thread. */
   public WatchStream open(WatchSink sink) {
     WatchStream stream = new WatchStream(sink, context, lifecycle);

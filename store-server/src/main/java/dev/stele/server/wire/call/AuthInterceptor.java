@@ -33,7 +33,6 @@ import java.net.SocketAddress;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -204,7 +203,7 @@ public final class AuthInterceptor implements ServerInterceptor {
       return refuse(
           call, Reason.OVERLOADED, unsure + "too many denied calls are waiting for a quorum check");
     }
-    return after(
+    return WaitingCall.after(
         readIndex
             .linearizable(Deadlines.ofThisCall(ticker))
             .whenComplete((fresh, thrown) -> unconfirmed.giveBack(0)),
@@ -262,23 +261,7 @@ public final class AuthInterceptor implements ServerInterceptor {
             String.valueOf(admission.headers().get(Credentials.TOKEN)),
             address(call),
             Deadlines.ofThisCall(ticker));
-    return after(caller, call, shown -> admit(admission, connection, shown));
-  }
-
-  /** Lets {@code call} wait for {@code awaited}, and goes on with it on its connection's thread. */
-  private static <T, Q> ServerCall.Listener<Q> after(
-      CompletableFuture<T> awaited,
-      ServerCall<Q, ?> call,
-      Function<T, ServerCall.Listener<Q>> next) {
-    if (awaited.isDone()) {
-      return next.apply(awaited.join());
-    }
-    Connection connection = Connection.of(call.getAttributes());
-    WaitingCall<Q> waiting = new WaitingCall<>(Context.current());
-    CompletableFuture<Void> unused =
-        awaited.thenAccept(
-            result -> connection.execute(() -> waiting.begin(() -> next.apply(result))));
-    return waiting;
+    return WaitingCall.after(caller, call, shown -> admit(admission, connection, shown));
   }
 
   private <Q, R> ServerCall.Listener<Q> admit(

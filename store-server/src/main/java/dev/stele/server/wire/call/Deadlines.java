@@ -36,7 +36,7 @@ public final class Deadlines {
   }
 
   /** The time by which the gRPC call must be answered whose context this thread has. */
-  static long ofThisCall(Ticker ticker) {
+  public static long ofThisCall(Ticker ticker) {
     Deadline deadline = Context.current().getDeadline();
     return endNanos(
         ticker.nanos(),

@@ -295,6 +295,9 @@ public final class MessageBytes {
 
     private static final int LEAST_BYTES = 2;
 
+    /** Protobuf's parser rejects deeper messages. etcd's transactions can nest without end. */
+    private static final int MAX_DEPTH = 100;
+
     private int count;
 
     private FieldCount() {}
@@ -306,7 +309,7 @@ public final class MessageBytes {
       }
       FieldCount fields = new FieldCount();
       try {
-        fields.add(type, CodedInputStream.newInstance(request));
+        fields.add(type, CodedInputStream.newInstance(request), MAX_DEPTH);
       } catch (IOException e) {
         // The parser will find the error and report it.
         return false;
@@ -314,7 +317,7 @@ public final class MessageBytes {
       return fields.count > MAX;
     }
 
-    private void add(Descriptor type, CodedInputStream input) throws IOException {
+    private void add(Descriptor type, CodedInputStream input, int depth) throws IOException {
       for (int tag = input.readTag(); tag != 0 && count <= MAX; tag = input.readTag()) {
         count++;
         FieldDescriptor field = type.findFieldByNumber(WireFormat.getTagFieldNumber(tag));
@@ -322,9 +325,9 @@ public final class MessageBytes {
             field != null
                 && field.getJavaType() == FieldDescriptor.JavaType.MESSAGE
                 && WireFormat.getTagWireType(tag) == WireFormat.WIRETYPE_LENGTH_DELIMITED;
-        if (isMessage) {
+        if (isMessage && depth > 0) {
           int outer = input.pushLimit(input.readRawVarint32());
-          add(field.getMessageType(), input);
+          add(field.getMessageType(), input, depth - 1);
           input.popLimit(outer);
         } else {
           input.skipField(tag);

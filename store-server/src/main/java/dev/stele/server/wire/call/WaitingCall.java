@@ -5,7 +5,9 @@ import io.grpc.Context;
 import io.grpc.ServerCall;
 import java.util.ArrayDeque;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -13,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * A call that begins later. What happens to it until then is kept. That is little, because no
  * message is read before the call asks for one. Used only on the event loop of its connection.
  */
-final class WaitingCall<Q> extends ServerCall.Listener<Q> {
+public final class WaitingCall<Q> extends ServerCall.Listener<Q> {
   private final Context context;
   private final Queue<Consumer<ServerCall.Listener<Q>>> kept = new ArrayDeque<>();
   private ServerCall.@Nullable Listener<Q> begun;
@@ -24,6 +26,22 @@ final class WaitingCall<Q> extends ServerCall.Listener<Q> {
    */
   WaitingCall(Context context) {
     this.context = context;
+  }
+
+  /** Lets {@code call} wait for {@code awaited}, and goes on with it on its connection's thread. */
+  public static <T, Q> ServerCall.Listener<Q> after(
+      CompletableFuture<T> awaited,
+      ServerCall<Q, ?> call,
+      Function<T, ServerCall.Listener<Q>> next) {
+    if (awaited.isDone()) {
+      return next.apply(awaited.join());
+    }
+    Connection connection = Connection.of(call.getAttributes());
+    WaitingCall<Q> waiting = new WaitingCall<>(Context.current());
+    CompletableFuture<Void> unused =
+        awaited.thenAccept(
+            result -> connection.execute(() -> waiting.begin(() -> next.apply(result))));
+    return waiting;
   }
 
   /** Begins the call with {@code start}, unless its caller went away. */

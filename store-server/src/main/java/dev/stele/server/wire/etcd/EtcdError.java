@@ -30,7 +30,6 @@ public enum EtcdError {
       Code.OUT_OF_RANGE, Reason.INVALID_FIELD, "mvcc: required revision is a future revision"),
   LEASE_TTL_TOO_LARGE(Code.OUT_OF_RANGE, Reason.INVALID_FIELD, "too large lease TTL"),
   LEASE_NOT_FOUND(Code.NOT_FOUND, Reason.NOT_FOUND, "requested lease not found"),
-  MEMBER_NOT_FOUND(Code.NOT_FOUND, Reason.NOT_FOUND, "member not found"),
   LEASE_EXISTS(Code.FAILED_PRECONDITION, Reason.ALREADY_EXISTS, "lease already exists"),
   AUTH_NOT_ENABLED(Code.FAILED_PRECONDITION, Reason.INVALID_FIELD, "authentication is not enabled"),
   BAD_TRANSFEREE(Code.FAILED_PRECONDITION, Reason.INVALID_FIELD, "bad leader transferee"),

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
+import dev.stele.server.core.command.EtcdRefusal;
+import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
 import dev.stele.server.request.Failure;
@@ -35,6 +37,28 @@ public final class EtcdErrors implements ServerInterceptor {
   /** A failure that reaches the client with exactly this code and text. */
   public static Failure verbatim(Reason reason, Code code, String text) {
     return Failure.of(reason, text).with(CODE, code.name());
+  }
+
+  /** The failure for a refusal by the core. */
+  static Failure failure(Refusal refusal) {
+    return EtcdRefusal.of(refusal)
+        .map(known -> error(known).failure())
+        .orElseGet(() -> Failure.of(refusal));
+  }
+
+  private static EtcdError error(EtcdRefusal refusal) {
+    return switch (refusal) {
+      case EMPTY_KEY -> EtcdError.EMPTY_KEY;
+      case KEY_NOT_FOUND -> EtcdError.KEY_NOT_FOUND;
+      case VALUE_PROVIDED -> EtcdError.VALUE_PROVIDED;
+      case LEASE_PROVIDED -> EtcdError.LEASE_PROVIDED;
+      case TOO_MANY_OPERATIONS -> EtcdError.TOO_MANY_OPS;
+      case DUPLICATE_KEY -> EtcdError.DUPLICATE_KEY;
+      case REQUEST_TOO_LARGE -> EtcdError.REQUEST_TOO_LARGE;
+      case COMPACTED -> EtcdError.COMPACTED;
+      case FUTURE_REVISION -> EtcdError.FUTURE_REVISION;
+      case LEASE_NOT_FOUND -> EtcdError.LEASE_NOT_FOUND;
+    };
   }
 
   /** The status for {@code failure}: etcd's if it has one, otherwise Stele's own message. */

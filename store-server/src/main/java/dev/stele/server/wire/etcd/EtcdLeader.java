@@ -34,6 +34,20 @@ import java.util.function.Function;
  * Thread-safe.
  */
 public final class EtcdLeader {
+  /** The request of a call that reaches the leader only through an {@link Operation}. */
+  static final Request UNFORWARDED =
+      new Request() {
+        @Override
+        public long bytes() {
+          return 0;
+        }
+
+        @Override
+        public <R> CompletableFuture<Forwarded<R>> forward(Call call, NodeAddress node) {
+          throw new IllegalStateException("only an operation can be forwarded");
+        }
+      };
+
   private final ServerContext context;
   private final PeerClient peers;
   private final Map<String, Operation<?, ?>> operations = new ConcurrentHashMap<>();
@@ -74,7 +88,7 @@ public final class EtcdLeader {
               + request.getOperation()
               + "': upgrade every node");
     }
-    if (!EtcdGate.hasLevel(context.store().meta())) {
+    if (!context.store().meta().hasEtcd()) {
       // The calling node has seen the level, so this one is still applying the log.
       throw new RefusedException(Reason.NO_QUORUM, "", "the leader is not ready");
     }
@@ -158,11 +172,11 @@ public final class EtcdLeader {
   }
 
   @SuppressWarnings("unchecked") // A message's parser returns messages of its type.
-  private static <M extends Message> M parse(M empty, ByteString bytes) {
+  static <M extends Message> M parse(M empty, ByteString bytes) {
     try {
       return (M) empty.getParserForType().parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
-      throw new IllegalStateException("another node sent a malformed message", e);
+      throw new IllegalStateException("a node produced a malformed message", e);
     }
   }
 

@@ -2,9 +2,16 @@
 package dev.stele.server.wire.etcd;
 
 import static dev.stele.server.wire.call.Role.ANYBODY;
+import static dev.stele.server.wire.call.Role.BY_REQUEST;
+import static dev.stele.server.wire.call.Role.CLUSTER_READER;
+import static dev.stele.server.wire.call.Role.CLUSTER_WRITER;
+import static dev.stele.server.wire.call.Role.KNOWN;
 import static dev.stele.server.wire.call.UnaryCall.Access.READ;
+import static dev.stele.server.wire.call.UnaryCall.Access.WRITE;
 
 import dev.stele.proto.etcd.ClusterGrpc;
+import dev.stele.proto.etcd.KVGrpc;
+import dev.stele.proto.etcd.MaintenanceGrpc;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.wire.call.CallRuntime;
@@ -30,11 +37,14 @@ public final class EtcdServices {
   private final RequestLayer requests;
   private final ServerContext context;
   private final CallRuntime runtime;
-  private final NodeStatusReader statuses;
   private final ScheduledExecutorService timer;
   private final EtcdHeaders headers;
   private final EtcdLeader leader;
   private final EtcdMembers members;
+  private final EtcdWrites writes;
+  private final LargeResponses large;
+  private final EtcdKv kv;
+  private final EtcdMaintenance maintenance;
   private final Map<String, Role> roles = new HashMap<>();
 
   public EtcdServices(
@@ -45,11 +55,14 @@ public final class EtcdServices {
     this.requests = requests;
     this.context = requests.context();
     this.runtime = runtime;
-    this.statuses = statuses;
     this.timer = timer;
     headers = new EtcdHeaders(context);
     leader = new EtcdLeader(context, runtime.peers());
     members = new EtcdMembers(context, runtime.peers(), headers);
+    writes = new EtcdWrites(requests, leader);
+    large = new LargeResponses(requests);
+    kv = new EtcdKv(requests, headers, writes, large);
+    maintenance = new EtcdMaintenance(requests, headers, leader, statuses);
   }
 
   public EtcdLeader leader() {
@@ -71,8 +84,8 @@ public final class EtcdServices {
    * EtcdErrors#unimplemented}.
    */
   public List<ServerServiceDefinition> all() {
-    EtcdGate gate = new EtcdGate(context);
-    return Stream.of(cluster())
+    EtcdGate gate = new EtcdGate(context, runtime, writes);
+    return Stream.of(kv(), maintenance(), cluster())
         .map(service -> ServerInterceptors.intercept(service, gate))
         .toList();
   }
@@ -84,6 +97,30 @@ public final class EtcdServices {
 
   private ServiceBuilder service(ServiceDescriptor descriptor) {
     return new ServiceBuilder(descriptor, runtime, roles);
+  }
+
+  private ServerServiceDefinition kv() {
+    return service(KVGrpc.getServiceDescriptor())
+        .add(KVGrpc.getRangeMethod(), BY_REQUEST, READ, kv::range)
+        .addStream(
+            KVGrpc.getRangeStreamMethod(),
+            BY_REQUEST,
+            responses -> new RangeStreamCall(kv, headers, large, runtime, responses))
+        .add(KVGrpc.getPutMethod(), BY_REQUEST, WRITE, kv::put)
+        .add(KVGrpc.getDeleteRangeMethod(), BY_REQUEST, WRITE, kv::delete)
+        .add(KVGrpc.getTxnMethod(), BY_REQUEST, WRITE, kv::txn)
+        .add(KVGrpc.getCompactMethod(), BY_REQUEST, WRITE, kv::compact)
+        .build();
+  }
+
+  private ServerServiceDefinition maintenance() {
+    return service(MaintenanceGrpc.getServiceDescriptor())
+        .add(MaintenanceGrpc.getStatusMethod(), KNOWN, READ, maintenance::status)
+        .add(MaintenanceGrpc.getAlarmMethod(), KNOWN, READ, maintenance::alarm)
+        .add(MaintenanceGrpc.getHashKVMethod(), CLUSTER_READER, READ, maintenance::hash)
+        .add(MaintenanceGrpc.getDefragmentMethod(), CLUSTER_WRITER, READ, maintenance::defragment)
+        .add(MaintenanceGrpc.getMoveLeaderMethod(), CLUSTER_WRITER, WRITE, maintenance::moveLeader)
+        .build();
   }
 
   /** Older releases of Patroni list the members before they authenticate. */

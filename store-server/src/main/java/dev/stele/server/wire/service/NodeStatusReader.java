@@ -46,7 +46,7 @@ public final class NodeStatusReader implements PeerStateHashes {
   }
 
   /** The status of {@code node}; never completes exceptionally. */
-  CompletableFuture<PeerAnswer<NodeResponse>> read(NodeAddress node) {
+  public CompletableFuture<PeerAnswer<NodeResponse>> read(NodeAddress node) {
     if (node.id().equals(context.selfId())) {
       return readOwn()
           .thenApply(
