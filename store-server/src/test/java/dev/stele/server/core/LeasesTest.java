@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core;
 
+import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
+import dev.stele.server.core.model.FeatureLevels;
+import dev.stele.server.core.model.EtcdKeys;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.command.ClientWrite;
@@ -125,6 +128,19 @@ final class LeasesTest {
         .isEqualTo(new AcquireLease.Acquired(1));
     assertThat(decide(new AcquireLease(NAME, "a", 86_400_000, words)))
         .isEqualTo(new AcquireLease.Acquired(2));
+  }
+
+  @Test
+  void onlyAnEtcdLeaseMayLiveLongerThanADayAndOnlyFromLevelFour() {
+    String etcd = EtcdKeys.leaseName(7);
+    long longest = Limits.ETCD_LEASE_MAX_TTL_MILLIS;
+    while (!store.meta().hasEtcd()) {
+      assertInvalid(new AcquireLease(etcd, "a", 86_400_001, Bytes.EMPTY), "ttl_millis");
+      assertThat(decide(new RaiseFeatureLevel(store.meta().featureLevel() + 1))).isNotInstanceOf(Refusal.class);
+    }
+    assertInvalid(new AcquireLease(NAME, "a", 86_400_001, Bytes.EMPTY), "ttl_millis");
+    assertInvalid(new AcquireLease(etcd, "a", longest + 1, Bytes.EMPTY), "ttl_millis");
+    assertThat(decide(new AcquireLease(etcd, "a", longest, Bytes.EMPTY))).isInstanceOf(AcquireLease.Acquired.class);
   }
 
   @Test

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lease;
 
+import dev.stele.server.core.command.LeaseCommands.ExpireLease;
+import dev.stele.server.core.model.Limits;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.command.LeaseCommands.CheckpointLease;
@@ -53,6 +55,19 @@ final class LongLeaseTest {
     first.decided(new Checkpointed());
     bench.pass(MINUTE);
     assertThat(bench.proposed.remove().command()).isEqualTo(written(lease, TTL - 2 * MINUTE));
+  }
+
+  @Test
+  void theLongestTtlDoesNotOverflowAndDelaysNoOtherLease() {
+    long ttl = Limits.ETCD_LEASE_MAX_TTL_MILLIS;
+    LeaseRef lease = begin(ttl);
+    bench.pass(MINUTE);
+    assertThat(bench.proposed.remove().command()).isEqualTo(written(lease, ttl - MINUTE));
+    LeaseRef brief = bench.acquired("brief", 1_000, 1_000);
+    bench.pass(1_000 + Bench.SCAN_MILLIS);
+    bench.confirm();
+    assertThat(bench.proposed.remove().command()).isEqualTo(new ExpireLease(Bench.TERM, brief));
+    assertThat(bench.proposed).isEmpty();
   }
 
   @Test

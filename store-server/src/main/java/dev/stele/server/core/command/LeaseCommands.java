@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
 import dev.stele.server.core.kind.ClaimCodec;
@@ -53,7 +54,7 @@ public final class LeaseCommands {
       implements ClientWrite {
     @Override
     public Decision decide(View view, Stamp stamp) {
-      return fieldRefusal()
+      return fieldRefusal(view)
           .or(() -> standingRefusal(view))
           .map(no -> Decision.refused(no, view.meta()))
           .orElseGet(
@@ -68,10 +69,12 @@ public final class LeaseCommands {
       return new LeaseRecord(holder, ttlMillis, metadata);
     }
 
-    private Optional<Refusal> fieldRefusal() {
+    private Optional<Refusal> fieldRefusal(View view) {
+      boolean isEtcd = view.meta().hasEtcd() && EtcdKeys.leaseId(name) != EtcdKeys.NO_LEASE;
+      long maxTtlMillis = isEtcd ? Limits.ETCD_LEASE_MAX_TTL_MILLIS : Limits.LEASE_MAX_TTL_MILLIS;
       return LeaseRecord.nameViolation(name)
           .map(wrong -> invalid("name", wrong))
-          .or(() -> lease().violation().map(wrong -> invalid(wrong.field(), wrong.message())));
+          .or(() -> lease().violation(maxTtlMillis).map(wrong -> invalid(wrong.field(), wrong.message())));
     }
 
     private static Refusal invalid(String field, String message) {

@@ -12,7 +12,7 @@ import java.util.Optional;
  *
  * @param holder 1 to {@link Limits#LEASE_HOLDER_MAX_BYTES} bytes
  * @param ttlMillis how long the lease lives without a renewal, {@link Limits#LEASE_MIN_TTL_MILLIS}
- *     to {@link Limits#LEASE_MAX_TTL_MILLIS}
+ *     to {@link Limits#LEASE_MAX_TTL_MILLIS}, or more for an etcd lease
  * @param metadata chosen by the holder, at most {@link Limits#LEASE_METADATA_MAX_BYTES} bytes
  */
 public record LeaseRecord(String holder, long ttlMillis, Bytes metadata) {
@@ -23,11 +23,16 @@ public record LeaseRecord(String holder, long ttlMillis, Bytes metadata) {
 
   /** Why this is not a valid lease. Empty if it is valid. */
   public Optional<Violation> violation() {
+    return violation(Limits.LEASE_MAX_TTL_MILLIS);
+  }
+
+  /** The same for a lease whose TTL may be up to {@code maxTtlMillis}. */
+  public Optional<Violation> violation(long maxTtlMillis) {
     Optional<String> holderless = holderViolation(holder);
     if (holderless.isPresent()) {
       return Optional.of(new Violation("holder", holderless.get()));
     }
-    if (ttlMillis < Limits.LEASE_MIN_TTL_MILLIS || ttlMillis > Limits.LEASE_MAX_TTL_MILLIS) {
+    if (ttlMillis < Limits.LEASE_MIN_TTL_MILLIS || ttlMillis > maxTtlMillis) {
       return Optional.of(
           new Violation(
               "ttl_millis",
@@ -36,7 +41,7 @@ public record LeaseRecord(String holder, long ttlMillis, Bytes metadata) {
                   + ", "
                   + Limits.LEASE_MIN_TTL_MILLIS
                   + " to "
-                  + Limits.LEASE_MAX_TTL_MILLIS
+                  + maxTtlMillis
                   + " are allowed"));
     }
     if (metadata.length() > Limits.LEASE_METADATA_MAX_BYTES) {

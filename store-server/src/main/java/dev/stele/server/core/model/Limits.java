@@ -158,6 +158,9 @@ public final class Limits {
 
   public static final long LEASE_MAX_TTL_MILLIS = 24 * 3_600_000L;
 
+  /** The longest TTL of an etcd lease, as in etcd. In nanoseconds it still fits a long. */
+  public static final long ETCD_LEASE_MAX_TTL_MILLIS = 9_000_000_000_000L;
+
   /** Bytes in the name of a lease's holder. */
   public static final int LEASE_HOLDER_MAX_BYTES = 256;
 
