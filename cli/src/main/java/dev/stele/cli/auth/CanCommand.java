@@ -200,7 +200,7 @@ public final class CanCommand extends AuthSubcommand {
   private Verdict verdict(Rights rights) {
     for (Access access : Access.values()) {
       if (rule.startsWith(access.verb())) {
-        return verdict(rights, access, rule.substring(access.verb().length()));
+        return verdict(rights, access, EtcdRules.encode(rule).substring(access.verb().length()));
       }
     }
     throw CliException.badInput(

@@ -24,7 +24,7 @@ public final class RoleCommands {
     if (facts.hasBuiltInBackup()) {
       table.row(AuthFacts.BACKUP, FULL_BACKUPS);
     }
-    facts.below(AuthFacts.ROLE).forEach((role, rules) -> table.row(role, String.join(", ", rules)));
+    facts.below(AuthFacts.ROLE).forEach((role, rules) -> table.row(role, String.join(", ", shown(rules))));
     return table;
   }
 
@@ -41,7 +41,11 @@ public final class RoleCommands {
   static ObjectNode json(String role, List<String> rules) {
     ObjectNode node = Json.object().put("role", role);
     ArrayNode list = node.putArray("rules");
-    rules.forEach(list::add);
+    shown(rules).forEach(list::add);
     return node;
+  }
+
+  private static List<String> shown(List<String> rules) {
+    return rules.stream().map(EtcdRules::decode).toList();
   }
 }

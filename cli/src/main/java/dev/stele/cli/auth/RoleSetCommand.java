@@ -26,6 +26,7 @@ import picocli.CommandLine.Parameters;
       "  desired/prod/web   one key",
       "  desired/prod/      every key with this prefix",
       "  /                  every key; kind policies are read-only",
+      "  etcd:/registry/    one etcd key, or a prefix if it ends with /; etcd: is all",
       "  cluster            read: status and metrics; write: membership and maintenance",
       "  watcher:NAME       a named watcher's reports; a trailing * is a wildcard",
       "The given rules replace the role's existing ones."
@@ -49,12 +50,13 @@ public final class RoleSetCommand extends AuthSubcommand {
 
   @Override
   int work(StoreClient client) throws Exception {
-    boolean isNew =
+    List<String> stored = rules.stream().map(EtcdRules::encode).toList();
+ boolean isNew =
         change(
             client,
             facts -> {
               boolean absent = !facts.has(AuthFacts.ROLE + role);
-              facts.put(AuthFacts.ROLE + role, rules);
+              facts.put(AuthFacts.ROLE + role, stored);
               return absent;
             });
     if (role.equals(AuthFacts.BACKUP)) {
@@ -73,7 +75,7 @@ public final class RoleSetCommand extends AuthSubcommand {
 
   /** Why the valid {@code rule} probably covers less than its author thinks. */
   private static Optional<String> doubt(StoreClient client, String rule) throws Exception {
-    String target = rule.substring(rule.indexOf(' ') + 1);
+    String target = EtcdRules.encode(rule).substring(rule.indexOf(' ') + 1);
     if (target.indexOf('/') < 1 || target.startsWith("watcher:")) {
       return Optional.empty();
     }
