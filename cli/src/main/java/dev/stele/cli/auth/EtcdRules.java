@@ -10,8 +10,8 @@ import dev.stele.server.core.model.KindNames;
 import java.util.Optional;
 
 /**
- * Rules for etcd keys. Users write the target {@code etcd:KEY}, and the store has the encoded key of
- * the fact. As for other targets, a last slash makes it a prefix.
+ * Rules for etcd keys. Users write the target {@code etcd:KEY}, and the store has the encoded key
+ * of the fact. As for other targets, a last slash makes it a prefix.
  */
 final class EtcdRules {
   private static final String ETCD = "etcd:";
@@ -57,7 +57,8 @@ final class EtcdRules {
     Optional<String> key =
         target.equals(ALL_KEYS)
             ? Optional.of("")
-            : EtcdKeys.tryDecode(Key.trusted(Bytes.utf8(target.endsWith("/") ? target + "=" : target)))
+            : EtcdKeys.tryDecode(
+                    Key.trusted(Bytes.utf8(target.endsWith("/") ? target + "=" : target)))
                 .map(Bytes::toUtf8);
     return key.filter(it -> typo(it).isEmpty() && target(it).equals(target))
         .map(it -> stored.substring(0, start) + ETCD + it)

@@ -24,7 +24,9 @@ public final class RoleCommands {
     if (facts.hasBuiltInBackup()) {
       table.row(AuthFacts.BACKUP, FULL_BACKUPS);
     }
-    facts.below(AuthFacts.ROLE).forEach((role, rules) -> table.row(role, String.join(", ", shown(rules))));
+    facts
+        .below(AuthFacts.ROLE)
+        .forEach((role, rules) -> table.row(role, String.join(", ", shown(rules))));
     return table;
   }
 

@@ -51,7 +51,7 @@ public final class RoleSetCommand extends AuthSubcommand {
   @Override
   int work(StoreClient client) throws Exception {
     List<String> stored = rules.stream().map(EtcdRules::encode).toList();
- boolean isNew =
+    boolean isNew =
         change(
             client,
             facts -> {

@@ -36,7 +36,9 @@ final class EtcdRulesTest {
 
   @Test
   void typosAreFoundBeforeTheyAreEncoded() {
-    assertThatThrownBy(() -> EtcdRules.encode("read etcd:/a/*")).hasMessageContaining("no wildcard");
-    assertThatThrownBy(() -> EtcdRules.encode("read etcd:/a/, write etcd:/a/")).hasMessageContaining("several rules");
+    assertThatThrownBy(() -> EtcdRules.encode("read etcd:/a/*"))
+        .hasMessageContaining("no wildcard");
+    assertThatThrownBy(() -> EtcdRules.encode("read etcd:/a/, write etcd:/a/"))
+        .hasMessageContaining("several rules");
   }
 }

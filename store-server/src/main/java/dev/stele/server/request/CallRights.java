@@ -57,15 +57,20 @@ public final class CallRights {
 
   /** Requires that the caller may read all keys that can be in {@code range}. */
   public void requireRead(Snapshot snapshot, Call call, KeyRange range) {
+    require(snapshot, call, Access.READ, range);
+  }
+
+  /** Requires that the caller has {@code access} to all keys that can be in {@code range}. */
+  public void require(Snapshot snapshot, Call call, Access access, KeyRange range) {
     if (snapshot.meta().hasPermissions()) {
       Principal caller = call.caller().principal();
       Rights rights = rights(snapshot, caller);
       require(
           rights,
-          rights.range(Access.READ, range),
+          rights.range(access, range),
           caller,
           "",
-          () -> "read all of the range from '" + range.from() + "'");
+          () -> access.verb() + "all of the range from '" + range.from() + "'");
     }
   }
 

@@ -34,7 +34,7 @@ public final class LargeRevision {
   /**
    * Consecutive events.
    *
-   * @param events may be empty
+   * @param events empty only in the last piece
    * @param next the index at which the next piece begins; empty after the last piece
    */
   public record Piece(List<Bytes> events, OptionalInt next) {
@@ -54,10 +54,17 @@ public final class LargeRevision {
    */
   public CompletableFuture<Optional<Piece>> read(int index) {
     try {
-      return CompletableFuture.supplyAsync(() -> attempt(index), context.pool());
+      return CompletableFuture.supplyAsync(() -> attempt(index), context.pool())
+          .thenCompose(this::skipEmpty);
     } catch (RejectedExecutionException stopping) {
       return CompletableFuture.completedFuture(Optional.empty());
     }
+  }
+
+  private CompletableFuture<Optional<Piece>> skipEmpty(Optional<Piece> read) {
+    return read.filter(piece -> piece.events().isEmpty() && piece.next().isPresent())
+        .map(empty -> read(empty.next().getAsInt()))
+        .orElseGet(() -> CompletableFuture.completedFuture(read));
   }
 
   /** Counts {@code piece} in the metric of sent events. */

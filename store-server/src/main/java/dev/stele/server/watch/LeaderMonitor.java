@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.watch;
 
-import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Ticker;
 import java.time.Duration;
@@ -13,10 +12,6 @@ import java.time.Duration;
 final class LeaderMonitor {
   /** How long a leader may be silent before it counts as missing. */
   static final Duration PATIENCE = Duration.ofSeconds(3);
-
-  /** Refuses a watch that does not want to stay without a leader. */
-  static final WatchError NONE_KNOWN =
-      WatchError.of(Reason.NO_QUORUM, "", "this node has no contact with a leader");
 
   private final Leadership leadership;
   private final Ticker ticker;

@@ -11,6 +11,10 @@ import dev.stele.server.core.model.Reason;
  * @param floor with COMPACTED, the oldest revision whose state can be read; 0 otherwise
  */
 public record WatchError(Reason reason, String field, String message, long floor) {
+  /** Refuses or ends a watch that does not want to stay without a leader. */
+  public static final WatchError NO_LEADER =
+      of(Reason.NO_QUORUM, "", "this node has no contact with a leader");
+
   public static WatchError of(Reason reason, String field, String message) {
     return new WatchError(reason, field, message, 0);
   }

@@ -217,7 +217,7 @@ final class WatchLifecycle {
     for (Watcher watcher : List.copyOf(stream.watchers())) {
       boolean begun = watcher.state() != Watcher.State.STARTING && !watcher.isStopping();
       if (begun && !watcher.spec().stayWithoutLeader()) {
-        end(watcher, Optional.of(LeaderMonitor.NONE_KNOWN));
+        end(watcher, Optional.of(WatchError.NO_LEADER));
       }
     }
   }
@@ -244,7 +244,7 @@ final class WatchLifecycle {
     void begin(Watcher watcher) {
       if (!context.leader().isKnown() && !watcher.spec().stayWithoutLeader()) {
         // The next check would end the watch, and its owner would come back at once.
-        lifecycle.refuse(watcher, LeaderMonitor.NONE_KNOWN);
+        lifecycle.refuse(watcher, WatchError.NO_LEADER);
         return;
       }
       StoreMeta meta = context.store().meta();

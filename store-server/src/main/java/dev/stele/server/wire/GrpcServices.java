@@ -104,7 +104,7 @@ final class GrpcServices implements AutoCloseable {
     keepAlives = new LeaseKeepAlives(context, new ResponseHeaders(context), renewalPeers, timer);
     watchLimiter = new SlowWatchLimiter(limits.replyBytes(), context.ticker(), context.meters());
     checkpoints = new CheckpointSender(context);
-    etcd = new EtcdServices(requests, runtime, statuses, timer);
+    etcd = new EtcdServices(requests, runtime, statuses, timer, watchLimiter, settings);
   }
 
   List<ServerServiceDefinition> all() {
@@ -251,6 +251,7 @@ final class GrpcServices implements AutoCloseable {
   void endLongCalls() {
     requests.stopWaiting();
     keepAlives.close();
+    etcd.endLongCalls();
     pipelines.close();
   }
 

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core;
 
-import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
-import dev.stele.server.core.model.FeatureLevels;
-import dev.stele.server.core.model.EtcdKeys;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.command.ClientWrite;
+import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.EntryApplier;
 import dev.stele.server.core.command.EntryApplier.Decided;
@@ -39,6 +37,7 @@ import dev.stele.server.core.kind.SessionId;
 import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
@@ -136,11 +135,13 @@ final class LeasesTest {
     long longest = Limits.ETCD_LEASE_MAX_TTL_MILLIS;
     while (!store.meta().hasEtcd()) {
       assertInvalid(new AcquireLease(etcd, "a", 86_400_001, Bytes.EMPTY), "ttl_millis");
-      assertThat(decide(new RaiseFeatureLevel(store.meta().featureLevel() + 1))).isNotInstanceOf(Refusal.class);
+      assertThat(decide(new RaiseFeatureLevel(store.meta().featureLevel() + 1)))
+          .isNotInstanceOf(Refusal.class);
     }
     assertInvalid(new AcquireLease(NAME, "a", 86_400_001, Bytes.EMPTY), "ttl_millis");
     assertInvalid(new AcquireLease(etcd, "a", longest + 1, Bytes.EMPTY), "ttl_millis");
-    assertThat(decide(new AcquireLease(etcd, "a", longest, Bytes.EMPTY))).isInstanceOf(AcquireLease.Acquired.class);
+    assertThat(decide(new AcquireLease(etcd, "a", longest, Bytes.EMPTY)))
+        .isInstanceOf(AcquireLease.Acquired.class);
   }
 
   @Test

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.lease;
 
-import dev.stele.server.core.command.LeaseCommands.ExpireLease;
-import dev.stele.server.core.model.Limits;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.core.command.LeaseCommands.CheckpointLease;
 import dev.stele.server.core.command.LeaseCommands.CheckpointLease.Checkpointed;
+import dev.stele.server.core.command.LeaseCommands.ExpireLease;
 import dev.stele.server.core.model.LeaseRef;
+import dev.stele.server.core.model.Limits;
 import dev.stele.server.lease.Renewal.NotConfirmed;
 import dev.stele.server.lease.Renewal.Renewed;
 import java.util.ArrayList;

@@ -315,6 +315,11 @@ public final class Permissions {
         .map(name -> new TokenHolder(Principal.TOKEN + name, expiry(name, sha256)));
   }
 
+  /** Whether the mode is {@code open}, in which no rule is checked. */
+  public boolean isOpen() {
+    return mode == Mode.OPEN;
+  }
+
   /** Whether JWTs name no caller, and callers without a name are served. */
   public boolean ignoresJwts() {
     return issuers.size() == 0 && mode != Mode.ENFORCE;

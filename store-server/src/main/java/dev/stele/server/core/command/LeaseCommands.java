@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
-import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
 import dev.stele.server.core.kind.ClaimCodec;
@@ -14,6 +13,7 @@ import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.kind.MemberCodec;
 import dev.stele.server.core.kind.PoolRecord;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.core.model.Key;
@@ -74,7 +74,11 @@ public final class LeaseCommands {
       long maxTtlMillis = isEtcd ? Limits.ETCD_LEASE_MAX_TTL_MILLIS : Limits.LEASE_MAX_TTL_MILLIS;
       return LeaseRecord.nameViolation(name)
           .map(wrong -> invalid("name", wrong))
-          .or(() -> lease().violation(maxTtlMillis).map(wrong -> invalid(wrong.field(), wrong.message())));
+          .or(
+              () ->
+                  lease()
+                      .violation(maxTtlMillis)
+                      .map(wrong -> invalid(wrong.field(), wrong.message())));
     }
 
     private static Refusal invalid(String field, String message) {

@@ -62,6 +62,11 @@ public final class Connection {
     return client;
   }
 
+  /** The client's address, if it is known. */
+  public @Nullable SocketAddress remoteAddress() {
+    return channel == null ? null : channel.remoteAddress();
+  }
+
   /** The caller has shown its certificate, and is the node {@code id} if there is one. */
   void identified(Caller caller, Optional<String> id, Instant expires) {
     client = new Source(Optional.empty(), false, client.origin(), caller);

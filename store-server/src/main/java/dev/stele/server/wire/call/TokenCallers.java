@@ -262,6 +262,11 @@ public final class TokenCallers {
     return refusal(from, new Bad("a token was sent without TLS and must be rotated"), IN_CLEAR);
   }
 
+  /** Logs why a listener has refused a credential itself. */
+  public void logRefusal(@Nullable SocketAddress from, String why) {
+    Failure unused = refusal(from, new Bad(why), NOT_VALID);
+  }
+
   private Refused refused(@Nullable SocketAddress from, Bad bad) {
     return new Refused(refusal(from, bad, NOT_VALID));
   }

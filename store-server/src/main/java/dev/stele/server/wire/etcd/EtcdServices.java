@@ -9,18 +9,27 @@ import static dev.stele.server.wire.call.Role.KNOWN;
 import static dev.stele.server.wire.call.UnaryCall.Access.READ;
 import static dev.stele.server.wire.call.UnaryCall.Access.WRITE;
 
+import dev.stele.proto.etcd.AuthGrpc;
 import dev.stele.proto.etcd.ClusterGrpc;
+import dev.stele.proto.etcd.ElectionGrpc;
 import dev.stele.proto.etcd.KVGrpc;
+import dev.stele.proto.etcd.LeaseGrpc;
+import dev.stele.proto.etcd.LockGrpc;
 import dev.stele.proto.etcd.MaintenanceGrpc;
+import dev.stele.proto.etcd.WatchGrpc;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
+import dev.stele.server.wire.call.ApiSettings;
 import dev.stele.server.wire.call.CallRuntime;
+import dev.stele.server.wire.call.EtcdSettings;
 import dev.stele.server.wire.call.Role;
 import dev.stele.server.wire.call.ServiceBuilder;
 import dev.stele.server.wire.service.NodeStatusReader;
+import dev.stele.server.wire.service.SlowWatchLimiter;
 import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -37,7 +46,6 @@ public final class EtcdServices {
   private final RequestLayer requests;
   private final ServerContext context;
   private final CallRuntime runtime;
-  private final ScheduledExecutorService timer;
   private final EtcdHeaders headers;
   private final EtcdLeader leader;
   private final EtcdMembers members;
@@ -45,17 +53,23 @@ public final class EtcdServices {
   private final LargeResponses large;
   private final EtcdKv kv;
   private final EtcdMaintenance maintenance;
+  private final SlowWatchLimiter limiter;
+  private final EtcdLeaseService leases;
+  private final EtcdKeepAlives keepAlives;
+  private final WaitingCalls waiting;
+  private final Duration progressInterval;
   private final Map<String, Role> roles = new HashMap<>();
 
   public EtcdServices(
       RequestLayer requests,
       CallRuntime runtime,
       NodeStatusReader statuses,
-      ScheduledExecutorService timer) {
+      ScheduledExecutorService timer,
+      SlowWatchLimiter limiter,
+      ApiSettings settings) {
     this.requests = requests;
     this.context = requests.context();
     this.runtime = runtime;
-    this.timer = timer;
     headers = new EtcdHeaders(context);
     leader = new EtcdLeader(context, runtime.peers());
     members = new EtcdMembers(context, runtime.peers(), headers);
@@ -63,6 +77,11 @@ public final class EtcdServices {
     large = new LargeResponses(requests);
     kv = new EtcdKv(requests, headers, writes, large);
     maintenance = new EtcdMaintenance(requests, headers, leader, statuses);
+    this.limiter = limiter;
+    leases = new EtcdLeaseService(requests, leader, headers);
+    keepAlives = new EtcdKeepAlives(context, runtime, leases);
+    waiting = new WaitingCalls(context, timer);
+    progressInterval = settings.etcd().map(EtcdSettings::progressInterval).orElse(Duration.ZERO);
   }
 
   public EtcdLeader leader() {
@@ -85,7 +104,26 @@ public final class EtcdServices {
    */
   public List<ServerServiceDefinition> all() {
     EtcdGate gate = new EtcdGate(context, runtime, writes);
-    return Stream.of(kv(), maintenance(), cluster())
+    EtcdElections elections =
+        new EtcdElections(
+            new EtcdElections.Setup(
+                kv,
+                leases,
+                requests.reads(),
+                context.watches(),
+                headers,
+                waiting,
+                limiter,
+                runtime));
+    return Stream.of(
+            kv(),
+            watch(),
+            lease(),
+            lock(elections),
+            election(elections),
+            auth(),
+            maintenance(),
+            cluster())
         .map(service -> ServerInterceptors.intercept(service, gate))
         .toList();
   }
@@ -93,6 +131,12 @@ public final class EtcdServices {
   /** What each method requires, by its full name. Filled by {@link #all}. */
   public Map<String, Role> roles() {
     return Map.copyOf(roles);
+  }
+
+  /** Ends the streams that would not end by themselves. Watches end with their manager. */
+  public void endLongCalls() {
+    keepAlives.close();
+    waiting.close();
   }
 
   private ServiceBuilder service(ServiceDescriptor descriptor) {
@@ -110,6 +154,52 @@ public final class EtcdServices {
         .add(KVGrpc.getDeleteRangeMethod(), BY_REQUEST, WRITE, kv::delete)
         .add(KVGrpc.getTxnMethod(), BY_REQUEST, WRITE, kv::txn)
         .add(KVGrpc.getCompactMethod(), BY_REQUEST, WRITE, kv::compact)
+        .build();
+  }
+
+  private ServerServiceDefinition watch() {
+    EtcdWatchStream.Setup setup =
+        new EtcdWatchStream.Setup(context, runtime, headers, limiter, progressInterval);
+    return service(WatchGrpc.getServiceDescriptor())
+        .addStream(
+            WatchGrpc.getWatchMethod(),
+            BY_REQUEST,
+            responses -> new EtcdWatchStream(setup, responses))
+        .build();
+  }
+
+  private ServerServiceDefinition lease() {
+    return service(LeaseGrpc.getServiceDescriptor())
+        .add(LeaseGrpc.getLeaseGrantMethod(), BY_REQUEST, WRITE, leases::grant)
+        .add(LeaseGrpc.getLeaseRevokeMethod(), BY_REQUEST, WRITE, leases::revoke)
+        .addStream(LeaseGrpc.getLeaseKeepAliveMethod(), BY_REQUEST, keepAlives)
+        .add(LeaseGrpc.getLeaseTimeToLiveMethod(), BY_REQUEST, READ, leases::timeToLive)
+        .add(LeaseGrpc.getLeaseLeasesMethod(), BY_REQUEST, READ, leases::leases)
+        .build();
+  }
+
+  private ServerServiceDefinition lock(EtcdElections elections) {
+    return service(LockGrpc.getServiceDescriptor())
+        .addStream(LockGrpc.getLockMethod(), BY_REQUEST, elections::lock)
+        .add(LockGrpc.getUnlockMethod(), BY_REQUEST, WRITE, elections::unlock)
+        .build();
+  }
+
+  private ServerServiceDefinition election(EtcdElections elections) {
+    return service(ElectionGrpc.getServiceDescriptor())
+        .addStream(ElectionGrpc.getCampaignMethod(), BY_REQUEST, elections::campaign)
+        .add(ElectionGrpc.getProclaimMethod(), BY_REQUEST, WRITE, elections::proclaim)
+        .add(ElectionGrpc.getLeaderMethod(), BY_REQUEST, READ, elections::leader)
+        .addStream(ElectionGrpc.getObserveMethod(), BY_REQUEST, elections::observe)
+        .add(ElectionGrpc.getResignMethod(), BY_REQUEST, WRITE, elections::resign)
+        .build();
+  }
+
+  private ServerServiceDefinition auth() {
+    EtcdAuth auth = new EtcdAuth(requests, runtime, headers);
+    return service(AuthGrpc.getServiceDescriptor())
+        .addStream(AuthGrpc.getAuthenticateMethod(), ANYBODY, auth::authenticate)
+        .add(AuthGrpc.getAuthStatusMethod(), KNOWN, READ, auth::status)
         .build();
   }
 

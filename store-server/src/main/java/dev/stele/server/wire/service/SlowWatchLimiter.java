@@ -56,7 +56,7 @@ public final class SlowWatchLimiter {
   }
 
   /** One stream of watches. Its methods must not block. */
-  interface Caller {
+  public interface Caller {
     /** Whether it is open, and can take nothing more now. */
     boolean isStalled();
 
@@ -70,7 +70,7 @@ public final class SlowWatchLimiter {
   private record Stall(long sinceNanos, long bytes) {}
 
   /** Whether {@code caller} may be sent much now. If not, it is called when there is room. */
-  synchronized boolean hasRoom(Caller caller) {
+  public synchronized boolean hasRoom(Caller caller) {
     if (bytes < maxBytes) {
       return true;
     }
@@ -79,7 +79,7 @@ public final class SlowWatchLimiter {
   }
 
   /** {@code caller} was sent {@code size} bytes, and stalls since then. */
-  void stalls(Caller caller, long size) {
+  public void stalls(Caller caller, long size) {
     List<Caller> tooMuch = new ArrayList<>();
     synchronized (this) {
       Stall before = stalled.get(caller);
@@ -101,7 +101,7 @@ public final class SlowWatchLimiter {
   }
 
   /** {@code caller} takes what it is sent again. */
-  void takes(Caller caller) {
+  public void takes(Caller caller) {
     List<Caller> next;
     synchronized (this) {
       Stall stall = stalled.remove(caller);
@@ -115,7 +115,7 @@ public final class SlowWatchLimiter {
   }
 
   /** {@code caller} has left. */
-  void left(Caller caller) {
+  public void left(Caller caller) {
     synchronized (this) {
       waiting.remove(caller);
     }
