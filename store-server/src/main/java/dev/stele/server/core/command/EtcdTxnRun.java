@@ -8,7 +8,6 @@ import dev.stele.server.core.model.EtcdRevisions;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
-import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Position;
@@ -22,9 +21,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Decides one {@link EtcdTxn}. */
 final class EtcdTxnRun {
-  /** What {@link EtcdTxn#ADVANCE} puts. It lies outside the keys that etcd clients see. */
-  private static final Key MARKER = Key.of(KindNames.ETCD + "/revision-marker");
-
   /** The state before the transaction. */
   private final View before;
 
@@ -56,7 +52,7 @@ final class EtcdTxnRun {
     }
     Position start = changeSet.nextPosition();
     if (!EtcdRevisions.isServable(before.meta())) {
-      changeSet.set(MARKER, Bytes.EMPTY, Optional.empty());
+      changeSet.set(EtcdKeys.MARKER, Bytes.EMPTY, Optional.empty());
     }
     return changeSet.done(outcome(start, true, List.of()));
   }

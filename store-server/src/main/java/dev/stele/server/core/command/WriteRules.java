@@ -340,7 +340,8 @@ final class WriteRules {
     private EtcdRule() {}
 
     static Optional<Refusal> putRefusal(View view, Key key, String field) {
-      if (!view.meta().hasEtcd() || EtcdKeys.isCanonical(key)) {
+      // An export contains the marker, and must be importable.
+      if (!view.meta().hasEtcd() || EtcdKeys.isCanonical(key) || key.equals(EtcdKeys.MARKER)) {
         return Optional.empty();
       }
       return Optional.of(

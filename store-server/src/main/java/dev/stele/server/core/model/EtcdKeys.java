@@ -18,6 +18,9 @@ public final class EtcdKeys {
   /** The facts of all etcd keys. */
   public static final KeyRange ALL = KeyRange.prefix(PREFIX);
 
+  /** The fact that is put only to raise the revision. It lies outside {@link #ALL}. */
+  public static final Key MARKER = Key.of(KindNames.ETCD + "/revision-marker");
+
   /** The names of all etcd leases start with this. */
   public static final String LEASE_PREFIX = KindNames.ETCD + "/";
 

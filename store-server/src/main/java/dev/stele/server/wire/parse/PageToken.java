@@ -30,7 +30,7 @@ public record PageToken(Paged paged, long epoch, long revision, int targetSum, B
   private static final byte FORMAT = 1;
   private static final int HEAD_BYTES = 2 + Long.BYTES + Long.BYTES + Integer.BYTES;
   private static final int POSITION_BYTES = Long.BYTES + Integer.BYTES;
-  private static final int MAX_BYTES = HEAD_BYTES + Limits.KEY_MAX_BYTES + Integer.BYTES;
+  private static final int MAX_BYTES = HEAD_BYTES + Limits.ETCD_KEY_MAX_BYTES + Integer.BYTES;
 
   /** The kind of page. */
   public enum Paged {
@@ -81,7 +81,7 @@ public record PageToken(Paged paged, long epoch, long revision, int targetSum, B
       return Optional.empty();
     }
     PageToken token = parse(bytes, Paged.FACTS, range);
-    if (Key.violation(token.place).isPresent() || !range.contains(token.last())) {
+    if (Key.storedViolation(token.place).isPresent() || !range.contains(token.last())) {
       throw invalid(FIELD, "points outside the requested range");
     }
     return Optional.of(token);

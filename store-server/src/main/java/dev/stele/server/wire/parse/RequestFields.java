@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.parse;
 
+import java.util.function.Function;
+import dev.stele.server.core.model.EtcdKeys;
 import static dev.stele.server.wire.parse.RequestFields.invalid;
 
 import com.google.protobuf.ByteOutput;
@@ -27,6 +29,9 @@ import java.util.Optional;
  * that name.
  */
 public final class RequestFields {
+  private static final ByteString ETCD_KEYS =
+      ByteString.copyFrom(EtcdKeys.ALL.from().unsafeArray());
+
   private RequestFields() {}
 
   static RefusedException invalid(String field, String message) {
@@ -37,8 +42,15 @@ public final class RequestFields {
     return Bytes.wrap(WholeArray.of(value));
   }
 
-  /** A key that puts and deletes may write: any but that of a lease. */
-  static Key keyToWrite(ByteString value, String field) {
+  /** A key that a put may write: not that of a lease, and within the native length. */
+  static Key keyToPut(ByteString value, String field) {
+    Key key = key(bounded(value, field, Limits.KEY_MAX_BYTES), field, Key::violation);
+    refuseLeases(key.kind(), field);
+    return key;
+  }
+
+  /** A key that a delete may name: any but that of a lease. */
+  static Key keyToDelete(ByteString value, String field) {
     Key key = key(value, field);
     refuseLeases(key.kind(), field);
     return key;
@@ -53,15 +65,25 @@ public final class RequestFields {
     }
   }
 
+  /** The key of a fact that may exist. */
   static Key key(ByteString value, String field) {
-    // Checked before the copy: the value may be long.
-    if (value.size() > Limits.KEY_MAX_BYTES) {
-      throw invalid(
-          field,
-          "has " + value.size() + " bytes, at most " + Limits.KEY_MAX_BYTES + " are allowed");
+    return key(bounded(value, field, keyMaxBytes(value)), field, Key::storedViolation);
+  }
+
+  private static int keyMaxBytes(ByteString value) {
+    return value.startsWith(ETCD_KEYS) ? Limits.ETCD_KEY_MAX_BYTES : Limits.KEY_MAX_BYTES;
+  }
+
+  /** Checks the length before the copy: the value may be long. */
+  private static Bytes bounded(ByteString value, String field, int maxBytes) {
+    if (value.size() > maxBytes) {
+      throw invalid(field, "has " + value.size() + " bytes, at most " + maxBytes + " are allowed");
     }
-    Bytes bytes = bytes(value);
-    Optional<String> violation = Key.violation(bytes);
+    return bytes(value);
+  }
+
+  private static Key key(Bytes bytes, String field, Function<Bytes, Optional<String>> check) {
+    Optional<String> violation = check.apply(bytes);
     if (violation.isPresent()) {
       throw invalid(field, violation.get());
     }
@@ -156,9 +178,6 @@ public final class RequestFields {
    * nor even UTF-8: the end of the range that a prefix stands for often is neither.
    */
   static final class Targets {
-    /** The longest useful bound is the longest key with a zero byte behind it. */
-    private static final int BOUND_MAX_BYTES = Limits.KEY_MAX_BYTES + 1;
-
     private Targets() {}
 
     static KeyRange prefixToRead(ByteString value, String field) {
@@ -183,12 +202,12 @@ public final class RequestFields {
     }
 
     private static Bytes prefix(ByteString value, String field) {
-      Bytes prefix = bounded(value, field, Limits.KEY_MAX_BYTES);
+      Bytes prefix = bounded(value, field, keyMaxBytes(value));
       boolean wholeKind = prefix.indexOf((byte) '/') >= 0;
-      Optional<String> violation = Key.violation(prefix);
+      Optional<String> violation = Key.storedViolation(prefix);
       if (violation.isPresent()) {
         // It may still be the beginning of a valid key.
-        violation = Key.violation(Bytes.wrap(value.concat(rest(wholeKind)).toByteArray()));
+        violation = Key.storedViolation(Bytes.wrap(value.concat(rest(wholeKind)).toByteArray()));
       }
       violation.ifPresent(
           wrong -> {
@@ -202,8 +221,8 @@ public final class RequestFields {
     }
 
     static KeyRange rangeToRead(dev.stele.proto.v1.KeyRange range, String field) {
-      Bytes from = bounded(range.getFrom(), field + ".from", BOUND_MAX_BYTES);
-      Bytes to = bounded(range.getTo(), field + ".to", BOUND_MAX_BYTES);
+      Bytes from = bound(range.getFrom(), field + ".from");
+      Bytes to = bound(range.getTo(), field + ".to");
       if (to.compareTo(from) <= 0) {
         throw invalid(field + ".to", "must be greater than " + field + ".from");
       }
@@ -225,12 +244,9 @@ public final class RequestFields {
       return keys;
     }
 
-    private static Bytes bounded(ByteString value, String field, int maxBytes) {
-      if (value.size() > maxBytes) {
-        throw invalid(
-            field, "has " + value.size() + " bytes, at most " + maxBytes + " are allowed");
-      }
-      return RequestFields.bytes(value);
+    /** The longest useful bound is the longest key with a zero byte behind it. */
+    private static Bytes bound(ByteString value, String field) {
+      return bounded(value, field, keyMaxBytes(value) + 1);
     }
   }
 

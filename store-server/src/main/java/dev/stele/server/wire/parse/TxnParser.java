@@ -138,7 +138,7 @@ public final class TxnParser {
 
   private static Operation put(
       dev.stele.proto.v1.Operation.Put message, String prefix, OverlapCheck written) {
-    Key key = RequestFields.keyToWrite(message.getKey(), prefix + "key");
+    Key key = RequestFields.keyToPut(message.getKey(), prefix + "key");
     written.add(KeyRange.single(key), prefix + "key");
     return new Operation.PutFact(
         key,
@@ -150,7 +150,7 @@ public final class TxnParser {
       dev.stele.proto.v1.Operation.Delete message, String field, OverlapCheck written) {
     KeyRange range =
         switch (message.getTargetCase()) {
-          case KEY -> KeyRange.single(RequestFields.keyToWrite(message.getKey(), field + ".key"));
+          case KEY -> KeyRange.single(RequestFields.keyToDelete(message.getKey(), field + ".key"));
           case PREFIX -> Targets.prefixToDelete(message.getPrefix(), field + ".prefix");
           case RANGE -> Targets.rangeToDelete(message.getRange(), field + ".range");
           case TARGET_NOT_SET ->

@@ -28,7 +28,7 @@ public final class WriteParser {
   private WriteParser() {}
 
   public static Put put(PutRequest request) {
-    Key key = RequestFields.keyToWrite(request.getKey(), "key");
+    Key key = RequestFields.keyToPut(request.getKey(), "key");
     return new Put(
         key,
         BodyValidator.body(key, request.getBody(), "body"),
@@ -54,7 +54,7 @@ public final class WriteParser {
   public static Delete delete(DeleteRequest request) {
     KeyRange target =
         switch (request.getTargetCase()) {
-          case KEY -> KeyRange.single(RequestFields.keyToWrite(request.getKey(), "key"));
+          case KEY -> KeyRange.single(RequestFields.keyToDelete(request.getKey(), "key"));
           case PREFIX -> Targets.prefixToDelete(request.getPrefix(), "prefix");
           case RANGE -> Targets.rangeToDelete(request.getRange(), "range");
           case TARGET_NOT_SET -> throw invalid("target", "is not set: key, prefix or range");
