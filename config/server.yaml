@@ -269,6 +269,11 @@ compaction:
   # STELE_COMPACTION_KEEP_SIZE: a size from 0B to 1024GiB
   keep-size: 4GiB
 
+  # If true, a compaction by an etcd client also drops that history for native readers and watchers,
+  # and frees its disk space. If false, it only hides the history from etcd clients.
+  # STELE_COMPACTION_FOLLOW_ETCD: true or false
+  follow-etcd: false
+
 # Rate limits for member reports. The leader's settings apply.
 members:
   # A reported capacity is written only if it differs from the stored one by more than this

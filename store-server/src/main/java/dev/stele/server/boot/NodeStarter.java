@@ -263,7 +263,11 @@ final class NodeStarter {
     return LeaderTasks.start(
         new LeaderTasks.Setup(
             feed,
-            new CompactionPolicy(history.keepAge(), history.keepRevisions(), history.keepBytes()),
+            new CompactionPolicy(
+                history.keepAge(),
+                history.keepRevisions(),
+                history.keepBytes(),
+                history.followEtcd()),
             log,
             consensus.leadership(),
             store,

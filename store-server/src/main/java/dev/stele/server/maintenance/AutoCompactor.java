@@ -6,6 +6,7 @@ import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.EtcdRevisions;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.CommandLog.Proposal;
@@ -110,6 +111,11 @@ public final class AutoCompactor implements LeaderTask {
       measureNanos = now + PAUSE.toNanos();
       floor = bySize(Math.max(floor, standing.floor()), standing.revision());
     }
+    if (policy.followsEtcd()) {
+      // etcd clients may watch from their compact revision, which must lie above the floor.
+      floor = Math.max(floor, standing.etcdCompacted() - 1);
+    }
+    floor = Math.min(floor, EtcdRevisions.maxFloor(standing));
     if (floor <= standing.floor()) {
       return Step.NONE;
     }

@@ -11,8 +11,10 @@ import java.util.Locale;
  * @param keepRevisions how many of the latest revisions stay readable; 0 for no limit by their
  *     number
  * @param keepBytes the most disk space for readable history; 0 for no limit by size
+ * @param followsEtcd whether history is also compacted as far as etcd clients have compacted it
  */
-public record CompactionPolicy(Duration keepAge, long keepRevisions, long keepBytes) {
+public record CompactionPolicy(
+    Duration keepAge, long keepRevisions, long keepBytes, boolean followsEtcd) {
   /** The greatest age. */
   public static final Duration AGE_MAX = Duration.ofDays(366);
 
@@ -40,6 +42,11 @@ public record CompactionPolicy(Duration keepAge, long keepRevisions, long keepBy
     if (keepBytes < 0) {
       throw new IllegalArgumentException("keepBytes: " + keepBytes + " is negative");
     }
+  }
+
+  /** A policy that ignores the compactions of etcd clients. */
+  public CompactionPolicy(Duration keepAge, long keepRevisions, long keepBytes) {
+    this(keepAge, keepRevisions, keepBytes, false);
   }
 
   /** Configurations turn automatic compaction off by setting the two other limits to zero. */

@@ -5,9 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import dev.stele.server.consensus.ManualTicker;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClusterCommands.Compact;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.model.Usage;
@@ -19,6 +22,8 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 final class AutoCompactorTest {
   private static final Duration HOUR = Duration.ofHours(1);
@@ -74,6 +79,27 @@ final class AutoCompactorTest {
     revision(500);
     tend(compactor);
     assertThat(proposed).isEmpty();
+  }
+
+  @Test
+  void anEtcdCompactionRaisesTheFloorOnlyIfThePolicyFollowsIt() {
+    revision(500);
+    meta = meta.withFeatureLevel(FeatureLevels.ETCD).withEtcdCompacted(300);
+    tend(start(HOUR, 1_000));
+    assertThat(proposed).isEmpty();
+    tend(start(new CompactionPolicy(Duration.ZERO, 0, 0, true)));
+    assertThat(proposed).containsExactly(new CallerCommand(Principal.STORE, new Compact(299)));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"4, stele-etcd, 6", "4, config, 7", "3, stele-etcd, 7"})
+  void etcdClientsCanAlwaysWatchFromTheCurrentRevision(int level, String kind, long floor) {
+    AutoCompactor compactor = start(HOUR, 0);
+    meta = meta.withFeatureLevel(level).changed(7, Usage.NONE.plus(kind, 1, 1), 0, 0);
+    tend(compactor);
+    ticker.advanceMillis(HOUR.toMillis());
+    tend(compactor);
+    assertThat(proposed).containsExactly(new CallerCommand(Principal.STORE, new Compact(floor)));
   }
 
   @Test
@@ -205,8 +231,12 @@ final class AutoCompactorTest {
 
   /** Every revision takes 1,000 bytes. */
   private AutoCompactor start(Duration keepAge, long keepRevisions, long keepBytes) {
+    return start(new CompactionPolicy(keepAge, keepRevisions, keepBytes));
+  }
+
+  private AutoCompactor start(CompactionPolicy policy) {
     return new AutoCompactor(
-        new CompactionPolicy(keepAge, keepRevisions, keepBytes),
+        policy,
         (command, deadline) -> {
           proposed.add(command);
           outcome = new CompletableFuture<>();

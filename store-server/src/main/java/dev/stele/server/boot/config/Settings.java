@@ -440,6 +440,15 @@ public final class Settings {
               + " compacted. 0B: no size limit. Has no effect if keep-age and keep-revisions are"
               + " both 0, which turns automatic compaction off.");
 
+  static final Setting<Boolean> COMPACTION_FOLLOW_ETCD =
+      new Setting<>(
+          "compaction.follow-etcd",
+          flag(),
+          COMPACTION.followsEtcd(),
+          "If true, a compaction by an etcd client also drops that history for native readers and"
+              + " watchers, and frees its disk space. If false, it only hides the history from"
+              + " etcd clients.");
+
   static final Setting<Integer> MEMBERS_REPORT_THRESHOLD_PERCENT =
       new Setting<>(
           "members.report-threshold-percent",
@@ -551,6 +560,7 @@ public final class Settings {
           COMPACTION_KEEP_AGE,
           COMPACTION_KEEP_REVISIONS,
           COMPACTION_KEEP_SIZE,
+          COMPACTION_FOLLOW_ETCD,
           MEMBERS_REPORT_THRESHOLD_PERCENT,
           MEMBERS_REPORT_INTERVAL,
           MEMBERS_REPORT_WRITES_PER_SECOND,

@@ -372,8 +372,10 @@ public record StoreConfig(
    * @param keepAge zero: no age limit
    * @param keepRevisions 0: no limit on the number of revisions
    * @param keepBytes 0: no size limit
+   * @param followEtcd whether the compactions of etcd clients also drop history
    */
-  public record Compaction(Duration keepAge, int keepRevisions, long keepBytes) {
+  public record Compaction(
+      Duration keepAge, int keepRevisions, long keepBytes, boolean followEtcd) {
     public Compaction {
       keepAge = Settings.COMPACTION_KEEP_AGE.require(keepAge);
       keepRevisions = Settings.COMPACTION_KEEP_REVISIONS.require(keepRevisions);
@@ -382,7 +384,7 @@ public record StoreConfig(
 
     /** With the default size limit. */
     public Compaction(Duration keepAge, int keepRevisions) {
-      this(keepAge, keepRevisions, CompactionPolicy.standard().keepBytes());
+      this(keepAge, keepRevisions, CompactionPolicy.standard().keepBytes(), false);
     }
   }
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.parse;
 
-import java.util.function.Function;
-import dev.stele.server.core.model.EtcdKeys;
 import static dev.stele.server.wire.parse.RequestFields.invalid;
 
 import com.google.protobuf.ByteOutput;
@@ -10,6 +8,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.server.core.kind.LeaseRecord;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
@@ -22,6 +21,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * Checks that many requests share. Each check gets the name of the field that it looks at, in the
