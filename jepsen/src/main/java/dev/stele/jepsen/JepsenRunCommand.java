@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen;
 
+import dev.stele.jepsen.workload.Protocol;
+import dev.stele.jepsen.workload.Workload.Workloads;
+import java.util.stream.Collectors;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Terminal;
 import dev.stele.jepsen.faults.Fault.Faults;
@@ -51,6 +54,7 @@ import picocli.CommandLine.Option;
     footer = {
       "  stele jepsen run --smoke",
       "  stele jepsen run --workload register --fault kill --duration 30s --seed 7",
+      "  stele jepsen run --protocol etcd --fault kill,pause,partition",
       "  stele jepsen run --long --out campaign    # resumes after an interruption"
     })
 public final class JepsenRunCommand implements Callable<Integer> {
@@ -112,6 +116,14 @@ public final class JepsenRunCommand implements Callable<Integer> {
           "All clients know a single address, a TCP tunnel to one follower, and discover no other"
               + " node.")
   private boolean oneFollower;
+
+  @Option(
+      names = "--protocol",
+      paramLabel = "NAME",
+      description =
+          "The clients' protocol: stele (default) or etcd. With etcd, the workloads are register,"
+              + " append, watch and lease.")
+  private Protocol protocol = Protocol.STELE;
 
   @Option(
       names = "--duration",
@@ -189,6 +201,7 @@ public final class JepsenRunCommand implements Callable<Integer> {
     command.append(loopback ? " --loopback" : "");
     command.append(nodes == null ? "" : " --nodes " + nodes);
     command.append(workloads == null ? "" : " --workload " + workloads);
+    command.append(protocol == Protocol.STELE ? "" : " --protocol " + protocol.id());
     command.append(secure ? " --secure" : "");
     command.append(oneFollower ? " --one-follower" : "");
     command.append(faults == null ? "" : " --fault " + faults);
@@ -235,13 +248,24 @@ public final class JepsenRunCommand implements Callable<Integer> {
     long drawn = all ? 1 : ThreadLocalRandom.current().nextInt(SEEDS);
     long from = seed == null ? drawn : seed;
     try {
-      Matrix matrix = Matrix.of(nodes, workloads, faults, duration, secure, from);
+      Matrix matrix = Matrix.of(nodes, workloads(), faults, duration, secure, from);
       List<CellPlan> cells =
           smoke ? matrix.smoke(sandbox) : all ? matrix.everything(sandbox) : matrix.asked();
-      return oneFollower ? cells.stream().map(CellPlan::throughOneFollower).toList() : cells;
+      return cells.stream()
+          // An older release has no other protocol, which is an error only if that was asked for.
+          .filter(cell -> protocol == Protocol.STELE || faults != null || !cell.fault().needsOlderServers())
+          .map(cell -> oneFollower ? cell.throughOneFollower() : cell)
+          .map(cell -> cell.through(protocol))
+          .toList();
     } catch (IllegalArgumentException wrong) {
       throw CliException.badInput("arguments", String.valueOf(wrong.getMessage()));
     }
+  }
+
+  private @Nullable String workloads() {
+    return workloads != null || protocol == Protocol.STELE
+        ? workloads
+        : protocol.workloads().stream().map(Workloads::id).collect(Collectors.joining(","));
   }
 
   private static int code(List<CellResult> results) {

@@ -126,7 +126,8 @@ public final class AgingRun {
                 false,
                 false,
                 false,
-                true));
+                true,
+                false));
     for (ServerNode node : cluster.nodes()) {
       node.start();
     }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.run;
 
+import dev.stele.jepsen.workload.Protocol;
+import java.util.Optional;
 import dev.stele.jepsen.faults.Fault.Faults;
 import dev.stele.jepsen.sandbox.Sandbox;
 import dev.stele.jepsen.sandbox.SandboxCluster;
@@ -23,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param seed decides the schedule: which nodes a fault hits, and when. Not how operations
  *     interleave
  * @param oneFollower whether all clients know a single address, which leads to a follower
+ * @param protocol that the workloads use
  */
 public record CellPlan(
     int nodes,
@@ -30,7 +33,8 @@ public record CellPlan(
     Faults fault,
     Duration duration,
     long seed,
-    boolean oneFollower) {
+    boolean oneFollower,
+    Protocol protocol) {
   /** With fewer, no node may fail. */
   public static final int MIN_NODES = 3;
 
@@ -51,6 +55,9 @@ public record CellPlan(
     if (workloads.isEmpty()) {
       throw new IllegalArgumentException("no workload");
     }
+    if (protocol != Protocol.STELE) {
+      requireSupported(protocol, workloads, fault, oneFollower);
+    }
     if (nodes < MIN_NODES || nodes > MAX_NODES) {
       throw new IllegalArgumentException(
           "a cluster must have " + MIN_NODES + " to " + MAX_NODES + " nodes, not " + nodes);
@@ -67,15 +74,42 @@ public record CellPlan(
     }
   }
 
-  /** A cell whose clients know all nodes. */
+  private static void requireSupported(
+      Protocol protocol, List<Workloads> workloads, Faults fault, boolean oneFollower) {
+    String refused = "--protocol " + protocol.id() + " cannot be combined with ";
+    for (Workloads workload : workloads) {
+      if (!protocol.workloads().contains(workload)) {
+        throw new IllegalArgumentException(
+            refused
+                + (workload.needsSecurity() ? "--secure" : "the workload " + workload.id())
+                + "; its workloads are "
+                + protocol.workloads().stream()
+                    .map(Workloads::id)
+                    .collect(Collectors.joining(", ")));
+      }
+    }
+    if (fault.needsOlderServers()) {
+      throw new IllegalArgumentException(refused + "the fault " + fault.id());
+    }
+    if (oneFollower) {
+      throw new IllegalArgumentException(refused + "--" + ONE_FOLLOWER);
+    }
+  }
+
+  /** A cell whose clients know all nodes, and use Stele's own protocol. */
   public CellPlan(
       int nodes, List<Workloads> workloads, Faults fault, Duration duration, long seed) {
-    this(nodes, workloads, fault, duration, seed, false);
+    this(nodes, workloads, fault, duration, seed, false, Protocol.STELE);
   }
 
   /** The same cell with clients that know one follower only. */
   public CellPlan throughOneFollower() {
-    return new CellPlan(nodes, workloads, fault, duration, seed, true);
+    return new CellPlan(nodes, workloads, fault, duration, seed, true, protocol);
+  }
+
+  /** The same cell through another protocol. */
+  public CellPlan through(Protocol other) {
+    return new CellPlan(nodes, workloads, fault, duration, seed, oneFollower, other);
   }
 
   /** Whether the cluster takes TLS only, and serves only callers that have a permission. */
@@ -90,7 +124,7 @@ public record CellPlan(
         all
             ? isSecure() ? "all-secure" : "all"
             : workloads.stream().map(Workloads::id).collect(Collectors.joining("+"));
-    String size = (oneFollower ? ONE_FOLLOWER + "-" : "") + nodes;
+    String size = variant().map(name -> name + "-").orElse("") + nodes;
     return fault.id() + "-" + who + "-" + size + "n-" + duration.toSeconds() + "s-seed" + seed;
   }
 
@@ -98,7 +132,15 @@ public record CellPlan(
   public String word() {
     String who = workloads.stream().map(Workloads::id).collect(Collectors.joining("+"));
     String word = nodes + "/" + who + "/" + fault.id() + "/" + duration.toSeconds() + "/" + seed;
-    return oneFollower ? word + "/" + ONE_FOLLOWER : word;
+    return variant().map(name -> word + "/" + name).orElse(word);
+  }
+
+  /** How its clients differ from the usual ones. */
+  private Optional<String> variant() {
+    if (oneFollower) {
+      return Optional.of(ONE_FOLLOWER);
+    }
+    return protocol == Protocol.STELE ? Optional.empty() : Optional.of(protocol.id());
   }
 
   /**
@@ -109,7 +151,8 @@ public record CellPlan(
   public static CellPlan parse(String word) {
     String[] parts = word.split("/", -1);
     boolean oneFollower = parts.length == PARTS + 1 && parts[PARTS].equals(ONE_FOLLOWER);
-    if (parts.length != PARTS && !oneFollower) {
+    boolean etcd = parts.length == PARTS + 1 && parts[PARTS].equals(Protocol.ETCD.id());
+    if (parts.length != PARTS && !oneFollower && !etcd) {
       throw new IllegalArgumentException("no cell: " + word);
     }
     List<Workloads> workloads = new ArrayList<>();
@@ -120,7 +163,8 @@ public record CellPlan(
         Faults.named(parts[2]),
         Duration.ofSeconds(Long.parseLong(parts[3])),
         Long.parseLong(parts[4]),
-        oneFollower);
+        oneFollower,
+        etcd ? Protocol.ETCD : Protocol.STELE);
   }
 
   /** Which cells to run. */

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.run;
 
+import dev.stele.jepsen.workload.Protocol;
+import dev.stele.jepsen.workload.Workers.Clients.EtcdListener;
+import java.util.Map;
+import java.util.stream.Collectors;
 import dev.stele.client.StateComparison;
 import dev.stele.client.StateComparison.NodeHash;
 import dev.stele.client.error.SteleException;
@@ -359,6 +363,7 @@ final class CellRun {
       clients =
           new Clients(
               tunnel.map(open -> List.of(open.endpoint())).orElseGet(cluster::endpoints),
+              plan.protocol() == Protocol.ETCD ? etcdListeners(cluster) : Map.of(),
               cluster::identify);
       boolean shared = workloads.size() > 1;
       Duration pause = shared ? PAUSE_WHEN_SHARED : Duration.ZERO;
@@ -370,6 +375,13 @@ final class CellRun {
         Workers workers = new Workers(workload.in(space), recorder, clients, load, random.split());
         parts.add(new Part(workload, recorder, workers));
       }
+    }
+
+    private static Map<String, EtcdListener> etcdListeners(SandboxCluster cluster) {
+      return cluster.nodes().stream()
+          .collect(
+              Collectors.toMap(
+                  ServerNode::endpoint, node -> new EtcdListener(node.id(), node.etcdEndpoint())));
     }
 
     private static FollowerTunnel openTunnel(FaultContext context) throws IOException {

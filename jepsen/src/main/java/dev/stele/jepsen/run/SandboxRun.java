@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.run;
 
+import dev.stele.jepsen.workload.Protocol;
 import dev.stele.client.Keys;
 import dev.stele.client.PutOptions;
 import dev.stele.client.StoreClient;
@@ -102,7 +103,8 @@ public final class SandboxRun {
                 together.stream().anyMatch(cell -> cell.fault().needsPreload()),
                 together.get(0).fault().needsOlderServers(),
                 together.get(0).fault().needsStubbornNode(),
-                together.get(0).isSecure()));
+                together.get(0).isSecure(),
+ together.get(0).protocol() == Protocol.ETCD));
     cluster.start();
     StoreClientBuilder asNode =
         StoreClient.builder().endpoints(cluster.endpoints()).requestTimeout(OPERATOR_TIMEOUT);
@@ -139,6 +141,7 @@ public final class SandboxRun {
         .takeWhile(
             cell ->
                 cell.nodes() == first.nodes()
+                    && cell.protocol() == first.protocol()
                     && cell.isSecure() == first.isSecure()
                     && cell.fault().needsStubbornNode() == first.fault().needsStubbornNode()
                     && !cell.fault().needsOlderServers())
@@ -206,6 +209,7 @@ public final class SandboxRun {
     return Map.of(
         "build", build,
         "fault", plan.fault().id(),
+        "protocol", plan.protocol().id(),
         "seed", Long.toString(plan.seed()),
         "seconds", Long.toString(plan.duration().toSeconds()));
   }

@@ -98,7 +98,7 @@ final class LoopbackNetwork implements Network {
         directions.computeIfAbsent(new Link(from, to), link -> new LinkDirection());
     LinkDirection back =
         directions.computeIfAbsent(new Link(to, from), link -> new LinkDirection());
-    for (int port : List.of(API_PORT, RAFT_PORT, HTTP_PORT)) {
+    for (int port : List.of(API_PORT, RAFT_PORT, HTTP_PORT, ETCD_PORT)) {
       ServerSocket listening = new ServerSocket();
       listening.setReuseAddress(true);
       listening.bind(new InetSocketAddress(address(prefix, from, to), port));

@@ -19,6 +19,9 @@ public interface Network {
   /** Where it serves health and metrics. */
   int HTTP_PORT = 7402;
 
+  /** Where it serves etcd's protocol, if it does. */
+  int ETCD_PORT = 7403;
+
   /** The host name or address by which others reach a node. */
   String host(int node);
 

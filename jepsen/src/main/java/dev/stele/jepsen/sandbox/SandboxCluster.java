@@ -85,6 +85,7 @@ public final class SandboxCluster {
    * @param older whether they behave as an older release until {@link ServerNode#restart}
    * @param stubborn whether one of them is {@linkplain SandboxCluster#stubborn stubborn}
    * @param secure whether they take TLS only, and serve only callers that have a permission
+   * @param etcd whether they also serve etcd's protocol
    */
   public record Plan(
       Path launcher,
@@ -97,7 +98,8 @@ public final class SandboxCluster {
       boolean preload,
       boolean older,
       boolean stubborn,
-      boolean secure) {
+      boolean secure,
+      boolean etcd) {
     public Plan {
       if (size < 1 || size > MAX_NODES) {
         throw new IllegalArgumentException(size + " nodes, 1 to " + MAX_NODES + " are allowed");
@@ -202,6 +204,9 @@ public final class SandboxCluster {
     settings.add("raft.min-free-space=16MiB");
     settings.add("storage.reserve=32MiB");
     settings.addAll(ServerNode.listeners(network.address(number)));
+    if (plan.etcd()) {
+      settings.add("etcd.listen=" + network.address(number) + ":" + Network.ETCD_PORT);
+    }
     if (certificates.isPresent()) {
       settings.addAll(certificates.get().settings(id, network.host(number)));
     }

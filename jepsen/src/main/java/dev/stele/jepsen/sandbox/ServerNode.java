@@ -98,6 +98,11 @@ public final class ServerNode {
     return network.host(number) + ":" + Network.API_PORT;
   }
 
+  /** Where clients of etcd's protocol reach it, if its cluster was planned with that. */
+  public String etcdEndpoint() {
+    return network.host(number) + ":" + Network.ETCD_PORT;
+  }
+
   /** Where the other nodes reach it, {@code host:port}. */
   public String peerAddress() {
     return network.host(number) + ":" + Network.RAFT_PORT;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.workload;
 
+import java.util.Objects;
 import dev.stele.client.Compare;
 import dev.stele.client.Compare.Relation;
 import dev.stele.client.Expect;
@@ -229,8 +230,7 @@ final class CollectionWorkloads {
       this.space = space;
     }
 
-    /** A list as it was read before the transaction. */
-    private record Base(String text, long modified) {}
+    private record Transaction(List<Store.Condition> conditions, List<Store.Step> steps) {}
 
     @Override
     public void act(Worker worker) {
@@ -246,7 +246,7 @@ final class CollectionWorkloads {
       }
       long call = worker.now();
       for (int tries = 0; tries < MAX_TRIES; tries++) {
-        Txn txn;
+        Transaction txn;
         try {
           txn = transaction(worker, steps);
         } catch (SteleException nothingSent) {
@@ -254,10 +254,9 @@ final class CollectionWorkloads {
           return;
         }
         try {
-          TxnResult result = Worker.await(txn.commit());
+          Store.Committed result = worker.store().txn(txn.conditions(), txn.steps());
           if (result.succeeded()) {
-            worker.ok(
-                call, new Action.Txn(answered(steps, result)), result.revision(), result.info());
+            worker.ok(call, new Action.Txn(answered(steps, result)), result.answer());
             return;
           }
         } catch (SteleException failure) {
@@ -268,40 +267,30 @@ final class CollectionWorkloads {
       worker.failed(call, new Action.Txn(steps), "others changed it first " + MAX_TRIES + " times");
     }
 
-    private Txn transaction(Worker worker, List<Step> steps) {
-      Txn txn = worker.client().facts().txn();
+    private Transaction transaction(Worker worker, List<Step> steps) {
+      Transaction txn = new Transaction(new ArrayList<>(), new ArrayList<>());
       for (Step step : steps) {
-        FactKey<byte[]> key = space.key(step.key());
+        String key = space.path(step.key());
         if (step instanceof Action.Append append) {
-          Base base = read(worker, key);
-          txn.when(Compare.modRevision(key, Relation.EQUAL, base.modified()));
-          txn.then(Operation.put(key, KeySpace.bytes(base.text() + append.element() + ",")));
+          Store.Read base = worker.store().get(key);
+          String longer = Objects.requireNonNullElse(base.value(), "") + append.element() + ",";
+          txn.conditions().add(new Store.Modified(key, base.modified()));
+          txn.steps().add(new Store.Step(key, longer));
         } else {
-          txn.then(Operation.get(key));
+          txn.steps().add(new Store.Step(key, null));
         }
       }
       return txn;
     }
 
-    private static Base read(Worker worker, FactKey<byte[]> key) {
-      Optional<Fact<byte[]>> fact =
-          Worker.await(worker.client().facts().raw().get(key, ReadMode.linearizable())).fact();
-      return new Base(
-          fact.map(it -> KeySpace.text(it.body())).orElse(""),
-          fact.map(Fact::modRevision).orElse(0L));
-    }
-
-    private List<Step> answered(List<Step> steps, TxnResult result) {
+    private static List<Step> answered(List<Step> steps, Store.Committed result) {
       List<Step> answered = new ArrayList<>();
       for (int i = 0; i < steps.size(); i++) {
         Step step = steps.get(i);
-        if (step instanceof Action.ReadList) {
-          String text =
-              result.got(i, space.key(step.key())).map(it -> KeySpace.text(it.body())).orElse("");
-          answered.add(new Action.ReadList(step.key(), numbers(text)));
-        } else {
-          answered.add(step);
-        }
+        answered.add(
+            step instanceof Action.ReadList
+                ? new Action.ReadList(step.key(), numbers(result.values().get(i)))
+                : step);
       }
       return answered;
     }

@@ -47,11 +47,11 @@ final class KeepAliveWorkload implements Workload {
       return;
     }
     worker.ok(call, new Action.Acquire(name, TTL.toNanos(), lease.token()), lease.token());
-    LeaseWorkload.use(worker, space, name, lease.ref());
+    LeaseWorkload.use(worker, space, name, SteleStore.held(lease.ref(), TTL));
     hold(worker, name, lease);
     if (lease.state() == LeaseState.LOST) {
       // The store may refuse this write, but must not accept it once the lease has a new holder.
-      LeaseWorkload.use(worker, space, name, lease.ref());
+      LeaseWorkload.use(worker, space, name, SteleStore.held(lease.ref(), TTL));
     } else {
       release(worker, name, lease);
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.workload;
 
+import dev.stele.jepsen.workload.Store.Held;
 import dev.stele.client.ClaimGrant;
 import dev.stele.client.LeaseGrant;
 import dev.stele.client.LeaseOptions;
@@ -31,7 +32,6 @@ final class LeaseWorkloads {
    */
   static final class LeaseWorkload implements Workload {
     private static final int LEASES = 4;
-    private static final Duration TTL = Duration.ofSeconds(1);
     private static final Duration LONGEST_WAIT = Duration.ofSeconds(1);
     private static final int MAX_ROUNDS = 10;
 
@@ -53,29 +53,26 @@ final class LeaseWorkloads {
     @Override
     public void act(Worker worker) {
       String name = "x" + worker.random().nextInt(LEASES);
-      LeaseOptions options =
-          LeaseOptions.ttl(TTL)
-              .waitingUpTo(LONGEST_WAIT.multipliedBy(worker.random().nextInt(100)).dividedBy(100))
-              .holder("process-" + worker.number());
+      Duration ttl = worker.store().shortestTtl();
+      Duration wait = LONGEST_WAIT.multipliedBy(worker.random().nextInt(100)).dividedBy(100);
       long call = worker.now();
-      LeaseRef held;
+      Held held;
       try {
-        LeaseGrant grant =
-            Worker.await(worker.client().leases().grant(space.prefix() + name, options));
-        held = grant.lease();
-        Action acquired = new Action.Acquire(name, grant.ttl().toNanos(), held.token());
+        held = worker.store().acquire(space.path(name), ttl, wait, "process-" + worker.number());
+        Action acquired = new Action.Acquire(name, held.ttl().toNanos(), held.token());
         worker.ok(call, acquired, held.token());
       } catch (SteleException failure) {
-        worker.unwritten(call, new Action.Acquire(name, TTL.toNanos(), 0), failure);
+        worker.unwritten(call, new Action.Acquire(name, ttl.toNanos(), 0), failure);
         return;
       }
       hold(worker, name, held, call);
     }
 
     /** The lease lives at least for its time to live from {@code safeFrom} on. */
-    private void hold(Worker worker, String name, LeaseRef held, long safeFrom) {
+    private void hold(Worker worker, String name, Held held, long safeFrom) {
       long believedFrom = worker.now();
-      long until = safeFrom + TTL.toNanos();
+      long ttlNanos = held.ttl().toNanos();
+      long until = safeFrom + ttlNanos;
       boolean mine = true;
       boolean keeps = worker.random().nextInt(100) < PERCENT_KEEP;
       int rounds = worker.random().nextInt(MAX_ROUNDS) + (keeps ? ROUNDS_KEPT : 0);
@@ -84,12 +81,12 @@ final class LeaseWorkloads {
         LockSupport.parkNanos(
             // A third of the sleepers wake up in time: then nobody else may have the lease.
             sleeps
-                ? worker.random().nextLong(3 * TTL.toNanos())
+                ? worker.random().nextLong(3 * ttlNanos)
                 : TimeUnit.MILLISECONDS.toNanos(worker.random().nextInt(200)));
         mine = keeps || use(worker, space, name, held);
         long call = worker.now();
         if (mine && renew(worker, name, held)) {
-          until = call + TTL.toNanos();
+          until = call + ttlNanos;
         } else {
           mine = false;
         }
@@ -103,22 +100,12 @@ final class LeaseWorkloads {
     }
 
     /** Whether the guarded write succeeded. */
-    static boolean use(Worker worker, KeySpace space, String name, LeaseRef held) {
+    static boolean use(Worker worker, KeySpace space, String name, Held held) {
       Action guard = new Action.Guard(name, held.token());
       long call = worker.now();
       try {
-        Written written =
-            Worker.await(
-                worker
-                    .client()
-                    .facts()
-                    .guardedBy(held)
-                    .raw()
-                    .put(
-                        space.key("resource-" + name),
-                        KeySpace.bytes(Long.toString(held.token())),
-                        PutOptions.none()));
-        worker.ok(call, guard, written.revision(), written.info());
+        String resource = space.path("resource-" + name);
+        worker.ok(call, guard, worker.store().putGuarded(held, resource, Long.toString(held.token())));
         return true;
       } catch (SteleException failure) {
         worker.unwritten(call, guard, failure);
@@ -126,23 +113,23 @@ final class LeaseWorkloads {
       }
     }
 
-    private static boolean renew(Worker worker, String name, LeaseRef held) {
+    private static boolean renew(Worker worker, String name, Held held) {
       long call = worker.now();
       try {
-        Duration ttl = Worker.await(worker.client().leases().renew(held));
+        Duration ttl = worker.store().renew(held);
         worker.ok(call, new Action.Renew(name, ttl.toNanos(), held.token()), 0);
         return true;
       } catch (SteleException failure) {
-        worker.unread(call, new Action.Renew(name, TTL.toNanos(), held.token()), failure);
+        worker.unread(call, new Action.Renew(name, held.ttl().toNanos(), held.token()), failure);
         return false;
       }
     }
 
-    private static void release(Worker worker, String name, LeaseRef held) {
+    private static void release(Worker worker, String name, Held held) {
       Action release = new Action.Release(name, held.token());
       long call = worker.now();
       try {
-        worker.ok(call, release, Worker.await(worker.client().leases().release(held)).revision());
+        worker.ok(call, release, worker.store().release(held));
       } catch (SteleException failure) {
         worker.unwritten(call, release, failure);
       }

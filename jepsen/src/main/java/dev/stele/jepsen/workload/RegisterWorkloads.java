@@ -113,15 +113,11 @@ final class RegisterWorkloads {
 
     private void read(Worker worker, long number) {
       String name = name(number);
-      Facts facts = worker.client().facts();
       long call = worker.now();
       try {
-        Got<byte[]> got = Worker.await(facts.raw().get(space.key(name), ReadMode.linearizable()));
-        Optional<Fact<byte[]>> fact = got.fact();
-        String value = fact.map(it -> KeySpace.text(it.body())).orElse(null);
-        long modified = fact.map(Fact::modRevision).orElse(0L);
-        worker.ok(call, new Action.Read(name, value, modified), got.info().revision(), got.info());
-        remember(number, value, modified);
+        Store.Read read = worker.store().get(space.path(name));
+        worker.ok(call, new Action.Read(name, read.value(), read.modified()), read.answer());
+        remember(number, read.value(), read.modified());
       } catch (SteleException failure) {
         worker.unread(call, new Action.Read(name, null, 0), failure);
       }
@@ -132,25 +128,19 @@ final class RegisterWorkloads {
       Action write = new Action.Write(name(number), value);
       long call = worker.now();
       try {
-        Written written = put(worker, number, value, PutOptions.none());
-        worker.ok(call, write, written.revision(), written.info());
+        Store.Answer written = worker.store().put(space.path(name(number)), value);
+        worker.ok(call, write, written);
         remember(number, value, written.revision());
       } catch (SteleException failure) {
         worker.unwritten(call, write, failure);
       }
     }
 
-    private Written put(Worker worker, long number, String value, PutOptions options) {
-      FactKey<byte[]> key = space.key(name(number));
-      return Worker.await(worker.client().facts().raw().put(key, KeySpace.bytes(value), options));
-    }
-
     private void delete(Worker worker, long number) {
       Action delete = new Action.Write(name(number), null);
       long call = worker.now();
       try {
-        var deleted = Worker.await(worker.client().facts().delete(space.key(name(number))));
-        worker.ok(call, delete, deleted.revision(), deleted.info());
+        worker.ok(call, delete, worker.store().delete(space.path(name(number))));
         remember(number, null, 0);
       } catch (SteleException failure) {
         worker.unwritten(call, delete, failure);
@@ -162,13 +152,12 @@ final class RegisterWorkloads {
       String name = name(number);
       long call = worker.now();
       try {
-        Written written =
-            put(worker, number, value, PutOptions.none().expect(Expect.revision(modified)));
-        Action done = new Action.WriteIf(name, modified, value, true);
-        worker.ok(call, done, written.revision(), written.info());
-        remember(number, value, written.revision());
-      } catch (CompareFailedException other) {
-        worker.ok(call, new Action.WriteIf(name, modified, value, false), 0);
+        Store.Committed result = worker.store().putIf(space.path(name), modified, value);
+        Action answer = new Action.WriteIf(name, modified, value, result.succeeded());
+        worker.ok(call, answer, result.answer());
+        if (result.succeeded()) {
+          remember(number, value, result.answer().revision());
+        }
       } catch (SteleException failure) {
         worker.unwritten(call, new Action.WriteIf(name, modified, value, false), failure);
       }
@@ -177,26 +166,16 @@ final class RegisterWorkloads {
     private void cas(Worker worker, long number, @Nullable String expected) {
       String value = Long.toString(values.incrementAndGet());
       String name = name(number);
-      FactKey<byte[]> key = space.key(name);
-      Compare compare =
-          expected == null
-              ? Compare.absent(key)
-              : Compare.body(key, Relation.EQUAL, KeySpace.bytes(expected));
+      String key = space.path(name);
       long call = worker.now();
       try {
-        TxnResult result =
-            Worker.await(
-                worker
-                    .client()
-                    .facts()
-                    .txn()
-                    .when(compare)
-                    .then(Operation.put(key, KeySpace.bytes(value)))
-                    .commit());
-        Action.Cas answer = new Action.Cas(name, expected, value, result.succeeded());
-        worker.ok(call, answer, result.revision(), result.info());
+        Store.Committed result =
+            worker
+                .store()
+                .txn(List.of(new Store.HasValue(key, expected)), List.of(new Store.Step(key, value)));
+        worker.ok(call, new Action.Cas(name, expected, value, result.succeeded()), result.answer());
         if (result.succeeded()) {
-          remember(number, value, result.revision());
+          remember(number, value, result.answer().revision());
         }
       } catch (SteleException failure) {
         worker.unwritten(call, new Action.Cas(name, expected, value, false), failure);

@@ -76,7 +76,7 @@ final class WatchWorkloads {
           watchers.computeIfAbsent(
               worker.number(), number -> new Watcher(space, "watch-" + number, worker.listener()));
       if (!watcher.isOpen()) {
-        watcher.open(worker.client(), worker.number() == 0 ? 0 : worker.client().lastRevision());
+        watcher.open(worker.store(), worker.number() == 0 ? 0 : worker.store().lastRevision());
       } else if (worker.random().nextInt(100) < PERCENT_REOPEN) {
         watcher.close();
       }
@@ -89,7 +89,7 @@ final class WatchWorkloads {
       long until = worker.now() + CATCH_UP_NANOS;
       for (Watcher watcher : watchers.values()) {
         if (!watcher.isOpen()) {
-          watcher.open(worker.client(), worker.client().lastRevision());
+          watcher.open(worker.store(), worker.store().lastRevision());
         }
         while (watcher.position() < last && worker.now() < until) {
           LockSupport.parkNanos(LOOK_NANOS);
@@ -109,7 +109,7 @@ final class WatchWorkloads {
     private final KeySpace space;
     private final String name;
     private final EventRecorder events;
-    private @Nullable Watch watch;
+    private Store.@Nullable OpenWatch watch;
 
     /**
      * The revision up to which the client has delivered everything; 0 before the watch has begun.
@@ -131,19 +131,15 @@ final class WatchWorkloads {
     /**
      * Begins or resumes the watch.
      *
-     * @param client for this time
+     * @param store for this time
      * @param revision where to begin for the first time; 0 to begin with the present state
      */
-    void open(StoreClient client, long revision) {
-      WatchBuilder builder =
-          client.watch(Selector.prefix(space.prefix())).withPrevious().progressEvery(MARKS);
+    void open(Store store, long revision) {
       position = position > 0 ? position : revision;
       if (position > 0) {
         events.add(new Action.StartWatch(name, "", position + 1, true, null));
-        watch = builder.from(position + 1).start(new Listener());
-      } else {
-        watch = builder.fromInitialState().start(new Listener());
       }
+      watch = store.watch(space.prefix(), position > 0 ? position + 1 : 0, MARKS, new Listener());
     }
 
     boolean isOpen() {
@@ -163,59 +159,30 @@ final class WatchWorkloads {
     void close() {
       if (watch != null) {
         watch.close();
-        watch.closed().join();
         position = wasTold ? position() : position;
         watch = null;
         events.add(new Action.StopWatch(name));
       }
     }
 
-    /** A fact's name in the history. */
-    private String key(FactKey<?> key) {
-      return key.text().substring(space.prefix().length());
-    }
-
-    private static @Nullable String text(@Nullable Fact<byte[]> fact) {
-      return fact == null ? null : KeySpace.text(fact.body());
-    }
-
     /** Called by one thread at a time. */
-    private final class Listener implements WatchListener {
-      private final List<Change> initial = new ArrayList<>();
-      private final List<Change> changes = new ArrayList<>();
-
+    private final class Listener implements Store.WatchEvents {
       @Override
-      public void onInitial(WatchInitial page) {
-        if (page.first()) {
-          initial.clear();
-        }
-        page.facts().forEach(fact -> initial.add(new Change(key(fact.key()), text(fact), null)));
-        if (page.last()) {
-          wasTold = true;
-          events.add(new Action.StartWatch(name, "", page.revision() + 1, true, initial));
-        }
-      }
-
-      @Override
-      public void onBatch(WatchBatch batch) {
-        for (WatchEvent event : batch.events()) {
-          changes.add(
-              new Change(
-                  key(event.key()),
-                  text(event.fact().orElse(null)),
-                  text(event.previous().orElse(null))));
-        }
-        if (!batch.partial()) {
-          wasTold = true;
-          events.add(new Action.Deliver(name, batch.revision(), changes), batch.node());
-          changes.clear();
-        }
-      }
-
-      @Override
-      public void onProgress(WatchProgress mark) {
+      public void initial(long revision, List<Change> state) {
         wasTold = true;
-        events.add(new Action.Progress(name, mark.revision()), mark.node());
+        events.add(new Action.StartWatch(name, "", revision + 1, true, state));
+      }
+
+      @Override
+      public void changed(long revision, List<Change> changes, String node) {
+        wasTold = true;
+        events.add(new Action.Deliver(name, revision, changes), node);
+      }
+
+      @Override
+      public void progress(long revision, String node) {
+        wasTold = true;
+        events.add(new Action.Progress(name, revision), node);
       }
     }
   }
@@ -345,18 +312,11 @@ final class WatchWorkloads {
       boolean deletes = worker.random().nextInt(100) < PERCENT_DELETE;
       String value = deletes ? null : Long.toString(values.incrementAndGet());
       Action write = new Action.Write(name, value);
-      FactKey<byte[]> key = space.key(name);
+      String key = space.path(name);
       long call = worker.now();
       try {
-        if (value == null) {
-          var deleted = Worker.await(worker.client().facts().delete(key));
-          worker.ok(call, write, deleted.revision(), deleted.info());
-        } else {
-          var written =
-              Worker.await(
-                  worker.client().facts().raw().put(key, KeySpace.bytes(value), PutOptions.none()));
-          worker.ok(call, write, written.revision(), written.info());
-        }
+        Store store = worker.store();
+        worker.ok(call, write, value == null ? store.delete(key) : store.put(key, value));
       } catch (SteleException failure) {
         worker.unwritten(call, write, failure);
       }
@@ -367,21 +327,19 @@ final class WatchWorkloads {
       long first = rotation.next(worker.random());
       long second = first % KEYS == 0 ? first + 1 : first - 1;
       List<Action> writes = new ArrayList<>();
-      List<Operation> steps = new ArrayList<>();
+      List<Store.Step> steps = new ArrayList<>();
       for (long number : new long[] {first, second}) {
         String value = Long.toString(values.incrementAndGet());
         writes.add(new Action.Write(name(number), value));
-        steps.add(Operation.put(space.key(name(number)), KeySpace.bytes(value)));
+        steps.add(new Store.Step(space.path(name(number)), value));
       }
       long call = worker.now();
       try {
-        TxnResult result =
-            Worker.await(
-                worker.client().facts().txn().then(steps.toArray(Operation[]::new)).commit());
-        worker.ok(call, writes.get(0), result.revision(), result.info());
+        Store.Answer both = worker.store().txn(List.of(), steps).answer();
+        worker.ok(call, writes.get(0), both);
         // Only the first has the revision, because in a history a revision belongs to one
         // operation.
-        worker.ok(call, writes.get(1), 0, result.info());
+        worker.ok(call, writes.get(1), new Store.Answer(0, both.node(), both.term(), both.leader()));
       } catch (SteleException failure) {
         for (Action write : writes) {
           worker.unwritten(call, write, failure);
@@ -389,11 +347,11 @@ final class WatchWorkloads {
       }
     }
 
-    /** Records the store's own history, and returns its last revision; 0 when there is none. */
+    /** Records the store's own history, always read through Stele's protocol, and returns its last revision; 0 when there is none. */
     long tell(Worker worker) {
       StoreHistory history = new StoreHistory(worker.client());
       for (long number = 0; number < rotation.end(); number++) {
-        history.add(name(number), space.key(name(number)), KeySpace::text);
+        history.add(name(number), worker.store().fact(space.path(name(number))), KeySpace::text);
       }
       return history.tell(worker);
     }

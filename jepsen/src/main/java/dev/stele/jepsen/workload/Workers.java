@@ -147,6 +147,7 @@ public final class Workers {
     private final HistoryRecorder recorder;
     private final String name;
     private final StoreClient client;
+    private final Store store;
     private final Function<String, StoreClient> callers;
     private final int number;
     private final SplittableRandom random;
@@ -169,6 +170,7 @@ public final class Workers {
       this.number = number;
       this.name = client.name();
       this.client = client.client();
+      this.store = client.store();
       this.callers = callers;
       this.random = random;
       this.process = recorder.nextProcess();
@@ -180,6 +182,11 @@ public final class Workers {
 
     StoreClient client() {
       return client;
+    }
+
+    /** Its client, on the protocol of the cell. */
+    Store store() {
+      return store;
     }
 
     /** A client like its own that shows the certificate of {@code caller}. */
@@ -226,9 +233,14 @@ public final class Workers {
 
     /** Records an answer. */
     void ok(long call, Action action, long revision, ResponseInfo info) {
+      ok(call, action, Store.Answer.of(revision, info));
+    }
+
+    /** Records an answer. */
+    void ok(long call, Action action, Store.Answer answer) {
       long end = now();
-      recorder.leaders().observe(info.term(), info.leader(), end);
-      add(call, end, Outcome.OK, info.member(), revision, action, "");
+      recorder.leaders().observe(answer.term(), answer.leader(), end);
+      add(call, end, Outcome.OK, answer.node(), answer.revision(), action, "");
     }
 
     /**
@@ -318,20 +330,35 @@ public final class Workers {
     public static final String EVERYBODY = "everybody";
 
     private final BiConsumer<StoreClientBuilder, String> identify;
+    private final Map<String, EtcdListener> etcd;
     private final List<Named> all = new ArrayList<>();
     private final Named any;
     private final Map<String, Named> others = new ConcurrentHashMap<>();
 
     /** A client and its name in the history. */
-    record Named(String name, List<String> endpoints, boolean sessions, StoreClient client) {}
+    record Named(String name, List<String> endpoints, boolean sessions, StoreClient client, Store store) {}
+
+    /** Where the node with this id serves etcd's protocol. */
+    public record EtcdListener(String node, String endpoint) {}
+
+    /** Clients of Stele's own protocol. */
+    public Clients(List<String> endpoints, BiConsumer<StoreClientBuilder, String> identify) {
+      this(endpoints, Map.of(), identify);
+    }
 
     /**
      * They connect when they are used.
      *
+     * @param etcd the listener that belongs to each of {@code endpoints}; empty for Stele's own
+     *     protocol
      * @param identify has a client show the nodes of a secure cluster who it is
      */
-    public Clients(List<String> endpoints, BiConsumer<StoreClientBuilder, String> identify) {
+    public Clients(
+        List<String> endpoints,
+        Map<String, EtcdListener> etcd,
+        BiConsumer<StoreClientBuilder, String> identify) {
       this.identify = identify;
+      this.etcd = etcd;
       for (int node = 0; node < endpoints.size(); node++) {
         String name = endpoints.size() == 1 ? "tunnel" : "at-n" + (node + 1);
         all.add(named(name, List.of(endpoints.get(node)), true, EVERYBODY));
@@ -342,15 +369,22 @@ public final class Workers {
     }
 
     private Named named(String name, List<String> endpoints, boolean sessions, String caller) {
+      Duration timeout = sessions ? TIMEOUT : LONG_TIMEOUT;
       StoreClientBuilder builder =
           StoreClient.builder()
               .endpoints(endpoints)
-              .requestTimeout(sessions ? TIMEOUT : LONG_TIMEOUT)
+              .requestTimeout(timeout)
               .sessions(sessions)
               // A client with one endpoint stays at this node, whichever leads.
               .discovery(endpoints.size() > 1);
       identify.accept(builder, caller);
-      return new Named(name, endpoints, sessions, builder.build());
+      StoreClient client = builder.build();
+      if (etcd.isEmpty()) {
+        return new Named(name, endpoints, sessions, client, new SteleStore(client));
+      }
+      List<EtcdListener> listeners = endpoints.stream().map(etcd::get).toList();
+      Store store = new EtcdStore(new EtcdNodes(listeners, client, timeout));
+      return new Named(name, endpoints, sessions, client, store);
     }
 
     /** The client of a process. */
@@ -387,8 +421,12 @@ public final class Workers {
 
     @Override
     public void close() {
-      all.forEach(each -> each.client().close());
-      others.values().forEach(each -> each.client().close());
+      Stream.concat(all.stream(), others.values().stream())
+          .forEach(
+              each -> {
+                each.store().close();
+                each.client().close();
+              });
     }
   }
 }

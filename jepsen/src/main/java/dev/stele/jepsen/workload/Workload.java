@@ -129,7 +129,12 @@ public interface Workload {
 
     /** A fact in it. */
     FactKey<byte[]> key(String name) {
-      return Keys.bytes(prefix + name);
+      return Keys.bytes(path(name));
+    }
+
+    /** The text of a key in it. */
+    String path(String name) {
+      return prefix + name;
     }
 
     /** A body with this text. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.run;
 
+import dev.stele.jepsen.workload.Protocol;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -31,6 +32,28 @@ final class CellPlanTest {
     CellPlan tunnelled = direct.throughOneFollower();
     assertThat(CellPlan.parse(tunnelled.word())).isEqualTo(tunnelled).isNotEqualTo(direct);
     assertThat(tunnelled.name()).isEqualTo("kill-keepalive-one-follower-3n-10s-seed1");
+  }
+
+  @Test
+  void aCellThroughEtcdsProtocolHasItsOwnNameAndCluster() {
+    CellPlan own = new CellPlan(3, List.of(Workloads.WATCH), Faults.KILL, CellPlan.MIN, 1);
+    CellPlan etcd = own.through(Protocol.ETCD);
+    assertThat(CellPlan.parse(etcd.word())).isEqualTo(etcd).isNotEqualTo(own);
+    assertThat(etcd.name()).isEqualTo("kill-watch-etcd-3n-10s-seed1");
+    assertThat(SandboxRun.together(List.of(own, etcd))).containsExactly(own);
+  }
+
+  @Test
+  void whatEtcdsProtocolCannotCarryIsRefused() {
+    assertThatThrownBy(() -> cell(3).through(Protocol.ETCD))
+        .hasMessage(
+            "--protocol etcd cannot be combined with the workload set; its workloads are register,"
+                + " append, watch, lease");
+    CellPlan upgrade = new CellPlan(3, List.of(Workloads.WATCH), Faults.VERSIONS, CellPlan.MIN, 1);
+    assertThatThrownBy(() -> upgrade.through(Protocol.ETCD)).hasMessageContaining("versions");
+    CellPlan plain = new CellPlan(3, List.of(Workloads.WATCH), Faults.KILL, CellPlan.MIN, 1);
+    assertThatThrownBy(() -> plain.throughOneFollower().through(Protocol.ETCD))
+        .hasMessageContaining("--one-follower");
   }
 
   @Test

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.jepsen.workload;
+
+import static dev.stele.jepsen.workload.Workers.Worker.await;
+
+import dev.stele.client.Compare;
+import dev.stele.client.Compare.Relation;
+import dev.stele.client.Deleted;
+import dev.stele.client.Expect;
+import dev.stele.client.Fact;
+import dev.stele.client.FactKey;
+import dev.stele.client.Facts;
+import dev.stele.client.Got;
+import dev.stele.client.Keys;
+import dev.stele.client.LeaseGrant;
+import dev.stele.client.LeaseOptions;
+import dev.stele.client.LeaseRef;
+import dev.stele.client.Operation;
+import dev.stele.client.PutOptions;
+import dev.stele.client.ReadMode;
+import dev.stele.client.Selector;
+import dev.stele.client.StoreClient;
+import dev.stele.client.Txn;
+import dev.stele.client.TxnResult;
+import dev.stele.client.Watch;
+import dev.stele.client.WatchBatch;
+import dev.stele.client.WatchBuilder;
+import dev.stele.client.WatchEvent;
+import dev.stele.client.WatchInitial;
+import dev.stele.client.WatchListener;
+import dev.stele.client.WatchProgress;
+import dev.stele.client.Written;
+import dev.stele.client.error.CompareFailedException;
+import dev.stele.jepsen.history.Action.Change;
+import dev.stele.jepsen.workload.Workload.KeySpace;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** A {@link Store} on the Java client, which its owner closes. */
+final class SteleStore implements Store {
+  private final StoreClient client;
+
+  SteleStore(StoreClient client) {
+    this.client = client;
+  }
+
+  @Override
+  public Read get(String key) {
+    Got<byte[]> got = await(client.facts().raw().get(fact(key), ReadMode.linearizable()));
+    return new Read(
+        text(got.fact()),
+        got.fact().map(Fact::modRevision).orElse(0L),
+        Answer.of(got.info().revision(), got.info()));
+  }
+
+  @Override
+  public Answer put(String key, String value) {
+    return write(client.facts(), key, value, PutOptions.none());
+  }
+
+  private Answer write(Facts facts, String key, String value, PutOptions options) {
+    Written written = await(facts.raw().put(fact(key), KeySpace.bytes(value), options));
+    return Answer.of(written.revision(), written.info());
+  }
+
+  @Override
+  public Answer delete(String key) {
+    Deleted deleted = await(client.facts().delete(fact(key)));
+    return Answer.of(deleted.revision(), deleted.info());
+  }
+
+  @Override
+  public Committed putIf(String key, long modified, String value) {
+    PutOptions options = PutOptions.none().expect(Expect.revision(modified));
+    try {
+      return new Committed(true, List.of(), write(client.facts(), key, value, options));
+    } catch (CompareFailedException other) {
+      // A refusal names neither its node nor the store's revision.
+      return new Committed(false, List.of(), new Answer(0, "", 0, ""));
+    }
+  }
+
+  @Override
+  public Committed txn(List<Condition> conditions, List<Step> steps) {
+    Txn txn = client.facts().txn();
+    for (Condition condition : conditions) {
+      txn.when(compare(condition));
+    }
+    for (Step step : steps) {
+      String value = step.value();
+      FactKey<byte[]> key = fact(step.key());
+      txn.then(value == null ? Operation.get(key) : Operation.put(key, KeySpace.bytes(value)));
+    }
+    TxnResult result = await(txn.commit());
+    List<String> values = new ArrayList<>();
+    for (int i = 0; result.succeeded() && i < steps.size(); i++) {
+      Step step = steps.get(i);
+      String read = step.value() == null ? text(result.got(i, fact(step.key()))) : null;
+      values.add(read == null ? "" : read);
+    }
+    return new Committed(result.succeeded(), values, Answer.of(result.revision(), result.info()));
+  }
+
+  private Compare compare(Condition condition) {
+    if (condition instanceof Modified modified) {
+      return Compare.modRevision(fact(modified.key()), Relation.EQUAL, modified.revision());
+    }
+    HasValue has = (HasValue) condition;
+    String value = has.value();
+    return value == null
+        ? Compare.absent(fact(has.key()))
+        : Compare.body(fact(has.key()), Relation.EQUAL, KeySpace.bytes(value));
+  }
+
+  @Override
+  public Duration shortestTtl() {
+    return Duration.ofSeconds(1);
+  }
+
+  @Override
+  public Held acquire(String name, Duration ttl, Duration wait, String holder) {
+    LeaseOptions options = LeaseOptions.ttl(ttl).waitingUpTo(wait).holder(holder);
+    LeaseGrant grant = await(client.leases().grant(name, options));
+    return held(grant.lease(), grant.ttl());
+  }
+
+  static Held held(LeaseRef lease, Duration ttl) {
+    return new Held(lease.name(), lease.token(), lease.token(), ttl);
+  }
+
+  private static LeaseRef ref(Held lease) {
+    return new LeaseRef(lease.name(), lease.token());
+  }
+
+  @Override
+  public Duration renew(Held lease) {
+    return await(client.leases().renew(ref(lease)));
+  }
+
+  @Override
+  public long release(Held lease) {
+    return await(client.leases().release(ref(lease))).revision();
+  }
+
+  @Override
+  public Answer putGuarded(Held lease, String key, String value) {
+    return write(client.facts().guardedBy(ref(lease)), key, value, PutOptions.none());
+  }
+
+  @Override
+  public OpenWatch watch(String prefix, long from, Duration progressEvery, WatchEvents events) {
+    WatchBuilder builder =
+        client.watch(Selector.prefix(prefix)).withPrevious().progressEvery(progressEvery);
+    Watch watch =
+        (from > 0 ? builder.from(from) : builder.fromInitialState())
+            .start(new Listener(prefix, events));
+    return new OpenWatch() {
+      @Override
+      public long position() {
+        return watch.position();
+      }
+
+      @Override
+      public void close() {
+        watch.close();
+        watch.closed().join();
+      }
+    };
+  }
+
+  @Override
+  public long lastRevision() {
+    return client.lastRevision();
+  }
+
+  @Override
+  public FactKey<byte[]> fact(String key) {
+    return Keys.bytes(key);
+  }
+
+  @Override
+  public void close() {}
+
+  private static @Nullable String text(Optional<Fact<byte[]>> fact) {
+    return fact.map(it -> KeySpace.text(it.body())).orElse(null);
+  }
+
+  /** Joins the pages of an initial state, and the parts of a revision. */
+  private static final class Listener implements WatchListener {
+    private final String prefix;
+    private final WatchEvents events;
+    private final List<Change> initial = new ArrayList<>();
+    private final List<Change> changes = new ArrayList<>();
+
+    Listener(String prefix, WatchEvents events) {
+      this.prefix = prefix;
+      this.events = events;
+    }
+
+    private String name(FactKey<?> key) {
+      return key.text().substring(prefix.length());
+    }
+
+    @Override
+    public void onInitial(WatchInitial page) {
+      if (page.first()) {
+        initial.clear();
+      }
+      for (Fact<byte[]> fact : page.facts()) {
+        initial.add(new Change(name(fact.key()), KeySpace.text(fact.body()), null));
+      }
+      if (page.last()) {
+        events.initial(page.revision(), List.copyOf(initial));
+      }
+    }
+
+    @Override
+    public void onBatch(WatchBatch batch) {
+      for (WatchEvent event : batch.events()) {
+        changes.add(new Change(name(event.key()), text(event.fact()), text(event.previous())));
+      }
+      if (!batch.partial()) {
+        events.changed(batch.revision(), List.copyOf(changes), batch.node());
+        changes.clear();
+      }
+    }
+
+    @Override
+    public void onProgress(WatchProgress progress) {
+      events.progress(progress.revision(), progress.node());
+    }
+  }
+}
