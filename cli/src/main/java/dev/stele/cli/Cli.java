@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
+import dev.stele.cli.etcd.EtcdCommand;
+import dev.stele.cli.etcd.EtcdImportCommand;
 import dev.stele.cli.auth.AllowCommand;
 import dev.stele.cli.auth.AuthCommand;
 import dev.stele.cli.auth.AuthListCommand;
@@ -131,6 +133,7 @@ public final class Cli {
           "hash",
           "compact",
           "snapshot",
+          "etcd",
           "replica",
           "config",
           "completion",
@@ -198,6 +201,7 @@ public final class Cli {
       case "cert" -> certificates(terminal);
       case "auth" -> permissions(terminal);
       case "snapshot" -> snapshots(terminal);
+      case "etcd" -> new CommandLine(new EtcdCommand()).addSubcommand(new EtcdImportCommand(terminal));
       case "replica" ->
           new CommandLine(new ReplicaCommand()).addSubcommand(new ReplicaRunCommand(terminal));
       case "config" ->

@@ -68,6 +68,21 @@ public final class CliException extends RuntimeException {
     return new CliException(Ending.PREREQUISITE_MISSING, message, null);
   }
 
+  /** A TLS handshake failed. */
+  public static CliException tlsFailed(String message) {
+    return new CliException(Ending.TLS_FAILED, message, null);
+  }
+
+  /** The etcd that is being imported does not answer. */
+  public static CliException etcdUnavailable(String message) {
+    return new CliException(Ending.ETCD_UNAVAILABLE, message, null);
+  }
+
+  /** The clients of the etcd that is being imported did not stop writing in time. */
+  public static CliException etcdBusy(String message) {
+    return new CliException(Ending.ETCD_BUSY, message, null);
+  }
+
   /** A local file prevents the command from running now. Exits with code 3, so callers retry. */
   public static CliException fileUnavailable(String message) {
     return new CliException(Ending.FILE_FAILED, message, null).withExitCode(ExitCode.UNAVAILABLE);

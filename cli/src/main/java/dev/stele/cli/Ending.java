@@ -52,6 +52,19 @@ record Ending(String reason, int exitCode, String advice) {
           ExitCode.USAGE,
           "Install or enable what is missing on this machine, then run the command again.");
 
+  static final Ending ETCD_UNAVAILABLE =
+      new Ending(
+          "ETCD_UNAVAILABLE",
+          ExitCode.UNAVAILABLE,
+          "No file was created. Check the URL, its scheme and the certificates with 'etcdctl"
+              + " endpoint health', then run the import again.");
+
+  static final Ending ETCD_BUSY =
+      new Ending(
+          "ETCD_BUSY",
+          ExitCode.UNAVAILABLE,
+          "No file was created. Stop the client that writes this key, then run the import again.");
+
   /** For one of the store's reasons, with its general advice. */
   static Ending of(Reason reason) {
     return new Ending(reason.name(), ExitCode.of(reason), Advice.on(reason));

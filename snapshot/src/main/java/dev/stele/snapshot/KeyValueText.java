@@ -2,6 +2,7 @@
 package dev.stele.snapshot;
 
 import dev.stele.snapshot.SnapshotException.Problem;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -16,6 +17,8 @@ import java.util.Map;
  * can read. Readers ignore names that they do not know.
  */
 final class KeyValueText {
+  private static final String KEEP = "keep";
+
   private final Map<String, String> values = new LinkedHashMap<>();
   private final long offset;
 
@@ -24,7 +27,7 @@ final class KeyValueText {
   }
 
   static byte[] of(SnapshotHeader header) {
-    return text(
+    byte[] common = text(
         "cluster", header.clusterId(),
         "epoch", Long.toString(header.epoch()),
         "revision", Long.toString(header.revision()),
@@ -33,6 +36,11 @@ final class KeyValueText {
         "taken-at", header.takenAt().toString(),
         "kinds", String.join(",", header.kinds()),
         "producer", header.producer());
+    if (!header.keepsLeases()) {
+      return common;
+    }
+    byte[] leases = text("leases", KEEP);
+    return ByteBuffer.allocate(common.length + leases.length).put(common).put(leases).array();
   }
 
   static byte[] of(long facts, long blocks, String sha256) {
@@ -85,7 +93,8 @@ final class KeyValueText {
           Instant.parse(value("taken-at")),
           kinds.isEmpty() ? List.of() : List.of(kinds.split(",", -1)),
           value("producer"),
-          format);
+          format,
+          format >= SnapshotWriter.FORMAT_KEPT_LEASES && KEEP.equals(values.get("leases")));
     } catch (IllegalArgumentException | ArithmeticException | DateTimeException e) {
       throw wrong(String.valueOf(e.getMessage()));
     }

@@ -18,7 +18,10 @@ import java.util.Objects;
  *     precision; used for display and to compute its age
  * @param kinds the included kinds, sorted; empty: all kinds, so that the snapshot can be restored
  * @param producer the program that wrote it, human-readable
- * @param format the file format: 1, which every release reads, or 2, which adds authors
+ * @param format the file format: 1, which every release reads; 2, which adds authors; or 3, which
+ *     adds {@code keepsLeases}
+ * @param keepsLeases whether a restore keeps the leases instead of ending them. Safe only if
+ *     nothing was written after the snapshot, as with an import from etcd
  */
 public record SnapshotHeader(
     String clusterId,
@@ -29,7 +32,8 @@ public record SnapshotHeader(
     Instant takenAt,
     List<String> kinds,
     String producer,
-    int format) {
+    int format,
+    boolean keepsLeases) {
   public SnapshotHeader {
     Objects.requireNonNull(takenAt, "takenAt");
     if (clusterId.isEmpty()) {
@@ -41,8 +45,35 @@ public record SnapshotHeader(
     if (format < 1 || format > SnapshotWriter.FORMAT) {
       throw new IllegalArgumentException("unknown snapshot format " + format);
     }
+    if (keepsLeases && format < SnapshotWriter.FORMAT_KEPT_LEASES) {
+      throw new IllegalArgumentException("snapshot format " + format + " cannot keep leases");
+    }
     takenAt = Instant.ofEpochMilli(takenAt.toEpochMilli());
     kinds = kinds.stream().sorted().distinct().toList();
+  }
+
+  /** The header of a file whose leases a restore ends. */
+  public SnapshotHeader(
+      String clusterId,
+      long epoch,
+      long revision,
+      long storeTimeMillis,
+      int featureLevel,
+      Instant takenAt,
+      List<String> kinds,
+      String producer,
+      int format) {
+    this(
+        clusterId,
+        epoch,
+        revision,
+        storeTimeMillis,
+        featureLevel,
+        takenAt,
+        kinds,
+        producer,
+        format,
+        false);
   }
 
   /** The header of a file of format 1. */

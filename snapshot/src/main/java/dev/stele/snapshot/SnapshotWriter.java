@@ -30,10 +30,13 @@ public final class SnapshotWriter implements AutoCloseable {
   static final byte[] MAGIC = {'S', 'T', 'E', 'L', 'E', 'S', 'N', 'P'};
 
   /** The newest format. Readers reject a higher one. */
-  public static final int FORMAT = 2;
+  public static final int FORMAT = 3;
 
   /** The first format that records authors. */
   static final int FORMAT_NAMED = 2;
+
+  /** The first format whose header can ask a restore to keep the leases. */
+  static final int FORMAT_KEPT_LEASES = 3;
 
   /** The size at which a block is complete, in bytes before compression. */
   static final int BLOCK_BYTES = 256 << 10;

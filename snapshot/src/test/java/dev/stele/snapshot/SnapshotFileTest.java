@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot;
 
+import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -50,6 +51,19 @@ final class SnapshotFileTest {
       assertThat(verified.isSound()).as("%s", verified).isTrue();
       assertThat(verified.header()).contains(header);
     }
+  }
+
+  @Test
+  void onlyFormatThreeKeepsLeases() throws IOException {
+    SnapshotHeader keeping =
+        new SnapshotHeader("c1", 0, 9, 0, 4, Instant.EPOCH, List.of(), "test", 3, true);
+    byte[] bytes = SampleSnapshots.bytes(keeping, SampleSnapshots.facts(3, 10));
+    assertThat(new String(bytes, StandardCharsets.ISO_8859_1)).contains("\nleases=keep\n");
+    assertThat(SnapshotVerifier.verify(file(bytes), read -> {}).header()).contains(keeping);
+    assertThat(SampleSnapshots.namedHeader(9).keepsLeases()).isFalse();
+    assertThatThrownBy(
+            () -> new SnapshotHeader("c1", 0, 9, 0, 4, Instant.EPOCH, List.of(), "test", 2, true))
+        .hasMessage("snapshot format 2 cannot keep leases");
   }
 
   /** Earlier releases read it. */

@@ -7,21 +7,22 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
 /** Shows how many facts are done: in place on a terminal, otherwise as a line every 5 s. */
-final class FactProgress implements AutoCloseable {
+public final class FactProgress implements AutoCloseable {
   private static final long LINE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private final Terminal terminal;
   private final ProgressLine line;
   private long printedNanos = System.nanoTime();
 
-  FactProgress(Terminal terminal) {
+  /** For this terminal. */
+  public FactProgress(Terminal terminal) {
     this.terminal = terminal;
     this.line = new ProgressLine(terminal.err(), terminal.interactive());
   }
 
   /** Shows {@code format} with these numbers. */
   @SuppressWarnings("AnnotateFormatMethod") // the annotation is not on the class path
-  void show(String format, Object... counts) {
+  public void show(String format, Object... counts) {
     String text = String.format(Locale.ROOT, format, counts);
     line.show(text);
     if (!terminal.interactive() && System.nanoTime() - printedNanos >= LINE_NANOS) {

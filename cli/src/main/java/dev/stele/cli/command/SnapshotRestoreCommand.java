@@ -38,7 +38,8 @@ import picocli.CommandLine.Parameters;
       "",
       "The cluster starts a new epoch, with revisions above all of the old cluster's."
           + " Requests from the old epoch are rejected with WRONG_EPOCH. Client sessions are"
-          + " dropped and leases are ended; bound facts follow their kind's policy.",
+          + " dropped and leases are ended; bound facts follow their kind's policy."
+          + " A file from 'stele etcd import' keeps its leases.",
       "",
       "The data directory must be empty or absent. If the restore is interrupted, run it again."
     },
@@ -107,7 +108,7 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
     return String.format(
         Locale.ROOT,
         "restored %,d facts into %s, for node %s of cluster %s%nepoch %d begins at"
-            + " revision %d; leases ended: %,d; state %s%n%sRestore the same file on the other"
+            + " revision %d; %s; state %s%n%sRestore the same file on the other"
             + " nodes, then start them all.%n",
         restored.summary().facts(),
         node.node().dataDir(),
@@ -115,7 +116,9 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
         node.cluster().name(),
         identity.epoch(),
         restored.meta().floor(),
-        restored.leases(),
+        restored.keptLeases()
+            ? "leases kept"
+            : String.format(Locale.ROOT, "leases ended: %,d", restored.leases()),
         hash(restored),
         permissions(node, restored).map(line -> line + System.lineSeparator()).orElse(""));
   }
@@ -157,6 +160,7 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
             .put("revision", restored.meta().revision())
             .put("facts", restored.summary().facts())
             .put("leasesEnded", restored.leases())
+            .put("leasesKept", restored.keptLeases())
             .put("sha256", restored.summary().sha256())
             .put("hash", hash(restored));
     restored

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
+import java.util.Map;
 import dev.stele.client.StoreClient;
 import dev.stele.server.boot.DataRestore;
 import dev.stele.server.boot.config.StoreConfig;
@@ -19,8 +20,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** A cluster whose disks are all lost, and that comes back from a backup at its old addresses. */
-final class LostCluster implements AutoCloseable {
-  final LocalCluster nodes;
+public final class LostCluster implements AutoCloseable {
+  public final LocalCluster nodes;
   private final List<StoreConfig> configs;
 
   private LostCluster(LocalCluster nodes) {
@@ -32,7 +33,12 @@ final class LostCluster implements AutoCloseable {
     return new LostCluster(LocalCluster.start(nodes));
   }
 
-  StoreClient client() {
+  /** Each node has these settings. */
+  public static LostCluster start(int nodes, Map<String, String> settings) throws InterruptedException {
+    return new LostCluster(LocalCluster.start(nodes, settings));
+  }
+
+  public StoreClient client() {
     return StoreClient.builder()
         .endpoints(String.join(",", nodes.endpoints()))
         .requestTimeout(Duration.ofSeconds(20))
@@ -44,7 +50,7 @@ final class LostCluster implements AutoCloseable {
   }
 
   /** Ends all nodes at once and deletes what they had. */
-  void lose() throws IOException {
+  public void lose() throws IOException {
     for (int i = 0; i < configs.size(); i++) {
       lose(i);
     }
@@ -70,7 +76,7 @@ final class LostCluster implements AutoCloseable {
   }
 
   /** Restores every node from {@code snapshot}, each by itself, and starts them. */
-  List<Restored> comeBack(Path snapshot) throws IOException, InterruptedException {
+  public List<Restored> comeBack(Path snapshot) throws IOException, InterruptedException {
     List<Restored> restored = new ArrayList<>();
     for (int i = 0; i < configs.size(); i++) {
       restored.add(restore(i, snapshot, OptionalLong.empty()));

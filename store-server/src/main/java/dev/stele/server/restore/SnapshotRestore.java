@@ -122,7 +122,7 @@ public final class SnapshotRestore implements AutoCloseable {
   }
 
   /**
-   * Writes the store of a node, then ends all leases. The facts keep their revisions, which are all
+   * Writes the store of a node, then ends all leases unless the header keeps them. The facts keep their revisions, which are all
    * below the floor. History and client sessions are not restored. Blocks on the disk.
    *
    * @param directory is created; must be empty
@@ -148,11 +148,12 @@ public final class SnapshotRestore implements AutoCloseable {
     }
     try (RocksStateStore store = RocksStateStore.open(directory, settings)) {
       requireWhole(store.latest(), contents);
-      long leases = LeaseEnds.endAll(store);
+      long leases = header().keepsLeases() ? 0 : LeaseEnds.endAll(store);
       LogPosition applied = store.flush();
       return new Restored(
           reader.summary().orElseThrow(),
           leases,
+          header().keepsLeases(),
           applied,
           store.meta(),
           authMode(store.latest()),
@@ -201,6 +202,7 @@ public final class SnapshotRestore implements AutoCloseable {
    *
    * @param summary of the snapshot, which was read to its end
    * @param leases the number of leases that were ended
+   * @param keptLeases whether the snapshot's leases were kept instead
    * @param applied the log of the new cluster starts after this position
    * @param meta the numbers of the store
    * @param authMode what the cluster does with calls that no permission allows: {@code open},
@@ -209,6 +211,7 @@ public final class SnapshotRestore implements AutoCloseable {
   public record Restored(
       SnapshotSummary summary,
       long leases,
+      boolean keptLeases,
       LogPosition applied,
       StoreMeta meta,
       Optional<String> authMode,

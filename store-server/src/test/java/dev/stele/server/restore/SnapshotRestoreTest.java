@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.restore;
 
+import java.time.Instant;
+import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.LeaseRef;
 import static dev.stele.server.restore.Snapshots.bound;
 import static dev.stele.server.restore.Snapshots.fact;
 import static dev.stele.server.restore.Snapshots.header;
@@ -100,6 +103,25 @@ final class SnapshotRestoreTest {
     assertThat(meta.storeTimeMillis()).isEqualTo(5_000);
     assertThat(meta.sessions()).isEqualTo(SessionUsage.NONE);
     assertThat(meta.usage()).isEqualTo(new Usage(new TreeMap<>(Map.of("desired", 2L)), 24));
+  }
+
+  @Test
+  void aHeaderThatKeepsLeasesKeepsThemAndTheirFacts() throws IOException {
+    SnapshotHeader keeping =
+        new SnapshotHeader("c-1", 0, 9, 0, FeatureLevels.ETCD, Instant.EPOCH, List.of(), "", 3, true);
+    String name = EtcdKeys.leaseName(7);
+    Path snapshot = snapshot(keeping, lease(name, 9), bound("stele-etcd/=a", name, 9));
+    Restored restored =
+        restore(
+            snapshot,
+            store -> {
+              assertThat(store.latest().fact(Key.of("lease/" + name))).isPresent();
+              assertThat(store.latest().fact(Key.of("stele-etcd/=a")).flatMap(Fact::lease))
+                  .contains(new LeaseRef(name, 9));
+            });
+    assertThat(restored.keptLeases()).isTrue();
+    assertThat(restored.leases()).isZero();
+    assertThat(restored.meta().revision()).isEqualTo(FLOOR);
   }
 
   @Test

@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import picocli.CommandLine.Command;
+
+/** {@code stele etcd}. */
+@Command(name = "etcd", header = "Migrate from etcd.", synopsisSubcommandLabel = "COMMAND")
+public final class EtcdCommand {}

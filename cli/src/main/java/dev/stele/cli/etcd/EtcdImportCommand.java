@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.etcd.ImportFile.Imported;
+import dev.stele.cli.output.Json;
+import dev.stele.cli.output.OutputOption;
+import dev.stele.snapshot.WholeFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele etcd import}. */
+@Command(
+    name = "import",
+    header = "Copy a running etcd into a snapshot file.",
+    description = {
+      "Copies all keys while etcd keeps serving, and follows its changes. Stop etcd's clients when"
+          + " the command says so. Once nothing was written for --quiet-period, it adds the leases,"
+          + " compares the copy with etcd, and creates FILE. It never writes to etcd.",
+      "",
+      "'stele snapshot restore' creates a cluster from FILE. Keys keep their revisions and"
+          + " versions, and leases their ids and TTLs. Users and roles are not copied. See"
+          + " docs/operations/migrate-from-etcd.md."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  stele etcd import etcd.snapshot --from http://127.0.0.1:2379",
+      "  stele etcd import etcd.snapshot --from https://10.0.0.1:2379 --ca ca.crt \\",
+      "      --cert client.crt --cert-key client.key",
+      "  stele etcd import etcd.snapshot --from 10.0.0.1:2379 --user root --password-file -"
+    })
+public final class EtcdImportCommand implements Callable<Integer> {
+  private final Terminal terminal;
+
+  @Mixin private OutputOption output = new OutputOption();
+  @Mixin private EtcdOptions etcd = new EtcdOptions();
+
+  @Parameters(paramLabel = "FILE", description = "The snapshot to create; must not exist.")
+  private Path file = Path.of("");
+
+  @Option(
+      names = "--quiet-period",
+      paramLabel = "DURATION",
+      description = "Finish once etcd has had no write for this long (default: 15s).")
+  private Duration quietPeriod = Duration.ofSeconds(15);
+
+  @Option(
+      names = "--wait",
+      paramLabel = "DURATION",
+      description = "Fail if writes continue this long after the first copy (default: 30m).")
+  private Duration wait = Duration.ofMinutes(30);
+
+  /** For this terminal. */
+  public EtcdImportCommand(Terminal terminal) {
+    this.terminal = terminal;
+  }
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    Path target = target();
+    Imported imported;
+    try (EtcdSource source = etcd.connect(terminal)) {
+      try (LocalCopy copy = new LocalCopy(target.getParent(), LocalCopy.BUFFER_BYTES)) {
+        imported = new EtcdImport(source, copy, terminal).run(target, quietPeriod, wait);
+      } catch (IOException e) {
+        throw CliException.file(target, e);
+      }
+    }
+    terminal.out().println(output.isJson() ? json(target, imported) : text(imported));
+    return ExitCode.OK;
+  }
+
+  private Path target() throws IOException {
+    FileArguments.checkOutput(terminal, "FILE", file);
+    Path target = terminal.resolve(file);
+    if (FileArguments.isStandardOutput(file) || WholeFile.isStream(target)) {
+      throw CliException.badInput("FILE", "must be a regular file, but is " + file);
+    }
+    // If this import failed, an earlier one under the same name could be mistaken for its result.
+    if (Files.exists(target)) {
+      throw CliException.badInput("FILE", target + " already exists")
+          .withAdvice("Delete it, or choose another name.");
+    }
+    return target;
+  }
+
+  private String text(Imported imported) {
+    return String.format(
+        Locale.ROOT,
+        "imported and verified %,d keys and %,d leases at revision %d, %,d bytes: %s%n"
+            + "Stop etcd now: later writes are not in this file. Then run 'stele snapshot restore'"
+            + " on each node.",
+        imported.keys(),
+        imported.leases(),
+        imported.revision(),
+        imported.summary().bytes(),
+        file);
+  }
+
+  private static String json(Path target, Imported imported) {
+    ObjectNode document =
+        Json.object()
+            .put("file", target.toString())
+            .put("revision", imported.revision())
+            .put("keys", imported.keys())
+            .put("leases", imported.leases())
+            .put("keysWithMissingLease", imported.keysWithMissingLease())
+            .put("bytes", imported.summary().bytes())
+            .put("sha256", imported.summary().sha256());
+    return Json.write(document);
+  }
+}

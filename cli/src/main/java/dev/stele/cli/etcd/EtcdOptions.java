@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.Terminal;
+import dev.stele.proto.etcd.AuthenticateRequest;
+import dev.stele.tls.CertificateProblem;
+import dev.stele.tls.PemFiles;
+import io.grpc.ChannelCredentials;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.TlsChannelCredentials;
+import java.io.IOException;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options that say where etcd is, and how to authenticate to it. */
+final class EtcdOptions {
+  private static final int MAX_PORT = 65_535;
+
+  @Option(
+      names = "--from",
+      required = true,
+      paramLabel = "URL",
+      description = "The client URL of one etcd member, such as https://10.0.0.1:2379.")
+  private String from = "";
+
+  @Option(
+      names = {"--ca", "--cacert"},
+      paramLabel = "FILE",
+      description = "The CA certificates that etcd's certificate is checked against.")
+  private @Nullable Path ca;
+
+  @Option(names = "--cert", paramLabel = "FILE", description = "A client certificate for etcd.")
+  private @Nullable Path cert;
+
+  @Option(
+      names = {"--cert-key", "--key"},
+      paramLabel = "FILE",
+      description = "The client certificate's private key.")
+  private @Nullable Path key;
+
+  @Option(
+      names = "--user",
+      paramLabel = "NAME",
+      description = "An etcd user that can read all keys.")
+  private @Nullable String user;
+
+  @Option(
+      names = "--password-file",
+      paramLabel = "FILE",
+      description = "A file with the user's password, or - for standard input.")
+  private @Nullable Path passwordFile;
+
+  @Option(
+      names = "--timeout",
+      paramLabel = "DURATION",
+      description = "The timeout of each request to etcd, including retries (default: 30s).")
+  private Duration timeout = Duration.ofSeconds(30);
+
+  /** Checks the options, and connects. */
+  EtcdSource connect(Terminal terminal) throws IOException, InterruptedException {
+    if (timeout.isZero()) {
+      throw CliException.badInput("--timeout", "must be greater than 0");
+    }
+    boolean hasTlsFiles = ca != null || cert != null || key != null;
+    URI url = url(hasTlsFiles);
+    boolean tls = url.getScheme().equals("https");
+    if (hasTlsFiles && !tls) {
+      throw CliException.badInput(
+          "--from", "must begin with https:// when certificates are given, but is " + from);
+    }
+    ChannelCredentials credentials = tls ? tls(terminal) : InsecureChannelCredentials.create();
+    return EtcdSource.connect(url, credentials, login(terminal), timeout);
+  }
+
+  private URI url(boolean hasTlsFiles) {
+    CliException invalid =
+        CliException.badInput(
+            "--from", "must be one URL such as https://10.0.0.1:2379, but is '" + from + "'");
+    URI url;
+    try {
+      url = new URI(from.contains("://") ? from : (hasTlsFiles ? "https://" : "http://") + from);
+    } catch (URISyntaxException e) {
+      throw invalid;
+    }
+    if (!List.of("http", "https").contains(String.valueOf(url.getScheme()))
+        || url.getHost() == null
+        || url.getUserInfo() != null
+        || url.getPort() < 1
+        || url.getPort() > MAX_PORT
+        || !List.of("", "/").contains(url.getPath())) {
+      throw invalid;
+    }
+    return url;
+  }
+
+  private Optional<AuthenticateRequest> login(Terminal terminal) throws IOException {
+    if (user == null && passwordFile == null) {
+      return Optional.empty();
+    }
+    if (user == null || passwordFile == null) {
+      throw CliException.badInput("--user", "--user and --password-file must be given together");
+    }
+    byte[] text = Files.readAllBytes(readable(terminal, "--password-file", passwordFile));
+    String password = new String(text, StandardCharsets.UTF_8).lines().findFirst().orElse("");
+    return Optional.of(
+        AuthenticateRequest.newBuilder().setName(user).setPassword(password).build());
+  }
+
+  /** The JDK's own checks: etcd's certificates do not have the names that Stele's have. */
+  private ChannelCredentials tls(Terminal terminal) throws IOException {
+    if ((cert == null) != (key == null)) {
+      throw CliException.badInput("--cert", "--cert and --cert-key must be given together");
+    }
+    TlsChannelCredentials.Builder credentials = TlsChannelCredentials.newBuilder();
+    try {
+      if (ca != null) {
+        KeyStore trusted = emptyKeyStore();
+        for (X509Certificate each : PemFiles.certificates(readable(terminal, "--ca", ca))) {
+          trusted.setCertificateEntry("ca-" + trusted.size(), each);
+        }
+        TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+        trust.init(trusted);
+        credentials.trustManager(trust.getTrustManagers());
+      }
+      if (cert != null && key != null) {
+        char[] noPassword = new char[0];
+        KeyStore own = emptyKeyStore();
+        own.setKeyEntry(
+            "client",
+            PemFiles.key(readable(terminal, "--cert-key", key)),
+            noPassword,
+            PemFiles.certificates(readable(terminal, "--cert", cert))
+                .toArray(X509Certificate[]::new));
+        KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
+        keys.init(own, noPassword);
+        credentials.keyManager(keys.getKeyManagers());
+      }
+    } catch (CertificateProblem e) {
+      throw CliException.badInput("arguments", String.valueOf(e.getMessage()));
+    } catch (GeneralSecurityException e) {
+      throw CliException.badInput("--cert", "cannot use the certificate: " + e.getMessage());
+    }
+    return credentials.build();
+  }
+
+  private static KeyStore emptyKeyStore() throws GeneralSecurityException, IOException {
+    KeyStore store = KeyStore.getInstance("PKCS12");
+    store.load(null, null);
+    return store;
+  }
+
+  private static Path readable(Terminal terminal, String option, Path file) {
+    return FileArguments.readable(terminal, option, file, FileArguments.SMALL_BYTES);
+  }
+}
