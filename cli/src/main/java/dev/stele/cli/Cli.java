@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import dev.stele.cli.etcd.EtcdCommand;
-import dev.stele.cli.etcd.EtcdImportCommand;
 import dev.stele.cli.auth.AllowCommand;
 import dev.stele.cli.auth.AuthCommand;
 import dev.stele.cli.auth.AuthListCommand;
@@ -90,6 +88,8 @@ import dev.stele.cli.command.TxnCommand;
 import dev.stele.cli.command.WatchCommand;
 import dev.stele.cli.demo.DemoCommand;
 import dev.stele.cli.dev.DevCommand;
+import dev.stele.cli.etcd.EtcdCommand;
+import dev.stele.cli.etcd.EtcdImportCommand;
 import dev.stele.cli.server.ConfigCommand;
 import dev.stele.cli.server.ConfigPrintCommand;
 import dev.stele.cli.server.RehearseCommand;
@@ -201,7 +201,8 @@ public final class Cli {
       case "cert" -> certificates(terminal);
       case "auth" -> permissions(terminal);
       case "snapshot" -> snapshots(terminal);
-      case "etcd" -> new CommandLine(new EtcdCommand()).addSubcommand(new EtcdImportCommand(terminal));
+      case "etcd" ->
+          new CommandLine(new EtcdCommand()).addSubcommand(new EtcdImportCommand(terminal));
       case "replica" ->
           new CommandLine(new ReplicaCommand()).addSubcommand(new ReplicaRunCommand(terminal));
       case "config" ->

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen;
 
-import dev.stele.jepsen.workload.Protocol;
-import dev.stele.jepsen.workload.Workload.Workloads;
-import java.util.stream.Collectors;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Terminal;
 import dev.stele.jepsen.faults.Fault.Faults;
@@ -14,6 +11,8 @@ import dev.stele.jepsen.run.CellResult;
 import dev.stele.jepsen.sandbox.Sandbox;
 import dev.stele.jepsen.sandbox.Sandbox.SandboxException;
 import dev.stele.jepsen.sandbox.Sandbox.Tools;
+import dev.stele.jepsen.workload.Protocol;
+import dev.stele.jepsen.workload.Workload.Workloads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +25,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -253,7 +253,9 @@ public final class JepsenRunCommand implements Callable<Integer> {
           smoke ? matrix.smoke(sandbox) : all ? matrix.everything(sandbox) : matrix.asked();
       return cells.stream()
           // An older release has no other protocol, which is an error only if that was asked for.
-          .filter(cell -> protocol == Protocol.STELE || faults != null || !cell.fault().needsOlderServers())
+          .filter(
+              cell ->
+                  protocol == Protocol.STELE || faults != null || !cell.fault().needsOlderServers())
           .map(cell -> oneFollower ? cell.throughOneFollower() : cell)
           .map(cell -> cell.through(protocol))
           .toList();

@@ -27,15 +27,16 @@ final class KeyValueText {
   }
 
   static byte[] of(SnapshotHeader header) {
-    byte[] common = text(
-        "cluster", header.clusterId(),
-        "epoch", Long.toString(header.epoch()),
-        "revision", Long.toString(header.revision()),
-        "store-time-millis", Long.toString(header.storeTimeMillis()),
-        "feature-level", Integer.toString(header.featureLevel()),
-        "taken-at", header.takenAt().toString(),
-        "kinds", String.join(",", header.kinds()),
-        "producer", header.producer());
+    byte[] common =
+        text(
+            "cluster", header.clusterId(),
+            "epoch", Long.toString(header.epoch()),
+            "revision", Long.toString(header.revision()),
+            "store-time-millis", Long.toString(header.storeTimeMillis()),
+            "feature-level", Integer.toString(header.featureLevel()),
+            "taken-at", header.takenAt().toString(),
+            "kinds", String.join(",", header.kinds()),
+            "producer", header.producer());
     if (!header.keepsLeases()) {
       return common;
     }

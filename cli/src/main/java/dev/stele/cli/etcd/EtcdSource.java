@@ -76,7 +76,10 @@ final class EtcdSource implements AutoCloseable {
   }
 
   static EtcdSource connect(
-      URI url, ChannelCredentials credentials, Optional<AuthenticateRequest> login, Duration timeout)
+      URI url,
+      ChannelCredentials credentials,
+      Optional<AuthenticateRequest> login,
+      Duration timeout)
       throws InterruptedException {
     ManagedChannel connection =
         Grpc.newChannelBuilder("dns:///" + url.getAuthority(), credentials)
@@ -101,7 +104,8 @@ final class EtcdSource implements AutoCloseable {
     Metadata headers = new Metadata();
     headers.put(TOKEN, call(AuthGrpc.getAuthenticateMethod(), login.get()).getToken());
     channel =
-        ClientInterceptors.intercept(connection, MetadataUtils.newAttachHeadersInterceptor(headers));
+        ClientInterceptors.intercept(
+            connection, MetadataUtils.newAttachHeadersInterceptor(headers));
   }
 
   /** The current revision, by a linearizable read. */
@@ -181,7 +185,8 @@ final class EtcdSource implements AutoCloseable {
       return compacted();
     }
     if (describes(status, "authentication is not enabled")) {
-      return CliException.badInput("--user", said).withAdvice("Leave out --user and --password-file.");
+      return CliException.badInput("--user", said)
+          .withAdvice("Leave out --user and --password-file.");
     }
     if (status.getCode() == Status.Code.PERMISSION_DENIED) {
       return new CliException(Reason.FORBIDDEN, said, null)

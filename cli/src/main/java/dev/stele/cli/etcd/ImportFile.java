@@ -72,7 +72,8 @@ final class ImportFile implements AutoCloseable {
               .setHolder(HOLDER)
               .setTtlMillis(TimeUnit.SECONDS.toMillis(lease.getValue()))
               .build();
-      writer.write(new SnapshotFact(key, body.toByteArray(), revision, revision, 1, Optional.empty()));
+      writer.write(
+          new SnapshotFact(key, body.toByteArray(), revision, revision, 1, Optional.empty()));
     }
   }
 

@@ -46,7 +46,8 @@ final class ImportLimits {
       bytes += factKey(entry).bytes().length() + (long) entry.getValue().size();
       Optional<String> problem = problem(entry);
       if (entry.getLease() != EtcdKeys.NO_LEASE
-          && keysOfLease.merge(entry.getLease(), 1L, Long::sum) == Limits.LEASE_MAX_BOUND_FACTS + 1) {
+          && keysOfLease.merge(entry.getLease(), 1L, Long::sum)
+              == Limits.LEASE_MAX_BOUND_FACTS + 1) {
         problem =
             Optional.of(
                 String.format(
@@ -66,7 +67,8 @@ final class ImportLimits {
       problems.add(exceeds("all keys and values have", bytes, "bytes", Limits.STORE_MAX_BYTES));
     }
     if (!problems.isEmpty()) {
-      throw exceeded(String.join("\n", problems) + (unshown > 0 ? "\nand " + unshown + " more" : ""));
+      throw exceeded(
+          String.join("\n", problems) + (unshown > 0 ? "\nand " + unshown + " more" : ""));
     }
     return keys;
   }

@@ -30,7 +30,8 @@ final class LocalCopy implements Closeable {
 
   private static final int IO_BYTES = 256 << 10;
   private static final int ENTRY_OVERHEAD_BYTES = 200;
-  private static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
+  private static final Comparator<ByteString> ORDER =
+      ByteString.unsignedLexicographicalComparator();
 
   private final Path directory;
   private final long bufferBytes;
@@ -134,7 +135,8 @@ final class LocalCopy implements Closeable {
     public @Nullable KeyValue next() throws IOException, InterruptedException {
       KeyValue upper = nextNewer;
       KeyValue lower = nextOlder;
-      int order = upper == null ? 1 : lower == null ? -1 : ORDER.compare(upper.getKey(), lower.getKey());
+      int order =
+          upper == null ? 1 : lower == null ? -1 : ORDER.compare(upper.getKey(), lower.getKey());
       if (order >= 0 && lower != null) {
         nextOlder = older.next();
       }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
-import java.util.Map;
 import dev.stele.client.StoreClient;
 import dev.stele.server.boot.DataRestore;
 import dev.stele.server.boot.config.StoreConfig;
@@ -15,6 +14,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -34,7 +34,8 @@ public final class LostCluster implements AutoCloseable {
   }
 
   /** Each node has these settings. */
-  public static LostCluster start(int nodes, Map<String, String> settings) throws InterruptedException {
+  public static LostCluster start(int nodes, Map<String, String> settings)
+      throws InterruptedException {
     return new LostCluster(LocalCluster.start(nodes, settings));
   }
 

@@ -186,7 +186,9 @@ final class EtcdImportTest {
           run()
               .stdin("pw\n")
               // A password change invalidates the user's tokens.
-              .at(COPIED, () -> postAsRoot(etcd, "auth/user/changepw", "{'name':'root','password':'pw'}"))
+              .at(
+                  COPIED,
+                  () -> postAsRoot(etcd, "auth/user/changepw", "{'name':'root','password':'pw'}"))
               .from(etcd.url, root);
       assertThat(result.code()).as(result.err()).isZero();
       assertThat(keysInFile()).isEqualTo(keys);

@@ -4,6 +4,7 @@ package dev.stele.jepsen.mutants;
 import dev.stele.jepsen.faults.Fault.Faults;
 import dev.stele.jepsen.run.CellPlan;
 import dev.stele.jepsen.sandbox.Sandbox.Tools;
+import dev.stele.jepsen.workload.Protocol;
 import dev.stele.jepsen.workload.Workload.Workloads;
 import java.io.IOException;
 import java.io.InputStream;
@@ -83,7 +84,17 @@ public enum Mutant {
   UNKNOWN_TOLD_AS_FAILED(
       "a write that may have happened is reported as failed", Workloads.SET, Faults.DEAFNESS),
   RIGHTS_BY_LEADER(
-      "only the leader authorizes a write, when it arrives", Workloads.RIGHTS, Faults.NONE);
+      "only the leader authorizes a write, when it arrives", Workloads.RIGHTS, Faults.NONE),
+  ETCD_RANGE_LOCAL(
+      "the etcd listener serves a linearizable range from the node's own state",
+      Workloads.REGISTER,
+      Faults.PARTITION,
+      Protocol.ETCD),
+  ETCD_PROGRESS_AHEAD(
+      "the etcd listener reports progress ahead of the delivered events",
+      Workloads.WATCH,
+      Faults.NONE,
+      Protocol.ETCD);
 
   private static final Duration QUIET = Duration.ofSeconds(15);
 
@@ -96,8 +107,14 @@ public enum Mutant {
   private final List<Workloads> workloads;
 
   private final Faults fault;
+  private final Protocol protocol;
 
   Mutant(String about, Workloads workload, Faults fault) {
+    this(about, workload, fault, Protocol.STELE);
+  }
+
+  Mutant(String about, Workloads workload, Faults fault, Protocol protocol) {
+    this.protocol = protocol;
     this.about = about;
     // Leases alone are too little load.
     this.workloads =
@@ -117,13 +134,23 @@ public enum Mutant {
 
   /** The cell that should find it. */
   public CellPlan cell(long seed) {
-    return cell(workloads, fault, seed);
+    return cell(workloads, fault, seed).through(protocol);
   }
 
   /**
-   * A cell for each fault that should find some of {@code mutants}, with all workloads of those.
+   * A cell for each protocol and fault that should find some of {@code mutants}, with all workloads
+   * of those.
    */
   static List<CellPlan> cells(List<Mutant> mutants, long seed) {
+    return Stream.of(Protocol.values())
+        .flatMap(
+            protocol ->
+                byFault(mutants.stream().filter(it -> it.protocol == protocol).toList(), seed)
+                    .map(cell -> cell.through(protocol)))
+        .toList();
+  }
+
+  private static Stream<CellPlan> byFault(List<Mutant> mutants, long seed) {
     Map<Faults, Set<Workloads>> faults = new EnumMap<>(Faults.class);
     for (Mutant mutant : mutants) {
       faults
@@ -131,8 +158,7 @@ public enum Mutant {
           .addAll(mutant.workloads);
     }
     return faults.entrySet().stream()
-        .map(each -> cell(List.copyOf(each.getValue()), each.getKey(), seed))
-        .toList();
+        .map(each -> cell(List.copyOf(each.getValue()), each.getKey(), seed));
   }
 
   private static CellPlan cell(List<Workloads> workloads, Faults fault, long seed) {

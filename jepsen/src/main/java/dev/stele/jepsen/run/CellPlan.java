@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.run;
 
-import dev.stele.jepsen.workload.Protocol;
-import java.util.Optional;
 import dev.stele.jepsen.faults.Fault.Faults;
 import dev.stele.jepsen.sandbox.Sandbox;
 import dev.stele.jepsen.sandbox.SandboxCluster;
+import dev.stele.jepsen.workload.Protocol;
 import dev.stele.jepsen.workload.Workload.Workloads;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 

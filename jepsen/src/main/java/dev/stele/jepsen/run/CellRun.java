@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.run;
 
-import dev.stele.jepsen.workload.Protocol;
-import dev.stele.jepsen.workload.Workers.Clients.EtcdListener;
-import java.util.Map;
-import java.util.stream.Collectors;
 import dev.stele.client.StateComparison;
 import dev.stele.client.StateComparison.NodeHash;
 import dev.stele.client.error.SteleException;
@@ -25,8 +21,10 @@ import dev.stele.jepsen.sandbox.ServerNode;
 import dev.stele.jepsen.workload.HistoryRecorder;
 import dev.stele.jepsen.workload.HistoryRecorder.Clock;
 import dev.stele.jepsen.workload.HistoryRecorder.Leaders;
+import dev.stele.jepsen.workload.Protocol;
 import dev.stele.jepsen.workload.Workers;
 import dev.stele.jepsen.workload.Workers.Clients;
+import dev.stele.jepsen.workload.Workers.Clients.EtcdListener;
 import dev.stele.jepsen.workload.Workload.KeySpace;
 import dev.stele.jepsen.workload.Workload.Workloads;
 import java.io.IOException;
@@ -34,11 +32,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /** Runs one cell: load, injections, recovery, last reads. Used once, by one thread. */
 final class CellRun {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.run;
 
-import dev.stele.jepsen.workload.Protocol;
 import dev.stele.client.Keys;
 import dev.stele.client.PutOptions;
 import dev.stele.client.StoreClient;
@@ -28,6 +27,7 @@ import dev.stele.jepsen.sandbox.SandboxCluster;
 import dev.stele.jepsen.workload.HistoryRecorder;
 import dev.stele.jepsen.workload.HistoryRecorder.Clock;
 import dev.stele.jepsen.workload.HistoryRecorder.Leaders;
+import dev.stele.jepsen.workload.Protocol;
 import dev.stele.jepsen.workload.RightsWorkload;
 import dev.stele.jepsen.workload.Workload.KeySpace;
 import java.io.IOException;
@@ -104,7 +104,7 @@ public final class SandboxRun {
                 together.get(0).fault().needsOlderServers(),
                 together.get(0).fault().needsStubbornNode(),
                 together.get(0).isSecure(),
- together.get(0).protocol() == Protocol.ETCD));
+                together.get(0).protocol() == Protocol.ETCD));
     cluster.start();
     StoreClientBuilder asNode =
         StoreClient.builder().endpoints(cluster.endpoints()).requestTimeout(OPERATOR_TIMEOUT);

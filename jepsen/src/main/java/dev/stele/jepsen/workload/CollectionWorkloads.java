@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.workload;
 
-import java.util.Objects;
 import dev.stele.client.Compare;
 import dev.stele.client.Compare.Relation;
 import dev.stele.client.Expect;
@@ -13,7 +12,6 @@ import dev.stele.client.Operation;
 import dev.stele.client.PutOptions;
 import dev.stele.client.ReadMode;
 import dev.stele.client.Selector;
-import dev.stele.client.Txn;
 import dev.stele.client.TxnResult;
 import dev.stele.client.Walked;
 import dev.stele.client.Written;
@@ -27,7 +25,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;

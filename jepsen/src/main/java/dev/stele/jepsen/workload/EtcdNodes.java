@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.workload;
 
-import dev.stele.jepsen.workload.Workers.Clients.EtcdListener;
 import dev.stele.client.ResponseInfo;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.OutcomeUnknownException;
@@ -9,6 +8,7 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.jepsen.workload.Store.Answer;
+import dev.stele.jepsen.workload.Workers.Clients.EtcdListener;
 import dev.stele.proto.etcd.ResponseHeader;
 import io.grpc.CallOptions;
 import io.grpc.ConnectivityState;
@@ -22,7 +22,6 @@ import io.grpc.stub.ClientCalls;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;

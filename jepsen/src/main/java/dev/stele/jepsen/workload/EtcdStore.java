@@ -167,7 +167,11 @@ final class EtcdStore implements Store {
   @Override
   public long release(Held lease) {
     LeaseRevokeRequest request = LeaseRevokeRequest.newBuilder().setID(lease.id()).build();
-    return nodes.call(LeaseGrpc.getLeaseRevokeMethod(), request).response().getHeader().getRevision();
+    return nodes
+        .call(LeaseGrpc.getLeaseRevokeMethod(), request)
+        .response()
+        .getHeader()
+        .getRevision();
   }
 
   @Override

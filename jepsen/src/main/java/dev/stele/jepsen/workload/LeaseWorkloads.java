@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.workload;
 
-import dev.stele.jepsen.workload.Store.Held;
 import dev.stele.client.ClaimGrant;
 import dev.stele.client.LeaseGrant;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.MemberHandle;
-import dev.stele.client.PutOptions;
 import dev.stele.client.Registration;
-import dev.stele.client.Written;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.kind.Member;
 import dev.stele.client.kind.Pool;
 import dev.stele.jepsen.history.Action;
+import dev.stele.jepsen.workload.Store.Held;
 import dev.stele.jepsen.workload.Workers.Worker;
 import dev.stele.jepsen.workload.Workload.KeySpace;
 import java.time.Duration;
@@ -105,7 +103,8 @@ final class LeaseWorkloads {
       long call = worker.now();
       try {
         String resource = space.path("resource-" + name);
-        worker.ok(call, guard, worker.store().putGuarded(held, resource, Long.toString(held.token())));
+        worker.ok(
+            call, guard, worker.store().putGuarded(held, resource, Long.toString(held.token())));
         return true;
       } catch (SteleException failure) {
         worker.unwritten(call, guard, failure);

@@ -1,22 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.workload;
 
-import dev.stele.client.Compare;
-import dev.stele.client.Compare.Relation;
 import dev.stele.client.Deleted;
-import dev.stele.client.Expect;
 import dev.stele.client.Fact;
-import dev.stele.client.FactKey;
-import dev.stele.client.Facts;
-import dev.stele.client.Got;
 import dev.stele.client.Operation;
 import dev.stele.client.OperationResult;
-import dev.stele.client.PutOptions;
-import dev.stele.client.ReadMode;
 import dev.stele.client.Selector;
 import dev.stele.client.TxnResult;
-import dev.stele.client.Written;
-import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.error.SteleException;
 import dev.stele.jepsen.history.Action;
 import dev.stele.jepsen.workload.Workers.Worker;
@@ -24,7 +14,6 @@ import dev.stele.jepsen.workload.Workload.KeyRotation;
 import dev.stele.jepsen.workload.Workload.KeySpace;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
@@ -172,7 +161,9 @@ final class RegisterWorkloads {
         Store.Committed result =
             worker
                 .store()
-                .txn(List.of(new Store.HasValue(key, expected)), List.of(new Store.Step(key, value)));
+                .txn(
+                    List.of(new Store.HasValue(key, expected)),
+                    List.of(new Store.Step(key, value)));
         worker.ok(call, new Action.Cas(name, expected, value, result.succeeded()), result.answer());
         if (result.succeeded()) {
           remember(number, value, result.answer().revision());

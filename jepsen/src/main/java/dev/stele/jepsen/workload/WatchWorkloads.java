@@ -2,19 +2,7 @@
 package dev.stele.jepsen.workload;
 
 import dev.stele.client.Fact;
-import dev.stele.client.FactKey;
-import dev.stele.client.Operation;
-import dev.stele.client.PutOptions;
 import dev.stele.client.Selector;
-import dev.stele.client.StoreClient;
-import dev.stele.client.TxnResult;
-import dev.stele.client.Watch;
-import dev.stele.client.WatchBatch;
-import dev.stele.client.WatchBuilder;
-import dev.stele.client.WatchEvent;
-import dev.stele.client.WatchInitial;
-import dev.stele.client.WatchListener;
-import dev.stele.client.WatchProgress;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.client.replica.Replica;
@@ -339,7 +327,8 @@ final class WatchWorkloads {
         worker.ok(call, writes.get(0), both);
         // Only the first has the revision, because in a history a revision belongs to one
         // operation.
-        worker.ok(call, writes.get(1), new Store.Answer(0, both.node(), both.term(), both.leader()));
+        worker.ok(
+            call, writes.get(1), new Store.Answer(0, both.node(), both.term(), both.leader()));
       } catch (SteleException failure) {
         for (Action write : writes) {
           worker.unwritten(call, write, failure);
@@ -347,7 +336,10 @@ final class WatchWorkloads {
       }
     }
 
-    /** Records the store's own history, always read through Stele's protocol, and returns its last revision; 0 when there is none. */
+    /**
+     * Records the store's own history, always read through Stele's protocol, and returns its last
+     * revision; 0 when there is none.
+     */
     long tell(Worker worker) {
       StoreHistory history = new StoreHistory(worker.client());
       for (long number = 0; number < rotation.end(); number++) {

@@ -336,7 +336,8 @@ public final class Workers {
     private final Map<String, Named> others = new ConcurrentHashMap<>();
 
     /** A client and its name in the history. */
-    record Named(String name, List<String> endpoints, boolean sessions, StoreClient client, Store store) {}
+    record Named(
+        String name, List<String> endpoints, boolean sessions, StoreClient client, Store store) {}
 
     /** Where the node with this id serves etcd's protocol. */
     public record EtcdListener(String node, String endpoint) {}

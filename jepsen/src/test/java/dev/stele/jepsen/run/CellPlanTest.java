@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.run;
 
-import dev.stele.jepsen.workload.Protocol;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.stele.jepsen.faults.Fault.Faults;
 import dev.stele.jepsen.run.CellPlan.Matrix;
 import dev.stele.jepsen.sandbox.Sandbox;
+import dev.stele.jepsen.workload.Protocol;
 import dev.stele.jepsen.workload.Workload.Workloads;
 import java.time.Duration;
 import java.util.List;

@@ -122,8 +122,9 @@ public final class SnapshotRestore implements AutoCloseable {
   }
 
   /**
-   * Writes the store of a node, then ends all leases unless the header keeps them. The facts keep their revisions, which are all
-   * below the floor. History and client sessions are not restored. Blocks on the disk.
+   * Writes the store of a node, then ends all leases unless the header keeps them. The facts keep
+   * their revisions, which are all below the floor. History and client sessions are not restored.
+   * Blocks on the disk.
    *
    * @param directory is created; must be empty
    * @param progress regularly receives the number of bytes that were read from the file

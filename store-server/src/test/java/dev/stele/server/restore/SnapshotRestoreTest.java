@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.restore;
 
-import java.time.Instant;
-import dev.stele.server.core.model.EtcdKeys;
-import dev.stele.server.core.model.LeaseRef;
 import static dev.stele.server.restore.Snapshots.bound;
 import static dev.stele.server.restore.Snapshots.fact;
 import static dev.stele.server.restore.Snapshots.header;
@@ -26,10 +23,12 @@ import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.ClusterIdentity;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.SessionUsage;
 import dev.stele.server.core.model.Stamp;
@@ -48,6 +47,7 @@ import dev.stele.snapshot.SnapshotLease;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -108,7 +108,8 @@ final class SnapshotRestoreTest {
   @Test
   void aHeaderThatKeepsLeasesKeepsThemAndTheirFacts() throws IOException {
     SnapshotHeader keeping =
-        new SnapshotHeader("c-1", 0, 9, 0, FeatureLevels.ETCD, Instant.EPOCH, List.of(), "", 3, true);
+        new SnapshotHeader(
+            "c-1", 0, 9, 0, FeatureLevels.ETCD, Instant.EPOCH, List.of(), "", 3, true);
     String name = EtcdKeys.leaseName(7);
     Path snapshot = snapshot(keeping, lease(name, 9), bound("stele-etcd/=a", name, 9));
     Restored restored =
