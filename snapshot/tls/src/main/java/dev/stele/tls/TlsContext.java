@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * takes new files once they fit together, and keeps the old ones otherwise. Connections that exist
  * are not touched. Thread-safe.
  */
-public final class TlsContext {
+public final class TlsContext implements ServerTls {
   /** How often the files should be looked at. */
   public static final Duration REFRESH_EVERY = Duration.ofSeconds(10);
 
@@ -374,6 +374,7 @@ public final class TlsContext {
    *
    * @param application protocols that may be spoken inside (ALPN); any if there are none
    */
+  @Override
   public SSLEngine serverEngine(String... application) {
     SSLEngine engine = context(clients()).createSSLEngine();
     engine.setUseClientMode(false);
@@ -458,6 +459,7 @@ public final class TlsContext {
   }
 
   /** Who is at the other end, which was checked; empty for one without a certificate. */
+  @Override
   public Optional<Peer> peer(SSLSession session) {
     try {
       Certificate[] shown = session.getPeerCertificates();

@@ -133,6 +133,7 @@ final class NodeStarter {
     opened.first(requests::close);
     ApiServer api = api(requests);
     opened.first(api::close);
+    sites(api);
     HttpListener http = http(context, api, metrics);
     opened.first(http::close);
     IntegrityMonitor integrity = integrity(storage, consensus, api.stateHashes());
@@ -174,6 +175,16 @@ final class NodeStarter {
         "api.listen",
         config.api().listen(),
         () -> ApiServer.start(PartSettings.api(config), requests, options.network()));
+  }
+
+  /** Opens the listeners that share the API listener's threads and limits. */
+  private void sites(ApiServer api) throws IOException {
+    if (config.etcd().listen().isPresent()) {
+      listening("etcd.listen", config.etcd().listen().get(), api::listenForEtcd);
+    }
+    if (config.web().listen().isPresent()) {
+      listening("web.listen", config.web().listen().get(), api::listenForJson);
+    }
   }
 
   private HttpListener http(ServerContext context, ApiServer api, NodeMetrics metrics)

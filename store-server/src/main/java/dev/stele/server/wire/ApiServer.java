@@ -19,23 +19,25 @@ import dev.stele.server.wire.call.MetricsInterceptor;
 import dev.stele.server.wire.call.NetworkInterceptor;
 import dev.stele.server.wire.call.Revocations;
 import dev.stele.server.wire.call.Role;
+import dev.stele.server.wire.call.TlsOnlyInterceptor;
 import dev.stele.server.wire.call.TokenCallers;
+import dev.stele.server.wire.call.TransportLimits;
+import dev.stele.server.wire.http.HttpRuntime;
 import dev.stele.server.wire.service.AppliedMetrics;
 import dev.stele.server.wire.service.PeerDisks;
 import io.grpc.Server;
+import io.grpc.ServerInterceptor;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
-import io.grpc.netty.shaded.io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
-import io.grpc.netty.shaded.io.netty.channel.RecvByteBufAllocator;
-import io.grpc.netty.shaded.io.netty.channel.WriteBufferWaterMark;
 import io.grpc.protobuf.services.HealthStatusManager;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ScheduledFuture;
@@ -54,27 +56,6 @@ public final class ApiServer implements AutoCloseable {
 
   /** Clients that ping more often are disconnected. */
   private static final Duration PERMITTED_KEEPALIVE = Duration.ofSeconds(5);
-
-  /** Finds clients that went away without closing their connection. */
-  private static final Duration KEEPALIVE = Duration.ofSeconds(30);
-
-  private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(10);
-  private static final int RESETS_MAX = 1_000;
-  private static final int RESETS_WINDOW_SECONDS = 10;
-
-  /**
-   * HTTP/2's window of a connection and of each of its streams: so many bytes may arrive unasked.
-   * It is fixed, because gRPC's default lets it grow to megabytes on each connection.
-   */
-  private static final int WINDOW_BYTES = 256 << 10;
-
-  /** A connection that has sent half a frame keeps a buffer of this size. */
-  private static final RecvByteBufAllocator READ_BUFFERS =
-      new AdaptiveRecvByteBufAllocator(1 << 10, 4 << 10, 16 << 10);
-
-  /** A connection is not read while more than the second number of bytes wait to be written. */
-  private static final WriteBufferWaterMark WRITE_BUFFERS =
-      new WriteBufferWaterMark(16 << 10, 32 << 10);
 
   /** Time for the last answers to reach their callers, after the grace for unanswered calls. */
   private static final Duration LAST_ANSWERS = Duration.ofMillis(500);
@@ -95,6 +76,9 @@ public final class ApiServer implements AutoCloseable {
   private final LimitInterceptor callLimits;
   private final AppliedMetrics appliedMetrics;
   private final Server server;
+  private final HttpSites sites;
+  private final List<ServerServiceDefinition> served;
+  private final List<ServerServiceDefinition> etcdServices;
   private final List<ScheduledFuture<?>> timers = new ArrayList<>();
 
   private ApiServer(ApiSettings settings, RequestLayer requests, Network network) {
@@ -122,7 +106,19 @@ public final class ApiServer implements AutoCloseable {
     Revocations revocations =
         new Revocations(
             context.store(), context.accesses(), tokens, connections, Clock.systemUTC());
-    server = server(context, network, times, tokens, revocations);
+    served = services.all();
+    etcdServices = settings.etcd().isPresent() ? services.etcd.all() : List.of();
+    AuthInterceptor auth = auth(context, network, tokens, revocations);
+    server = server(interceptors(context, network, times, auth, false));
+    sites =
+        new HttpSites(
+            requests,
+            readiness,
+            loops,
+            connections,
+            interceptors(context, network, times, auth, true),
+            new HttpRuntime(settings, services.runtime, times, requests.readers()));
+    settings.etcd().ifPresent(own -> services.etcd.advertise(own.advertise()));
     every(REVOCATIONS_SWEEP_EVERY, revocations::sweep);
     every(HEALTH_EVERY, this::showHealth);
     every(CALLS_SWEEP_EVERY, this::sweepCalls);
@@ -161,53 +157,69 @@ public final class ApiServer implements AutoCloseable {
     return api;
   }
 
-  private Server server(
-      ServerContext context,
-      Network network,
-      CallTimes times,
-      TokenCallers tokens,
-      Revocations revocations) {
+  private Server server(List<ServerInterceptor> interceptors) {
     NettyServerBuilder builder =
         NettyServerBuilder.forAddress(new InetSocketAddress(settings.host(), settings.port()))
-            .addServices(services.all())
+            .addServices(served)
             .bossEventLoopGroup(loops.group())
             .workerEventLoopGroup(loops.group())
             .channelFactory(() -> loops.serverChannel(connections))
             .addTransportFilter(connections.transportFilter())
             .addStreamTracerFactory(LimitInterceptor.tracers())
-            .flowControlWindow(WINDOW_BYTES)
-            .withChildOption(ChannelOption.RECVBUF_ALLOCATOR, READ_BUFFERS)
-            .withChildOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_BUFFERS)
+            .flowControlWindow(TransportLimits.WINDOW_BYTES)
+            .withChildOption(ChannelOption.RECVBUF_ALLOCATOR, TransportLimits.READ_BUFFERS)
+            .withChildOption(ChannelOption.WRITE_BUFFER_WATER_MARK, TransportLimits.WRITE_BUFFERS)
             .directExecutor()
             .maxInboundMessageSize(CallLimits.TRANSPORT_MAX_BYTES)
             .maxInboundMetadataSize(settings.maxMetadataBytes())
             .maxConcurrentCallsPerConnection(settings.maxCallsPerConnection())
-            .maxRstFramesPerWindow(RESETS_MAX, RESETS_WINDOW_SECONDS)
+            .maxRstFramesPerWindow(
+                TransportLimits.RESETS_MAX, TransportLimits.RESETS_WINDOW_SECONDS)
             .permitKeepAliveTime(PERMITTED_KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
             .permitKeepAliveWithoutCalls(true)
-            .keepAliveTime(KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
-            .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-            // The last one runs first, so the metrics include what the others refuse.
-            .intercept(corruption)
-            .intercept(callLimits)
-            .intercept(
-                new AuthInterceptor(
-                    Map.copyOf(services.roles),
-                    context.identity(),
-                    context.membership()::waitsAt,
-                    peer -> connected(network, context.selfId(), peer),
-                    context.store(),
-                    context.readIndex(),
-                    context.accesses(),
-                    tokens,
-                    revocations,
-                    context.ticker()))
-            .intercept(new MetricsInterceptor(times, context.ticker()));
-    if (network != Network.REAL) {
-      builder.intercept(new NetworkInterceptor(network, context.selfId()));
-    }
-
+            .keepAliveTime(TransportLimits.KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
+            .keepAliveTimeout(TransportLimits.KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    interceptors.forEach(builder::intercept);
     return builder.build();
+  }
+
+  /**
+   * The interceptors of one listener. All listeners share their state, so each limit holds for the
+   * node. The last one runs first, so the metrics include what the others refuse.
+   */
+  private List<ServerInterceptor> interceptors(
+      ServerContext context,
+      Network network,
+      CallTimes times,
+      AuthInterceptor auth,
+      boolean isHttp) {
+    List<ServerInterceptor> all = new ArrayList<>(List.of(corruption, callLimits));
+    if (isHttp) {
+      all.add(new TlsOnlyInterceptor());
+    }
+    all.add(auth);
+    all.add(new MetricsInterceptor(times, context.ticker()));
+    if (network != Network.REAL) {
+      all.add(new NetworkInterceptor(network, context.selfId()));
+    }
+    return all;
+  }
+
+  private AuthInterceptor auth(
+      ServerContext context, Network network, TokenCallers tokens, Revocations revocations) {
+    Map<String, Role> roles = new HashMap<>(services.roles);
+    roles.putAll(services.etcd.roles());
+    return new AuthInterceptor(
+        Map.copyOf(roles),
+        context.identity(),
+        context.membership()::waitsAt,
+        peer -> connected(network, context.selfId(), peer),
+        context.store(),
+        context.readIndex(),
+        context.accesses(),
+        tokens,
+        revocations,
+        context.ticker());
   }
 
   /** A call needs both directions: one for the request, and one for the answer. */
@@ -259,6 +271,27 @@ public final class ApiServer implements AutoCloseable {
     return server.getPort();
   }
 
+  /**
+   * Opens the etcd listener of the settings. It closes with this one.
+   *
+   * @return its port
+   * @throws IOException when the address cannot be bound
+   */
+  public int listenForEtcd() throws IOException {
+    return sites.etcd(settings.etcd().orElseThrow(), etcdServices);
+  }
+
+  /** The same for the JSON listener. */
+  public int listenForJson() throws IOException {
+    return sites.json(settings.web().orElseThrow(), served);
+  }
+
+  private boolean awaitTermination(long millis) throws InterruptedException {
+    long deadlineNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
+    return server.awaitTermination(millis, TimeUnit.MILLISECONDS)
+        && sites.awaitTermination(deadlineNanos);
+  }
+
   /** Every service that is served. */
   List<ServerServiceDefinition> services() {
     return server.getServices();
@@ -290,13 +323,14 @@ public final class ApiServer implements AutoCloseable {
     timers.forEach(timer -> timer.cancel(false));
     health.enterTerminalState();
     server.shutdown();
+    sites.shutdown();
     services.endLongCalls();
     try {
-      if (!server.awaitTermination(grace.toMillis(), TimeUnit.MILLISECONDS)) {
+      if (!awaitTermination(grace.toMillis())) {
         // This answers the calls that were forwarded to another node.
         services.peers.close();
         long answerMillis = Math.min(grace.toMillis(), LAST_ANSWERS.toMillis());
-        if (!server.awaitTermination(answerMillis, TimeUnit.MILLISECONDS)) {
+        if (!awaitTermination(answerMillis)) {
           server.shutdownNow();
         }
       }
@@ -304,6 +338,7 @@ public final class ApiServer implements AutoCloseable {
       server.shutdownNow();
       Thread.currentThread().interrupt();
     }
+    sites.shutdownNow();
     services.close();
     appliedMetrics.unbind();
     connections.close();

@@ -75,7 +75,7 @@ final class GrpcServices implements AutoCloseable {
 
   private final RequestLayer requests;
   private final ServerContext context;
-  private final CallRuntime runtime;
+  final CallRuntime runtime;
   private final RequestLimits limits;
   private final CallTimes times;
   private final HealthStatusManager health;

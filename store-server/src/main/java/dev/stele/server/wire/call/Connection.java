@@ -7,8 +7,10 @@ import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.request.Source;
 import dev.stele.server.wire.call.ConnectionLimiter.RefusalThrottle;
 import io.grpc.Attributes;
+import io.grpc.Grpc;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.util.AttributeKey;
 import java.net.SocketAddress;
 import java.time.Duration;
 import java.time.Instant;
@@ -25,6 +27,9 @@ public final class Connection {
   /** In the attributes of every call. */
   static final Attributes.Key<Connection> KEY = Attributes.Key.create("stele-connection");
 
+  /** On the channels of the HTTP listeners. */
+  static final AttributeKey<Connection> OF_CHANNEL = AttributeKey.valueOf("stele-connection");
+
   private final ConnectionLimiter all;
   private final RequestQuota.Share share = new RequestQuota.Share();
   private final @Nullable Channel channel;
@@ -40,8 +45,10 @@ public final class Connection {
   /** The caller that it counts for. Null before the first call, and after the last. */
   private volatile @Nullable String caller;
 
-  /** Used only on the channel's event loop, like the next field. */
+  /** Used only on the channel's event loop, like the next two fields. */
   private boolean paused;
+
+  private boolean held;
 
   private long owedNanos;
 
@@ -206,7 +213,7 @@ public final class Connection {
   }
 
   /** Runs {@code task} on the event loop later. Null if that has stopped. */
-  @Nullable ScheduledFuture<?> schedule(Runnable task, long delayMillis) {
+  public @Nullable ScheduledFuture<?> schedule(Runnable task, long delayMillis) {
     return channel == null || channel.eventLoop().isShuttingDown()
         ? null
         : channel.eventLoop().schedule(task, delayMillis, TimeUnit.MILLISECONDS);
@@ -259,7 +266,28 @@ public final class Connection {
    * in memory. Runs on the event loop.
    */
   void readOrNot(Channel own) {
-    own.config().setAutoRead(own.isWritable() && !paused);
+    own.config().setAutoRead(own.isWritable() && !paused && !held);
+  }
+
+  /** Stops or resumes reading, for a protocol without flow control. Runs on the event loop. */
+  public void holdReads(boolean hold) {
+    if (channel != null && held != hold) {
+      held = hold;
+      readOrNot(channel);
+    }
+  }
+
+  /** The transport attributes of its calls, for a listener that is not gRPC's. */
+  public Attributes attributes() {
+    return Attributes.newBuilder()
+        .set(KEY, this)
+        .set(Grpc.TRANSPORT_ATTR_REMOTE_ADDR, address())
+        .build();
+  }
+
+  /** The connection of a channel that {@link ConnectionLimiter#forHttp} has accepted. */
+  public static Connection of(Channel accepted) {
+    return accepted.attr(OF_CHANNEL).get();
   }
 
   /** Closes it if no node has proved its identity on it. */

@@ -3,6 +3,7 @@ package dev.stele.server.wire.call;
 
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.tls.ServerTls;
 import io.grpc.Attributes;
 import io.grpc.Grpc;
 import io.grpc.ServerTransportFilter;
@@ -18,6 +19,8 @@ import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -52,7 +55,12 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
   private final AtomicInteger open = new AtomicInteger();
   final AtomicInteger plaintext = new AtomicInteger();
   private final AtomicLong numbers = new AtomicLong();
+
+  /** Those of the API listener. At another listener, another connection may have the same key. */
   private final Map<SocketAddress, Connection> connections = new ConcurrentHashMap<>();
+
+  /** Those of all listeners. */
+  private final Set<Connection> everyOne = ConcurrentHashMap.newKeySet();
 
   /** The number of connections of each caller, if there are permissions. */
   final Map<String, Integer> byCaller = new HashMap<>();
@@ -98,8 +106,43 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
       refuse(channel);
       return;
     }
+    SocketAddress from = channel.remoteAddress();
+    if (from != null) {
+      connections.put(from, connection);
+      ChannelFuture unused =
+          channel.closeFuture().addListener(closed -> connections.remove(from, connection));
+    }
     accept(channel, connection);
     context.fireChannelRead(channel);
+  }
+
+  /**
+   * The same for an HTTP listener, whose connections count against the same limit. No node calls
+   * there, so it cannot use the reserve.
+   *
+   * @param certificates empty without TLS
+   */
+  public ChannelHandler forHttp(Optional<? extends ServerTls> certificates) {
+    return new ChannelInboundHandlerAdapter() {
+      @Override
+      public void channelRead(ChannelHandlerContext context, Object message) {
+        Channel channel = (Channel) message;
+        if (open.incrementAndGet() > maxConnections) {
+          refused.increment();
+          refuse(channel);
+          return;
+        }
+        Connection connection =
+            new Connection(nextOrigin(), channel, false, ConnectionLimiter.this);
+        if (!tls.accept(channel, connection, certificates.orElse(null), "h2", "http/1.1")) {
+          refuse(channel);
+          return;
+        }
+        channel.attr(Connection.OF_CHANNEL).set(connection);
+        accept(channel, connection);
+        context.fireChannelRead(channel);
+      }
+    };
   }
 
   private void refuse(Channel channel) {
@@ -108,10 +151,7 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
   }
 
   private void accept(Channel channel, Connection connection) {
-    SocketAddress from = channel.remoteAddress();
-    if (from != null) {
-      connections.put(from, connection);
-    }
+    everyOne.add(connection);
     ChannelFuture unused =
         channel
             .closeFuture()
@@ -119,9 +159,7 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
                 closed -> {
                   open.decrementAndGet();
                   connection.closed();
-                  if (from != null) {
-                    connections.remove(from, connection);
-                  }
+                  everyOne.remove(connection);
                 });
     channel.pipeline().addLast(new SlowReaders(connection));
     if (connection.onProbation()) {
@@ -170,7 +208,7 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
 
   /** Visits the open connections. */
   void forEach(Consumer<Connection> visitor) {
-    connections.values().forEach(visitor);
+    everyOne.forEach(visitor);
   }
 
   public int open() {

@@ -64,6 +64,11 @@ public final class MessageBytes {
     return response instanceof PartsStream parts ? parts.pieceOf : OptionalInt.empty();
   }
 
+  /** Whether {@code message} would take too much memory when it is parsed. */
+  public static boolean hasTooManyFields(ByteString message, Descriptor type) {
+    return FieldCount.isBeyondMax(message, type);
+  }
+
   /** The refusal of a request that is longer than {@code maxBytes}. */
   public static Failure tooLarge(int maxBytes) {
     return Failure.of(Reason.BODY_TOO_LARGE, "request", "more than " + maxBytes + " bytes");
@@ -304,12 +309,16 @@ public final class MessageBytes {
 
     /** Whether {@code request} has more fields than allowed. */
     static boolean isBeyondMax(byte[] request, Descriptor type) {
-      if (request.length <= LEAST_BYTES * MAX) {
+      return isBeyondMax(UnsafeByteOperations.unsafeWrap(request), type);
+    }
+
+    static boolean isBeyondMax(ByteString request, Descriptor type) {
+      if (request.size() <= LEAST_BYTES * MAX) {
         return false;
       }
       FieldCount fields = new FieldCount();
       try {
-        fields.add(type, CodedInputStream.newInstance(request), MAX_DEPTH);
+        fields.add(type, request.newCodedInput(), MAX_DEPTH);
       } catch (IOException e) {
         // The parser will find the error and report it.
         return false;

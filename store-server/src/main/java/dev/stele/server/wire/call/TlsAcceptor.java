@@ -7,7 +7,7 @@ import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.tls.CertificateProblem;
-import dev.stele.tls.TlsContext;
+import dev.stele.tls.ServerTls;
 import dev.stele.tls.TlsContext.Peer;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
@@ -100,7 +100,17 @@ public final class TlsAcceptor implements AutoCloseable {
    * @return false when too many others are in their handshake, and it is to be closed
    */
   boolean accept(Channel channel, Connection connection) {
-    TlsContext context = tls.context().orElse(null);
+    return accept(channel, connection, tls.context().orElse(null), "h2");
+  }
+
+  /**
+   * The same with a listener's own certificates.
+   *
+   * @param context null without TLS
+   * @param protocols that may be spoken inside (ALPN), the preferred one first
+   */
+  boolean accept(
+      Channel channel, Connection connection, @Nullable ServerTls context, String... protocols) {
     if (context == null) {
       connection.plaintext();
       return true;
@@ -110,7 +120,7 @@ public final class TlsAcceptor implements AutoCloseable {
       refused.increment();
       return false;
     }
-    channel.pipeline().addLast(new FirstByte(context, connection));
+    channel.pipeline().addLast(new FirstByte(context, connection, protocols));
     return true;
   }
 
@@ -124,14 +134,16 @@ public final class TlsAcceptor implements AutoCloseable {
 
   /** Waits for the client's first byte. HTTP/2 lets the server speak first, so writes wait too. */
   private final class FirstByte extends ChannelDuplexHandler {
-    private final TlsContext context;
+    private final ServerTls context;
+    private final String[] protocols;
     private final Connection connection;
     private final Queue<Held> held = new ArrayDeque<>();
     private @Nullable SslHandler handshake;
     private @Nullable ScheduledFuture<?> deadline;
     private boolean done;
 
-    FirstByte(TlsContext context, Connection connection) {
+    FirstByte(ServerTls context, Connection connection, String[] protocols) {
+      this.protocols = protocols;
       this.context = context;
       this.connection = connection;
     }
@@ -162,7 +174,7 @@ public final class TlsAcceptor implements AutoCloseable {
         handler.fireChannelRead(message);
         return;
       }
-      SslHandler begun = new SslHandler(context.serverEngine("h2"), threads);
+      SslHandler begun = new SslHandler(context.serverEngine(protocols), threads);
       begun.setHandshakeTimeoutMillis(HANDSHAKE.toMillis());
       handshake = begun;
       handler.pipeline().addBefore(handler.name(), "tls", begun);

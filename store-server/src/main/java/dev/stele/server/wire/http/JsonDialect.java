@@ -34,7 +34,15 @@ public interface JsonDialect {
    */
   Reply noRoute(RequestHead head, SortedSet<String> allowed);
 
-  /** The call's metadata, such as {@code authorization}. Nothing else of the head is passed on. */
+  /** The status for a method that the listener lacks, by its full name. Also for gRPC. */
+  default Status unimplemented(String method) {
+    return Status.UNIMPLEMENTED.withDescription("the method " + method + " is not supported");
+  }
+
+  /**
+   * The call's metadata, such as {@code authorization}. Also for gRPC. Nothing else of the head is
+   * passed on, so no caller can claim to be a node.
+   */
   Metadata metadata(RequestHead head);
 
   /**

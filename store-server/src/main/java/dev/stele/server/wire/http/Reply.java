@@ -13,6 +13,7 @@ import java.util.Map;
  */
 public record Reply(int status, Map<String, String> headers, Bytes body) {
   static final String CONTENT_TYPE = "content-type";
+  static final String CONTENT_LENGTH = "content-length";
   static final String JSON = "application/json";
 
   public static Reply json(int status, Bytes body) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.http;
 
+import dev.stele.server.request.RefusedException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,5 +29,14 @@ public record RequestHead(
    */
   public Optional<String> header(String name) {
     return Optional.ofNullable(headers.get(name));
+  }
+
+  /**
+   * The value of {@code grpc-timeout}.
+   *
+   * @throws RefusedException if it is malformed
+   */
+  public Optional<Duration> grpcTimeout() {
+    return header("grpc-timeout").map(GrpcFormat::timeout);
   }
 }

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.wire.http;
+
+import dev.stele.server.wire.call.TransportLimits;
+import java.time.Duration;
+
+/** The ping policy of one HTTP/2 connection, in both directions. Times are the node's ticker's. */
+final class KeepAlives {
+  /**
+   * A ping that follows another one sooner, with no response in between, is a strike. Clients may
+   * ping every five seconds, but their pings can arrive closer together.
+   */
+  static final Duration PING_SPACING = Duration.ofSeconds(1);
+
+  /** More strikes in a row end the connection. */
+  static final int STRIKES_MAX = 10;
+
+  /** What to do about a silent client. */
+  enum Action {
+    NONE,
+    PING,
+    CLOSE
+  }
+
+  private long heardNanos;
+  private boolean pinged;
+  private long pingedNanos;
+  private long clientPingNanos;
+  private int strikes;
+
+  KeepAlives(long nowNanos) {
+    heardNanos = nowNanos;
+    clientPingNanos = nowNanos;
+  }
+
+  /** A complete frame has arrived. */
+  void heard(long nowNanos) {
+    heardNanos = nowNanos;
+    pinged = false;
+  }
+
+  /** Headers or data were sent, after which clients ping to measure the bandwidth. */
+  void responded() {
+    strikes = 0;
+  }
+
+  /** The client has pinged. Returns false if it does so too often. */
+  boolean allowsPing(long nowNanos) {
+    strikes = nowNanos - clientPingNanos < PING_SPACING.toNanos() ? strikes + 1 : 0;
+    clientPingNanos = nowNanos;
+    return strikes <= STRIKES_MAX;
+  }
+
+  Action check(long nowNanos) {
+    if (pinged) {
+      return nowNanos - pingedNanos >= TransportLimits.KEEPALIVE_TIMEOUT.toNanos()
+          ? Action.CLOSE
+          : Action.NONE;
+    }
+    if (nowNanos - heardNanos < TransportLimits.KEEPALIVE.toNanos()) {
+      return Action.NONE;
+    }
+    pinged = true;
+    pingedNanos = nowNanos;
+    return Action.PING;
+  }
+}
