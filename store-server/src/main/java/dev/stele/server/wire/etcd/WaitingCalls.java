@@ -27,7 +27,7 @@ final class WaitingCalls {
   static final long MAX_BYTES = 16L << 20;
 
   /** A call keeps its name in this many keys and bounds, after encoding. */
-  private static final int COPIES_OF_NAME = 8;
+  static final int COPIES_OF_NAME = 8;
 
   private static final Duration RETRY_DELAY = Duration.ofMillis(200);
 
@@ -68,10 +68,6 @@ final class WaitingCalls {
     if (bytes != null) {
       limit.giveBack(bytes);
     }
-  }
-
-  int count() {
-    return limit.count();
   }
 
   /** Runs {@code step} again soon if {@code failure} is transient. Otherwise fails the call. */
