@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The name of whoever has a certificate: its only URI, as in {@code spiffe://prod/client/alice}.
- * The subject's common name never counts.
+ * The subject's common name counts only for {@link EtcdTls}.
  */
 public record CertificateName(String uri) {
   private static final int URI_NAME = 6;

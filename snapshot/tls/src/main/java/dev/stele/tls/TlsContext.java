@@ -306,8 +306,12 @@ public final class TlsContext implements ServerTls {
     if (problem.isPresent()) {
       return problem.map(why -> "the old certificates stay in use, because " + why.getMessage());
     }
-    Instant now = clock.instant();
-    return Stream.concat(loaded.path().stream(), loaded.clients().current())
+    return expiryAlarm(
+        Stream.concat(loaded.path().stream(), loaded.clients().current()), clock.instant());
+  }
+
+  static Optional<String> expiryAlarm(Stream<X509Certificate> certificates, Instant now) {
+    return certificates
         .filter(certificate -> expiresSoon(certificate, now))
         .min(Comparator.comparing(X509Certificate::getNotAfter))
         .map(
@@ -376,7 +380,11 @@ public final class TlsContext implements ServerTls {
    */
   @Override
   public SSLEngine serverEngine(String... application) {
-    SSLEngine engine = context(clients()).createSSLEngine();
+    return serverEngine(keys(), (chain, called) -> checkCaller(chain), application);
+  }
+
+  static SSLEngine serverEngine(KeyManager keys, Check clients, String... application) {
+    SSLEngine engine = context(keys, new Trust(clients, NOBODY)).createSSLEngine();
     engine.setUseClientMode(false);
     SSLParameters parameters = parameters(engine.getSupportedCipherSuites(), CLIENTS_PROTOCOLS);
     parameters.setWantClientAuth(true);
@@ -447,9 +455,13 @@ public final class TlsContext implements ServerTls {
   }
 
   private SSLContext context(TrustManager trust) {
+    return context(keys(), trust);
+  }
+
+  private static SSLContext context(KeyManager keys, TrustManager trust) {
     try {
       SSLContext context = SSLContext.getInstance("TLS");
-      context.init(new KeyManager[] {keys()}, new TrustManager[] {trust}, RANDOM);
+      context.init(new KeyManager[] {keys}, new TrustManager[] {trust}, RANDOM);
       return context;
     } catch (KeyManagementException e) {
       throw new IllegalStateException("the JDK rejected the key", e);
@@ -529,11 +541,7 @@ public final class TlsContext implements ServerTls {
         });
   }
 
-  private X509ExtendedTrustManager clients() {
-    return new Trust((chain, called) -> checkCaller(chain), NOBODY);
-  }
-
-  private void checkCaller(X509Certificate[] chain) throws CertificateProblem {
+  void checkCaller(X509Certificate[] chain) throws CertificateProblem {
     Loaded now = loaded;
     Optional<CertificateName> name = CertificateName.of(chain[0]);
     if (name.isEmpty()) {
@@ -549,7 +557,7 @@ public final class TlsContext implements ServerTls {
   }
 
   /** Checks a certificate, which comes first in its chain. */
-  private interface Check {
+  interface Check {
     void run(X509Certificate[] chain, @Nullable Called called) throws CertificateProblem;
   }
 

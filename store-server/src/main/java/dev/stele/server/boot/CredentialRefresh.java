@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
+import dev.stele.tls.EtcdTls;
 import dev.stele.server.boot.config.SecretFile;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls;
@@ -121,11 +122,28 @@ final class CredentialRefresh implements AutoCloseable {
       TlsContext context =
           TlsContext.ofNode(config.tls().files(), config.cluster().name(), id, Clock.systemUTC());
       context.warning().ifPresent(why -> log.atWarn().addKeyValue("node", id).log(why));
-      return NodeTls.of(config.tls().mode(), context);
+      return NodeTls.of(config.tls().mode(), context, etcd(config.etcd(), context));
     } catch (CertificateProblem e) {
       throw new StartException(
           "node " + id + " cannot start: " + e.getMessage(), e, StartException.INPUT);
     }
+  }
+
+  private static Optional<EtcdTls> etcd(StoreConfig.Etcd etcd, TlsContext node)
+      throws CertificateProblem {
+    if (etcd.listen().isEmpty() || (etcd.cert().isEmpty() && etcd.clientCa().isEmpty())) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        new EtcdTls(
+            node,
+            file(etcd.cert()).map(cert -> new EtcdTls.Identity(cert, Path.of(etcd.key()))),
+            file(etcd.clientCa()),
+            Clock.systemUTC()));
+  }
+
+  private static Optional<Path> file(String setting) {
+    return setting.isEmpty() ? Optional.empty() : Optional.of(Path.of(setting));
   }
 
   /** Looks after the certificates of {@code tls} and the secrets from now on. */
@@ -212,8 +230,12 @@ final class CredentialRefresh implements AutoCloseable {
     if (own.refresh()) {
       log.atInfo().addKeyValue("node", selfId).log("new certificates are in use");
     }
+    if (tls.etcd().map(EtcdTls::refresh).orElse(false)) {
+      log.atInfo().addKeyValue("node", selfId).log("the etcd listener uses new certificates");
+    }
     denial(own)
         .or(own::alarm)
+        .or(() -> tls.etcd().flatMap(EtcdTls::alarm))
         .ifPresentOrElse(
             why -> alarms.raise(Alarm.CERTIFICATE, why), () -> alarms.clear(Alarm.CERTIFICATE));
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.common;
 
+import dev.stele.tls.EtcdTls;
 import dev.stele.tls.TlsContext;
 import java.util.Optional;
 import java.util.Set;
@@ -13,10 +14,11 @@ import java.util.concurrent.atomic.AtomicInteger;
  */
 public final class NodeTls {
   /** No connection is encrypted. */
-  public static final NodeTls OFF = new NodeTls(Mode.OFF, Optional.empty());
+  public static final NodeTls OFF = new NodeTls(Mode.OFF, Optional.empty(), Optional.empty());
 
   private final Mode mode;
   private final Optional<TlsContext> context;
+  private final Optional<EtcdTls> etcd;
   private final Set<String> takeTls = ConcurrentHashMap.newKeySet();
   private final AtomicInteger changes = new AtomicInteger();
 
@@ -33,14 +35,25 @@ public final class NodeTls {
     REQUIRE
   }
 
-  private NodeTls(Mode mode, Optional<TlsContext> context) {
+  private NodeTls(Mode mode, Optional<TlsContext> context, Optional<EtcdTls> etcd) {
+    this.etcd = etcd;
     this.mode = mode;
     this.context = context;
   }
 
   /** With the certificates of {@code context}, unless {@code mode} is {@link Mode#OFF}. */
   public static NodeTls of(Mode mode, TlsContext context) {
-    return mode == Mode.OFF ? OFF : new NodeTls(mode, Optional.of(context));
+    return of(mode, context, Optional.empty());
+  }
+
+  /** The same, with more certificates for the etcd listener. */
+  public static NodeTls of(Mode mode, TlsContext context, Optional<EtcdTls> etcd) {
+    return mode == Mode.OFF ? OFF : new NodeTls(mode, Optional.of(context), etcd);
+  }
+
+  /** The etcd listener's certificates; empty if it uses only the node's. */
+  public Optional<EtcdTls> etcd() {
+    return etcd;
   }
 
   public Mode mode() {

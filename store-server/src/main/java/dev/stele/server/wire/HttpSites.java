@@ -58,7 +58,9 @@ final class HttpSites {
   /** Opens the etcd listener, and returns its port. */
   int etcd(EtcdSettings settings, List<ServerServiceDefinition> services) throws IOException {
     Site site = EtcdGateway.site(services, context, readiness::obstacle);
-    return listen("etcd", settings.host(), settings.port(), site, context.tls().context());
+    Optional<? extends ServerTls> tls =
+        context.tls().etcd().isPresent() ? context.tls().etcd() : context.tls().context();
+    return listen("etcd", settings.host(), settings.port(), site, tls);
   }
 
   /** Opens the JSON listener, and returns its port. */

@@ -19,6 +19,7 @@ public final class Typos {
           "spiffe:",
           Principal.TOKEN,
           Principal.JWT,
+          "cn:",
           Permissions.CERTIFICATE,
           Permissions.PUBLIC_KEY);
 

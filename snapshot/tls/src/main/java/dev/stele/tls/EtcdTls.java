@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.tls;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.PrivateKey;
+import java.security.cert.X509Certificate;
+import java.time.Clock;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import javax.naming.InvalidNameException;
+import javax.naming.ldap.LdapName;
+import javax.naming.ldap.Rdn;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
+
+/**
+ * The certificates of the etcd listener: the node's, and optionally those that an etcd cluster
+ * used. A client certificate with a URI is checked as at any listener. One without must come from
+ * the etcd CAs, and is the caller {@code cn:NAME}, which is never a node. Thread-safe.
+ */
+public final class EtcdTls implements ServerTls {
+  /** How the names of callers begin that are named by their common name. */
+  public static final String SCHEME = "cn:";
+
+  private static final Pattern COMMON_NAME = Pattern.compile("[!-~]([ -~]{0,126}[!-~])?");
+
+  private final TlsContext node;
+  private final Optional<Identity> identity;
+  private final Optional<Path> clientCa;
+  private final Clock clock;
+  private volatile Loaded loaded;
+  private volatile Optional<CertificateProblem> problem = Optional.empty();
+
+  /** The files of the certificate that the listener presents instead of the node's. */
+  public record Identity(Path certificate, Path key) {}
+
+  private record Loaded(
+      String digest, KeyManager keys, Optional<X509Certificate> own, Optional<Authorities> clients) {}
+
+  /**
+   * @throws CertificateProblem when the files cannot be used
+   */
+  public EtcdTls(TlsContext node, Optional<Identity> identity, Optional<Path> clientCa, Clock clock)
+      throws CertificateProblem {
+    this.node = node;
+    this.identity = identity;
+    this.clientCa = clientCa;
+    this.clock = clock;
+    loaded = load(digest());
+  }
+
+  private String digest() throws CertificateProblem {
+    ByteArrayOutputStream all = new ByteArrayOutputStream();
+    if (identity.isPresent()) {
+      all.writeBytes(PemFiles.read(identity.get().certificate()));
+      all.writeBytes(PemFiles.read(identity.get().key()));
+    }
+    if (clientCa.isPresent()) {
+      all.writeBytes(PemFiles.read(clientCa.get()));
+    }
+    return CertificateName.sha256(all.toByteArray());
+  }
+
+  private Loaded load(String digest) throws CertificateProblem {
+    Optional<Authorities> clients =
+        clientCa.isEmpty()
+            ? Optional.empty()
+            : Optional.of(
+                Authorities.of(List.of(clientCa.get()), PemFiles.certificates(clientCa.get())));
+    if (identity.isEmpty()) {
+      return new Loaded(digest, node.keys(), Optional.empty(), clients);
+    }
+    Identity files = identity.get();
+    List<X509Certificate> chain = PemFiles.certificates(files.certificate());
+    PrivateKey key = PemFiles.key(files.key());
+    TlsContext.requirePair(chain.get(0), files.certificate(), key, files.key());
+    Authorities.checkDates(chain.get(0), clock.instant());
+    return new Loaded(digest, keys(chain, key, files.key()), Optional.of(chain.get(0)), clients);
+  }
+
+  private static KeyManager keys(List<X509Certificate> chain, PrivateKey key, Path keyFile)
+      throws CertificateProblem {
+    try {
+      // The store stays in memory, so its password protects nothing.
+      char[] password = new char[0];
+      KeyStore store = KeyStore.getInstance("PKCS12");
+      store.load(null, null);
+      store.setKeyEntry("etcd", key, password, chain.toArray(X509Certificate[]::new));
+      KeyManagerFactory factory = KeyManagerFactory.getInstance("SunX509");
+      factory.init(store, password);
+      return factory.getKeyManagers()[0];
+    } catch (GeneralSecurityException | IOException e) {
+      throw PemFiles.unusableKey(keyFile, String.valueOf(e.getMessage()));
+    }
+  }
+
+  /**
+   * Reads the files again, and uses them if they changed and fit together.
+   *
+   * @return whether there are new certificates in use
+   */
+  public synchronized boolean refresh() {
+    try {
+      String digest = digest();
+      boolean changed = !digest.equals(loaded.digest());
+      if (changed) {
+        loaded = load(digest);
+      }
+      problem = Optional.empty();
+      return changed;
+    } catch (CertificateProblem e) {
+      problem = Optional.of(e);
+      return false;
+    }
+  }
+
+  /** What an operator should fix: unusable new files, or a certificate that expires soon. */
+  public Optional<String> alarm() {
+    Loaded now = loaded;
+    return problem
+        .map(why -> "the etcd listener's old certificates stay in use, because " + why.getMessage())
+        .or(
+            () ->
+                TlsContext.expiryAlarm(
+                    Stream.concat(
+                        now.own().stream(), now.clients().stream().flatMap(Authorities::current)),
+                    clock.instant()));
+  }
+
+  @Override
+  public SSLEngine serverEngine(String... application) {
+    return TlsContext.serverEngine(loaded.keys(), (chain, called) -> check(chain), application);
+  }
+
+  private void check(X509Certificate[] chain) throws CertificateProblem {
+    Optional<Authorities> clients = loaded.clients();
+    if (clients.isEmpty() || CertificateName.of(chain[0]).isPresent()) {
+      node.checkCaller(chain);
+      return;
+    }
+    clients.get().checkClient(chain, clock.instant());
+    if (commonName(chain[0]).isEmpty()) {
+      throw new CertificateProblem(
+          "the certificate of "
+              + CertificateName.display(chain[0])
+              + " names no caller: it needs exactly one common name, of at most 128 printable"
+              + " ASCII characters");
+    }
+  }
+
+  @Override
+  public Optional<TlsContext.Peer> peer(SSLSession session) {
+    try {
+      X509Certificate shown = (X509Certificate) session.getPeerCertificates()[0];
+      return node.peer(session).or(() -> commonName(shown).map(name -> peer(name, shown)));
+    } catch (SSLPeerUnverifiedException none) {
+      return Optional.empty();
+    }
+  }
+
+  private static TlsContext.Peer peer(String commonName, X509Certificate certificate) {
+    return new TlsContext.Peer(
+        new CertificateName(SCHEME + commonName),
+        Optional.empty(),
+        CertificateName.fingerprint(certificate),
+        CertificateName.keyFingerprint(certificate),
+        certificate.getNotAfter().toInstant());
+  }
+
+  private static Optional<String> commonName(X509Certificate certificate) {
+    try {
+      List<Object> names =
+          new LdapName(certificate.getSubjectX500Principal().getName())
+              .getRdns().stream()
+                  .filter(part -> part.getType().equals("CN"))
+                  .map(Rdn::getValue)
+                  .toList();
+      return names.size() == 1 && names.get(0) instanceof String name && COMMON_NAME.matcher(name).matches()
+          ? Optional.of(name)
+          : Optional.empty();
+    } catch (InvalidNameException e) {
+      return Optional.empty();
+    }
+  }
+}
