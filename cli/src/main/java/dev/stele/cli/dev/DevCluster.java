@@ -76,18 +76,31 @@ public final class DevCluster {
    */
   public List<NodeProcess> start(List<String> settings, boolean bound)
       throws IOException, InterruptedException {
+    return start(settings, bound, false);
+  }
+
+  /**
+   * The same, for {@code stele dev}.
+   *
+   * @param etcd whether to open the etcd listeners. A cluster that had them keeps them
+   */
+  List<NodeProcess> start(List<String> settings, boolean bound, boolean etcd)
+      throws IOException, InterruptedException {
     List<NodeProcess> all = new ArrayList<>(running());
     Set<String> alive = new HashSet<>();
     all.forEach(process -> alive.add(process.node().id()));
     List<DevNode> missing = plan.all().stream().filter(node -> !alive.contains(node.id())).toList();
-    requireFreePorts(missing);
-    NodeLaunch launch = new NodeLaunch(launcher(), variables(), settings, bound);
+    boolean withEtcd = hasEtcd(etcd, all);
+    requireFreePorts(missing, withEtcd);
+    Path launcher = launcher();
     plan.save();
     List<NodeProcess> started = new ArrayList<>();
     boolean serving = false;
     try {
       for (DevNode node : missing) {
-        started.add(NodeProcess.start(node, launch));
+        List<String> own = settings(node, withEtcd, settings);
+        OptionalListeners.of(own).save(node);
+        started.add(NodeProcess.start(node, new NodeLaunch(launcher, variables(), own, bound)));
       }
       all.addAll(started);
       awaitReady(all);
@@ -98,6 +111,38 @@ public final class DevCluster {
         stop(started);
       }
     }
+  }
+
+  private boolean hasEtcd(boolean asked, List<NodeProcess> running) throws IOException {
+    for (NodeProcess process : running) {
+      if (asked && OptionalListeners.load(process.node()).etcd().isEmpty()) {
+        throw CliException.badInput(
+            "--etcd",
+            process
+                + " is running without an etcd listener; stop the cluster first with 'stele dev --stop'");
+      }
+    }
+    DevNode first = plan.all().get(0);
+    return asked || OptionalListeners.load(first).etcd().equals(first.etcd());
+  }
+
+  /** A taken port of the JSON listener is no error: earlier releases did not need it. */
+  private List<String> settings(DevNode node, boolean etcd, List<String> given) throws IOException {
+    boolean isGiven = given.stream().anyMatch(setting -> setting.startsWith("web.listen="));
+    boolean web = !isGiven && isFree(node.webPort());
+    if (!isGiven && !web) {
+      say(
+          "node "
+              + node.id()
+              + " starts without the JSON API: port "
+              + node.webPort()
+              + " is not available");
+    }
+    List<String> all =
+        new ArrayList<>(
+            new OptionalListeners(etcd ? node.etcd() : "", web ? node.web() : "").settings());
+    all.addAll(given);
+    return all;
   }
 
   /** Stops these, all at once. */
@@ -167,21 +212,36 @@ public final class DevCluster {
     return Path.of(launcher);
   }
 
-  private static void requireFreePorts(List<DevNode> nodes) throws IOException {
+  private static void requireFreePorts(List<DevNode> nodes, boolean etcd) throws IOException {
     for (DevNode node : nodes) {
-      for (int port : node.ports()) {
-        try (ServerSocket probe = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
-          probe.setReuseAddress(true);
-        } catch (BindException taken) {
+      List<Integer> ports = new ArrayList<>(node.ports());
+      if (etcd) {
+        ports.add(node.etcdPort());
+      }
+      for (int port : ports) {
+        if (!isFree(port)) {
           throw CliException.badInput(
               "--port",
               "port "
                   + port
                   + " (node "
                   + node.id()
-                  + ") is in use by another process; choose another --port, or stop that process");
+                  + (port > DevPlan.PORT_MAX
+                      ? ") does not exist; choose a lower --port"
+                      : ") is in use by another process; choose another --port, or stop that process"));
         }
       }
+    }
+  }
+
+  private static boolean isFree(int port) throws IOException {
+    if (port > DevPlan.PORT_MAX) {
+      return false;
+    }
+    try (ServerSocket probe = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+      return probe.isBound();
+    } catch (BindException taken) {
+      return false;
     }
   }
 

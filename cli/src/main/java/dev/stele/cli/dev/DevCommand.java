@@ -30,6 +30,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -45,13 +46,15 @@ import picocli.CommandLine.Option;
           + " --detach, until the cluster is ready. Data persists across restarts. Run"
           + " 'stele dev --detach' again to restart dead nodes.",
       "",
-      "Node i listens on port + 10·i (clients), + 1 (Raft) and + 2 (metrics and" + " health)."
+      "Node i listens on port + 10·i (clients), + 1 (Raft), + 2 (metrics and health), + 3"
+          + " (etcd clients, with --etcd) and + 4 (JSON API, if that port is free)."
     },
     footerHeading = "%nExamples:%n",
     footer = {
       "  stele dev --detach",
       "  stele dev --nodes 5 --port 8400 --data /tmp/five",
       "  stele dev --secure --detach",
+      "  stele dev --etcd --detach",
       "  stele dev --detach --set compaction.keep-age=24h",
       "  stele dev --restore backup.snapshot --data /tmp/rehearsal --port 8400",
       "  stele dev --stop",
@@ -87,6 +90,11 @@ public final class DevCommand implements Callable<Integer> {
           "Enable TLS, with certificates created in DIR/tls, and enforce authorization"
               + " (see 'stele auth'). Prints the variables that clients need.")
   private boolean secure;
+
+  @Option(
+      names = "--etcd",
+      description = "Also serve etcd's v3 protocol. Stays on when the cluster restarts.")
+  private boolean etcd;
 
   @Option(
       names = "--set",
@@ -160,7 +168,7 @@ public final class DevCommand implements Callable<Integer> {
         restore(snapshot, taken, cluster.plan(), saved);
       }
       say("starting " + cluster.plan().nodes() + " nodes in " + directory);
-      processes = cluster.start(settings, !detach);
+      processes = cluster.start(settings, !detach, etcd);
       running = cluster.plan();
       if (running.secure()) {
         grant(running);
@@ -284,16 +292,20 @@ public final class DevCommand implements Callable<Integer> {
     return ExitCode.UNAVAILABLE;
   }
 
-  private void printRunning(DevPlan plan, List<NodeProcess> processes) {
+  private void printRunning(DevPlan plan, List<NodeProcess> processes) throws IOException {
     List<NodeProcess> sorted =
         processes.stream()
             .sorted((a, b) -> Integer.compare(a.node().port(), b.node().port()))
             .toList();
     List<String> endpoints = sorted.stream().map(process -> process.node().client()).toList();
+    List<String> etcdUrls = urls(plan, OptionalListeners::etcd);
+    List<String> webUrls = urls(plan, OptionalListeners::web);
     if (output.isJson()) {
       ObjectNode document = Json.object();
       ArrayNode list = document.putArray("endpoints");
       endpoints.forEach(list::add);
+      etcdUrls.forEach(document.putArray("etcd")::add);
+      webUrls.forEach(document.putArray("web")::add);
       if (plan.secure()) {
         document
             .put("ca", plan.authority().toString())
@@ -305,6 +317,10 @@ public final class DevCommand implements Callable<Integer> {
       print(Json.write(document) + "\n");
       return;
     }
+    if (!webUrls.isEmpty()) {
+      // Not on standard output, whose lines scripts may count on.
+      say("JSON API at " + webUrls.get(0));
+    }
     Table table = new Table("NODE", "PID", "CLIENT", "PEER", "HTTP", "LOG");
     for (NodeProcess process : sorted) {
       DevNode node = process.node();
@@ -312,10 +328,26 @@ public final class DevCommand implements Callable<Integer> {
     }
     print(table.text());
     print("endpoints " + String.join(",", endpoints) + "\n");
+    if (!etcdUrls.isEmpty()) {
+      print("etcd " + String.join(",", etcdUrls) + "\n");
+    }
     if (plan.secure()) {
       print("export STELE_CA='%s' STELE_CERT='%s'%n".formatted(plan.authority(), plan.adminFile()));
       print("for read-only access: --cert '%s'%n".formatted(plan.readerFile()));
     }
+  }
+
+  /** The URLs of one kind of listener, at the nodes that have it. */
+  private static List<String> urls(DevPlan plan, Function<OptionalListeners, String> listener)
+      throws IOException {
+    List<String> urls = new ArrayList<>();
+    for (DevNode node : plan.all()) {
+      String address = listener.apply(OptionalListeners.load(node));
+      if (!address.isEmpty()) {
+        urls.add((plan.secure() ? "https://" : "http://") + address);
+      }
+    }
+    return urls;
   }
 
   private static ObjectNode json(NodeProcess process) {

@@ -28,6 +28,25 @@ public record DevNode(String id, int port, Path directory) {
     return HOST + (port + 2);
   }
 
+  int etcdPort() {
+    return port + 3;
+  }
+
+  int webPort() {
+    return port + 4;
+  }
+
+  /** Its etcd listener, if that is on. */
+  String etcd() {
+    return HOST + etcdPort();
+  }
+
+  /** Its JSON listener, if that is on. */
+  String web() {
+    return HOST + webPort();
+  }
+
+  /** The ports that it cannot start without. */
   List<Integer> ports() {
     return List.of(port, port + 1, port + 2);
   }

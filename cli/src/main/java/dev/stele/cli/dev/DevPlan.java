@@ -42,7 +42,7 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
   /** Between the first ports of two nodes. */
   static final int PORT_STEP = 10;
 
-  private static final int PORT_MAX = 65_535;
+  static final int PORT_MAX = 65_535;
   private static final int SECRET_BYTES = 32;
   private static final int NAME_BYTES = 4;
   private static final String FILE = "cluster.json";

@@ -9,7 +9,6 @@ import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
 import java.time.Clock;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -45,7 +44,10 @@ public final class EtcdTls implements ServerTls {
   public record Identity(Path certificate, Path key) {}
 
   private record Loaded(
-      String digest, KeyManager keys, Optional<X509Certificate> own, Optional<Authorities> clients) {}
+      String digest,
+      KeyManager keys,
+      Optional<X509Certificate> own,
+      Optional<Authorities> clients) {}
 
   /**
    * @throws CertificateProblem when the files cannot be used
@@ -185,7 +187,9 @@ public final class EtcdTls implements ServerTls {
                   .filter(part -> part.getType().equals("CN"))
                   .map(Rdn::getValue)
                   .toList();
-      return names.size() == 1 && names.get(0) instanceof String name && COMMON_NAME.matcher(name).matches()
+      return names.size() == 1
+              && names.get(0) instanceof String name
+              && COMMON_NAME.matcher(name).matches()
           ? Optional.of(name)
           : Optional.empty();
     } catch (InvalidNameException e) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
-import dev.stele.tls.EtcdTls;
 import dev.stele.server.boot.config.SecretFile;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls;
@@ -16,6 +15,7 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.StateStore;
 import dev.stele.tls.CertificateProblem;
+import dev.stele.tls.EtcdTls;
 import dev.stele.tls.TlsContext;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
