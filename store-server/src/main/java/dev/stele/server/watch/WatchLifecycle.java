@@ -156,8 +156,11 @@ final class WatchLifecycle {
   }
 
   private void finish(Watcher watcher, Optional<WatchError> why) {
+    boolean isHeard = !watcher.stream().isClosed();
     drop(watcher);
-    watcher.send(new WatchMessage.Ended(why));
+    if (isHeard) {
+      watcher.send(new WatchMessage.Ended(why));
+    }
   }
 
   private void drop(Watcher watcher) {

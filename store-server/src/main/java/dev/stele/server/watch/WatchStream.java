@@ -282,6 +282,10 @@ public final class WatchStream {
             });
   }
 
+  boolean isClosed() {
+    return closed;
+  }
+
   WatchSink sink() {
     return sink;
   }

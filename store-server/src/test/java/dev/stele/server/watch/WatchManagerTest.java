@@ -133,6 +133,20 @@ final class WatchManagerTest {
   }
 
   @Test
+  void aStreamThatGoesDuringAReadIsToldNothingMore() {
+    write("desired/a");
+    stream.create(spec(1, new WatchSpec.InitialState(), "desired/"));
+    while (sink.took().isEmpty()) {
+      node.apply();
+      node.hubOnly();
+    }
+    stream.gone();
+    node.hubOnly();
+    run();
+    assertThat(sink.took()).isEmpty();
+  }
+
+  @Test
   void whatIsWrongIsAnsweredAndTheOtherWatchesGoOn() {
     for (int i = 0; i < 9; i++) {
       write("desired/a");

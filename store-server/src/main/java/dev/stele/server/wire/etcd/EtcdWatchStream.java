@@ -104,7 +104,7 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
     StoreMeta meta = context.store().meta();
     outbox.enqueue(
         () -> {
-          awaited = 1;
+          awaited++;
           switch (request.getRequestUnionCase()) {
             case CREATE_REQUEST -> create(request.getCreateRequest(), meta);
             case CANCEL_REQUEST -> cancel(request.getCancelRequest().getWatchId());
@@ -243,7 +243,7 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
       settled();
     } else if (message instanceof WatchMessage.Ended ended) {
       forget(watch);
-      ended(watch, ended.problem().orElseThrow());
+      ended.problem().ifPresent(why -> ended(watch, why));
     }
   }
 

@@ -86,7 +86,7 @@ final class NextChange implements WatchSink {
     } else if (message instanceof WatchMessage.Refused refused) {
       outcome.complete(result(refused.problem()));
     } else if (message instanceof WatchMessage.Ended ended) {
-      outcome.complete(result(ended.problem().orElseThrow()));
+      ended.problem().ifPresent(why -> outcome.complete(result(why)));
     }
   }
 

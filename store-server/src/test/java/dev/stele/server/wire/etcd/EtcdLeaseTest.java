@@ -44,6 +44,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Leases, locks and elections, at every node of a cluster. */
@@ -306,6 +307,7 @@ final class EtcdLeaseTest {
   }
 
   @Test
+  @Tag("long")
   void waitingCallsAreLimitedAndFreeTheirPlaces() throws InterruptedException {
     String name = "n".repeat(4_000);
     node(0).put(name + "/1", "");

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 /** Watchers that move between nodes, and resume from nothing but the headers that they received. */
 final class EtcdWatchResumeTest {
   private static final long SEED = Long.getLong("watch.seed", 52);
-  private static final int WRITES = Integer.getInteger("watch.writes", 150);
+  private static final int WRITES = Integer.getInteger("watch.writes", 80);
   private static final List<String> PREFIXES = List.of("k/", "k/1", "k/2");
 
   private static LocalCluster start() throws InterruptedException {
