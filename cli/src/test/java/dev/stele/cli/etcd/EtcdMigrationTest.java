@@ -4,7 +4,6 @@ package dev.stele.cli.etcd;
 import static dev.stele.cli.etcd.EtcdClient.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import dev.stele.cli.CliRun.Result;
@@ -14,8 +13,8 @@ import dev.stele.client.snapshot.Saved;
 import dev.stele.client.snapshot.SnapshotSaver;
 import dev.stele.proto.etcd.Compare;
 import dev.stele.proto.etcd.KeyValue;
-import dev.stele.proto.etcd.LeaseKeepAliveRequest;
 import dev.stele.proto.etcd.LeaseGrpc;
+import dev.stele.proto.etcd.LeaseKeepAliveRequest;
 import dev.stele.proto.etcd.LeaseLeasesRequest;
 import dev.stele.proto.etcd.TxnRequest;
 import dev.stele.proto.etcd.WatchCreateRequest;
@@ -114,7 +113,11 @@ final class EtcdMigrationTest {
         assertThat(client.all())
             .hasSize(before.size() - 1)
             .isEqualTo(before.stream().filter(it -> it.getLease() == 0).toList());
-        assertThat(client.leases().leaseLeases(LeaseLeasesRequest.getDefaultInstance()).getLeasesList())
+        assertThat(
+                client
+                    .leases()
+                    .leaseLeases(LeaseLeasesRequest.getDefaultInstance())
+                    .getLeasesList())
             .isEmpty();
         assertOnlyNewRevisionsAreServed(client, last);
       }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.workload;
 
+import dev.stele.client.Keys;
+import dev.stele.client.ReadMode;
 import dev.stele.client.ResponseInfo;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.OutcomeUnknownException;
@@ -9,6 +11,7 @@ import dev.stele.client.error.SteleException;
 import dev.stele.client.error.UnavailableException;
 import dev.stele.jepsen.workload.Store.Answer;
 import dev.stele.jepsen.workload.Workers.Clients.EtcdListener;
+import dev.stele.jepsen.workload.Workload.KeySpace;
 import dev.stele.proto.etcd.ResponseHeader;
 import io.grpc.CallOptions;
 import io.grpc.ConnectivityState;
@@ -135,12 +138,14 @@ final class EtcdNodes implements AutoCloseable {
     if (askingForLeader.compareAndSet(false, true)) {
       var unused =
           observer
-              .cluster()
-              .status()
+              .facts()
+              .raw()
+              // Any local read names the leader, and waits for no other node.
+              .get(Keys.bytes(KeySpace.KIND + "/probe"), ReadMode.local())
               .whenComplete(
-                  (status, failure) -> {
-                    if (failure == null && !status.info().leader().isEmpty()) {
-                      leadership = status.info();
+                  (read, failure) -> {
+                    if (failure == null && !read.info().leader().isEmpty()) {
+                      leadership = read.info();
                     }
                     askingForLeader.set(false);
                   });
