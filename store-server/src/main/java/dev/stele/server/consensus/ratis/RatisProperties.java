@@ -112,7 +112,7 @@ final class RatisProperties {
   }
 
   private static void flow(RaftProperties properties) {
-    // Entries are capped at 1 MiB by the proposer: a larger one would make the leader step down.
+    // Entries are capped at 2 MiB by the proposer: a larger one would make the leader step down.
     Log.Appender.setBufferByteLimit(properties, LARGEST_APPEND);
     // Ratis asks for 8 bytes more than an append.
     Log.setWriteBufferSize(properties, SizeInBytes.valueOf("8MB"));
