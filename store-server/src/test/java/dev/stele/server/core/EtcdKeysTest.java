@@ -60,13 +60,16 @@ final class EtcdKeysTest {
 
   @Test
   void theEncodingNeverChanges() {
-    assertThat(EtcdKeys.encode(Bytes.utf8("/a b~é/"))).hasToString("stele-etcd/=/=a!20b~7e~c3~a9/=");
+    assertThat(EtcdKeys.encode(Bytes.utf8("/a b~é/")))
+        .hasToString("stele-etcd/=/=a!20b~7e~c3~a9/=");
     assertThat(EtcdKeys.leaseName(255)).isEqualTo("stele-etcd/00000000000000ff");
   }
 
   @ParameterizedTest
   @ValueSource(
-      strings = {"a", "=", "=a b", "=a/b", "=a/", "=!", "=!2", "=!41", "=!2g", "=~7d", "=~C3", "=é"})
+      strings = {
+        "a", "=", "=a b", "=a/b", "=a/", "=!", "=!2", "=!41", "=!2g", "=~7d", "=~C3", "=é"
+      })
   void otherNamesAreNotCanonical(String name) {
     Key key = Key.trusted(Bytes.utf8("stele-etcd/" + name));
     assertThat(EtcdKeys.isCanonical(key)).isFalse();

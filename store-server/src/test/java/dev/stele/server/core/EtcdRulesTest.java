@@ -159,7 +159,8 @@ final class EtcdRulesTest {
         .isEqualTo(EtcdRefusal.VALUE_PROVIDED);
     assertThat(why(orElse(new EtcdStep.Put(ZERO, ZERO, 1, false, true, false))))
         .isEqualTo(EtcdRefusal.LEASE_PROVIDED);
-    for (EtcdTxn twice : List.of(orElse(a, a), txn(a, all), txn(all, a), txn(txn(a), orElse(all)))) {
+    for (EtcdTxn twice :
+        List.of(orElse(a, a), txn(a, all), txn(all, a), txn(txn(a), orElse(all)))) {
       assertThat(why(twice)).isEqualTo(EtcdRefusal.DUPLICATE_KEY);
     }
     succeed(txn(all, all));

@@ -54,7 +54,9 @@ import org.junit.jupiter.api.io.TempDir;
  */
 final class EtcdAgainstModelTest {
   private static final List<Bytes> KEYS =
-      Stream.of("\0", "/", "/a", "/a\0", "/a/", "/a/b", "/a0", "a b", "é").map(Bytes::utf8).toList();
+      Stream.of("\0", "/", "/a", "/a\0", "/a/", "/a/b", "/a0", "a b", "é")
+          .map(Bytes::utf8)
+          .toList();
 
   private final Random random = new Random(Long.getLong("etcd.seed", 1));
   private final EtcdModel model = new EtcdModel();

@@ -63,10 +63,7 @@ final class HeadIndexTest {
           new FormCluster(
               new ClusterIdentity("c", 0),
               3,
-              new TreeMap<>(
-                  Map.of(
-                      "stele-etcd",
-                      WorstCaseStore.policy(BodyType.BYTES)))),
+              new TreeMap<>(Map.of("stele-etcd", WorstCaseStore.policy(BodyType.BYTES)))),
           Writer.put("stele-etcd/=a", "x"));
       assertThat(store.meta().usage().facts("stele-etcd")).isEqualTo(1);
       writer.apply(Writer.deletePrefix("stele-etcd/"), Writer.delete("kind/stele-etcd"));
