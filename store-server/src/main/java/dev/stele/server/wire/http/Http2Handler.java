@@ -326,6 +326,7 @@ final class Http2Handler extends Http2ConnectionHandler {
 
     @Override
     void writeData(ByteBuf bytes, boolean last, ChannelPromise done) {
+      keepAlives.sending(bytes.readableBytes());
       ChannelFuture unused =
           encoder()
               .writeData(

@@ -15,6 +15,12 @@ final class KeepAlives {
   /** More strikes in a row end the connection. */
   static final int STRIKES_MAX = 10;
 
+  /** Go's client may ping once for each data frame that it receives. */
+  static final int BYTES_PER_PING = 16 << 10;
+
+  /** The most pings that data can excuse in advance. */
+  static final int CREDIT_MAX = 1_024;
+
   /** What to do about a silent client. */
   enum Action {
     NONE,
@@ -26,6 +32,8 @@ final class KeepAlives {
   private boolean pinged;
   private long pingedNanos;
   private long clientPingNanos;
+
+  /** Negative while pings are excused. */
   private int strikes;
 
   KeepAlives(long nowNanos) {
@@ -41,12 +49,18 @@ final class KeepAlives {
 
   /** Headers or data were sent, after which clients ping to measure the bandwidth. */
   void responded() {
-    strikes = 0;
+    strikes = Math.min(strikes, 0);
+  }
+
+  /** Data is about to be sent. The client measures for as long as it arrives. */
+  void sending(int bytes) {
+    strikes = Math.max(-CREDIT_MAX, strikes - bytes / BYTES_PER_PING);
   }
 
   /** The client has pinged. Returns false if it does so too often. */
   boolean allowsPing(long nowNanos) {
-    strikes = nowNanos - clientPingNanos < PING_SPACING.toNanos() ? strikes + 1 : 0;
+    strikes =
+        nowNanos - clientPingNanos < PING_SPACING.toNanos() ? strikes + 1 : Math.min(strikes, 0);
     clientPingNanos = nowNanos;
     return strikes <= STRIKES_MAX;
   }
