@@ -13,6 +13,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
@@ -37,7 +38,7 @@ final class EtcdModel {
     return range(change == null ? state : statesBefore.get(change), key, end);
   }
 
-  private static List<Entry> range(TreeMap<Bytes, Entry> all, Bytes key, Bytes end) {
+  private static List<Entry> range(SortedMap<Bytes, Entry> all, Bytes key, Bytes end) {
     boolean isOpen = end.length() == 1 && end.at(0) == 0;
     return all.tailMap(key).values().stream()
         .filter(it -> end.length() == 0 ? it.key.equals(key) : isOpen || it.key.compareTo(end) < 0)
