@@ -219,7 +219,8 @@ final class JsonCallFormat implements CallFormat {
       } else {
         dialect.encode(response, out);
       }
-      return json;
+      // HTTP/2 would append the next line to a composite buffer, behind its unused capacity.
+      return json.slice();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
