@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire;
 
+import java.util.Optional;
+import dev.stele.server.wire.http.Site;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.PeerStateHashes;
@@ -284,6 +286,11 @@ public final class ApiServer implements AutoCloseable {
   /** The same for the JSON listener. */
   public int listenForJson() throws IOException {
     return sites.json(settings.web().orElseThrow(), served);
+  }
+
+  /** Opens a plaintext listener on a free port, and returns that. For tests of the transport. */
+  int listen(Site site) throws IOException {
+    return sites.listen("test", settings.host(), 0, site, Optional.empty());
   }
 
   private boolean awaitTermination(long millis) throws InterruptedException {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire;
 
+import io.grpc.ManagedChannel;
 import static dev.stele.server.core.model.Reason.ALREADY_EXISTS;
 import static dev.stele.server.core.model.Reason.BODY_TOO_LARGE;
 import static dev.stele.server.core.model.Reason.COMPARE_FAILED;
@@ -60,23 +61,32 @@ import org.junit.jupiter.params.provider.MethodSource;
 final class BadInputTest {
   private static final String LONG_NAME = "desired/" + "n".repeat(481);
   private static TestNode node;
+  private static ManagedChannel ownTransport;
 
   @BeforeAll
   static void start() throws IOException {
     node = TestNode.formed("n1");
     node.facts().put(put("desired/there").build());
+    ownTransport = TestNode.channel(Transport.OWN.open(node));
   }
 
   @AfterAll
   static void stop() {
+    ownTransport.shutdownNow();
     node.close();
   }
 
   @ParameterizedTest(name = "{0}")
   @MethodSource({"puts", "bodies", "deletes", "compares", "branches", "reads", "headers"})
   void isRefusedWithItsField(String what, Message request, Reason reason, String field) {
+    assertRefused(node.facts(), what, request, reason, field);
+    assertRefused(FactsGrpc.newBlockingStub(ownTransport), what, request, reason, field);
+  }
+
+  private static void assertRefused(
+      FactsGrpc.FactsBlockingStub facts, String what, Message request, Reason reason, String field) {
     long before = node.revision();
-    Refused refused = Refused.by(() -> send(request));
+    Refused refused = Refused.by(() -> send(facts, request));
     assertThat(refused.reason()).as(what).isEqualTo(reason);
     assertThat(refused.field()).as(what).isEqualTo(field);
     assertThat(refused.metadata("mayHaveHappened")).isEqualTo("false");
@@ -84,8 +94,7 @@ final class BadInputTest {
     assertThat(node.revision()).as("revision").isEqualTo(before);
   }
 
-  private static Message send(Message request) {
-    FactsGrpc.FactsBlockingStub facts = node.facts();
+  private static Message send(FactsGrpc.FactsBlockingStub facts, Message request) {
     if (request instanceof PutRequest put) {
       return facts.put(put);
     } else if (request instanceof DeleteRequest delete) {

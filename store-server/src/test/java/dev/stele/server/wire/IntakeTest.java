@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire;
 
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.provider.EnumSource;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static dev.stele.server.wire.Requests.put;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -35,6 +39,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** What is let in is bounded: connections, calls, and the bytes of requests, from the first on. */
+@ParameterizedClass
+@EnumSource(Transport.class)
 final class IntakeTest {
   private static final int CONNECTIONS = 3;
   private static final int CALLS = 6;
@@ -43,11 +49,14 @@ final class IntakeTest {
 
   private final List<ManagedChannel> channels = new ArrayList<>();
   private final CompletableFuture<Proposal> decision = new CompletableFuture<>();
+  @Parameter private Transport transport;
   private TestNode node;
+  private int port;
 
   @BeforeEach
   void start() throws IOException {
     node = TestNode.limited("n1", new RequestLimits(CONNECTIONS, CALLS, BYTES, 1 << 20));
+    port = transport.open(node);
   }
 
   @AfterEach
@@ -58,7 +67,7 @@ final class IntakeTest {
 
   /** A client of its own, with a connection of its own. */
   private ManagedChannel connection() {
-    ManagedChannel channel = TestNode.channel(node.server().port());
+    ManagedChannel channel = TestNode.channel(port);
     channels.add(channel);
     return channel;
   }
@@ -169,13 +178,14 @@ final class IntakeTest {
     awaitBytes(LARGE);
     PutRequest large =
         put("desired/a").setBody(ByteString.copyFrom(new byte[BYTES - LARGE + 1])).build();
-    Refused refused = Refused.by(() -> node.facts().put(large));
+    Refused refused = Refused.by(() -> FactsGrpc.newBlockingStub(connection()).put(large));
     assertThat(refused.reason()).isEqualTo(Reason.OVERLOADED);
     assertThat(node.proposalDeadlines).isEmpty();
   }
 
   @Test
   void aCompressedRequestCountsAsWhatItUnfoldsTo() {
+    assumeTrue(transport == Transport.GRPC_JAVA, "only gRPC's transport decompresses");
     PutRequest zeros = put("desired/a").setBody(ByteString.copyFrom(new byte[BYTES])).build();
     Refused refused =
         Refused.by(
@@ -209,6 +219,7 @@ final class IntakeTest {
 
   @Test
   void theNodesOwnCallsAreServedWhereNobodyElsesAre() {
+    assumeTrue(transport == Transport.GRPC_JAVA, "nodes call only the API listener");
     ManagedChannel greedy = connection();
     fill(greedy);
     assertThat(new Open(greedy).end.join().reason()).isEqualTo("OVERLOADED");
@@ -263,6 +274,7 @@ final class IntakeTest {
 
   @Test
   void beyondTheBoundOnlyNodesGetAConnection() {
+    assumeTrue(transport == Transport.GRPC_JAVA, "nodes call only the API listener");
     for (int i = 0; i < CONNECTIONS; i++) {
       new Open(connection());
     }
