@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire;
 
-import java.util.Optional;
-import dev.stele.server.wire.http.Site;
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.PeerStateHashes;
@@ -25,6 +23,7 @@ import dev.stele.server.wire.call.TlsOnlyInterceptor;
 import dev.stele.server.wire.call.TokenCallers;
 import dev.stele.server.wire.call.TransportLimits;
 import dev.stele.server.wire.http.HttpRuntime;
+import dev.stele.server.wire.http.Site;
 import dev.stele.server.wire.service.AppliedMetrics;
 import dev.stele.server.wire.service.PeerDisks;
 import io.grpc.Server;
@@ -42,6 +41,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;

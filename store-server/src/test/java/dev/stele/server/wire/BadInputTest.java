@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire;
 
-import io.grpc.ManagedChannel;
 import static dev.stele.server.core.model.Reason.ALREADY_EXISTS;
 import static dev.stele.server.core.model.Reason.BODY_TOO_LARGE;
 import static dev.stele.server.core.model.Reason.COMPARE_FAILED;
@@ -48,6 +47,7 @@ import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.Rollout;
 import dev.stele.proto.v1.TxnRequest;
 import dev.stele.server.core.model.Reason;
+import io.grpc.ManagedChannel;
 import java.io.IOException;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -84,7 +84,11 @@ final class BadInputTest {
   }
 
   private static void assertRefused(
-      FactsGrpc.FactsBlockingStub facts, String what, Message request, Reason reason, String field) {
+      FactsGrpc.FactsBlockingStub facts,
+      String what,
+      Message request,
+      Reason reason,
+      String field) {
     long before = node.revision();
     Refused refused = Refused.by(() -> send(facts, request));
     assertThat(refused.reason()).as(what).isEqualTo(reason);

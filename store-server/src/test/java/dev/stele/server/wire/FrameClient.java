@@ -77,14 +77,19 @@ final class FrameClient implements AutoCloseable {
 
   /** {@code message} behind gRPC's prefix. */
   static byte[] prefixed(byte[] message) {
-    return ByteBuffer.allocate(5 + message.length).put((byte) 0).putInt(message.length).put(message).array();
+    return ByteBuffer.allocate(5 + message.length)
+        .put((byte) 0)
+        .putInt(message.length)
+        .put(message)
+        .array();
   }
 
   /** Skips to the next frame of {@code type}. */
   Frame next(int type) throws IOException {
     while (true) {
       int head = in.readInt();
-      Frame frame = new Frame(head & 0xff, in.readUnsignedByte(), in.readInt(), in.readNBytes(head >>> 8));
+      Frame frame =
+          new Frame(head & 0xff, in.readUnsignedByte(), in.readInt(), in.readNBytes(head >>> 8));
       if (frame.type() == type) {
         return frame;
       }

@@ -1,6 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire;
 
+import static dev.stele.server.wire.FrameClient.DATA;
+import static dev.stele.server.wire.FrameClient.END_STREAM;
+import static dev.stele.server.wire.FrameClient.GO_AWAY;
+import static dev.stele.server.wire.FrameClient.HEADERS;
+import static dev.stele.server.wire.FrameClient.PING;
+import static dev.stele.server.wire.FrameClient.RESET;
+import static dev.stele.server.wire.FrameClient.call;
+import static dev.stele.server.wire.FrameClient.frame;
+import static dev.stele.server.wire.FrameClient.prefixed;
+import static dev.stele.server.wire.Requests.put;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
 import com.google.protobuf.ByteString;
 import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.proto.v1.Fact;
@@ -47,19 +61,6 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import static dev.stele.server.wire.FrameClient.DATA;
-import static dev.stele.server.wire.FrameClient.END_STREAM;
-import static dev.stele.server.wire.FrameClient.GO_AWAY;
-import static dev.stele.server.wire.FrameClient.HEADERS;
-import static dev.stele.server.wire.FrameClient.PING;
-import static dev.stele.server.wire.FrameClient.RESET;
-import static dev.stele.server.wire.FrameClient.call;
-import static dev.stele.server.wire.FrameClient.frame;
-import static dev.stele.server.wire.FrameClient.prefixed;
-import static dev.stele.server.wire.Requests.put;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 /** The bounds of the etcd listener's and the JSON listener's transport, on a clock that stands. */
 final class HttpTransportTest {
@@ -99,7 +100,8 @@ final class HttpTransportTest {
     await()
         .atMost(PATIENCE)
         .pollInterval(Duration.ofMillis(10))
-        .untilAsserted(() -> assertThat(node.meters.get(name).gauge().value()).as(name).isEqualTo(value));
+        .untilAsserted(
+            () -> assertThat(node.meters.get(name).gauge().value()).as(name).isEqualTo(value));
   }
 
   @Test
@@ -115,7 +117,8 @@ final class HttpTransportTest {
       client.write(repeated(12, i -> frame(PING, 0, 0, new byte[8])));
       FrameClient.Frame goAway = client.next(GO_AWAY);
       assertThat(goAway.error()).isEqualTo(ENHANCE_YOUR_CALM);
-      assertThat(new String(goAway.payload(), StandardCharsets.US_ASCII)).endsWith("too_many_pings");
+      assertThat(new String(goAway.payload(), StandardCharsets.US_ASCII))
+          .endsWith("too_many_pings");
     }
   }
 
@@ -146,10 +149,7 @@ final class HttpTransportTest {
         client.write(
             repeated(
                 10 * TransportLimits.RESETS_MAX,
-                i ->
-                    i % 2 == 0
-                        ? call(i + 1, PUT)
-                        : frame(RESET, 0, i, new byte[] {0, 0, 0, 8})));
+                i -> i % 2 == 0 ? call(i + 1, PUT) : frame(RESET, 0, i, new byte[] {0, 0, 0, 8})));
       } catch (SocketException alreadyClosed) {
         // What is expected below.
       }
@@ -186,7 +186,8 @@ final class HttpTransportTest {
     FactsGrpc.FactsBlockingStub facts = FactsGrpc.newBlockingStub(channel);
     assertThatThrownBy(() -> facts.withCompression("gzip").put(put("desired/a").build()))
         .hasMessageContaining("UNIMPLEMENTED: this listener does not support compression");
-    MethodDescriptor<?, ?> unknown = FactsGrpc.getPutMethod().toBuilder().setFullMethodName("a/b").build();
+    MethodDescriptor<?, ?> unknown =
+        FactsGrpc.getPutMethod().toBuilder().setFullMethodName("a/b").build();
     assertThat(RawCall.call(channel, unknown, new Metadata()).status().getCode())
         .isEqualTo(Status.Code.UNIMPLEMENTED);
     byte[] large = new byte[ApiSettings.REQUEST_MAX_BYTES + 1];
@@ -282,15 +283,22 @@ final class HttpTransportTest {
     awaitGauge("stele.api.connections", 0);
     awaitGauge("stele.api.calls", 0);
     awaitGauge("stele.api.request.bytes", 0);
-    assertThat(FactsGrpc.newBlockingStub(channel).put(put("desired/a").build()).getRevision()).isEqualTo(1);
+    assertThat(FactsGrpc.newBlockingStub(channel).put(put("desired/a").build()).getRevision())
+        .isEqualTo(1);
   }
 
-  /** Serves Get with a response of {@code pieces} pieces, of which that at {@code failsAt} fails. */
+  /**
+   * Serves Get with a response of {@code pieces} pieces, of which that at {@code failsAt} fails.
+   */
   private void servePieces(int pieces, int failsAt) throws IOException {
     // A repeated message field is merged, so any number of these is one valid response.
     ByteString body = ByteString.copyFrom(new byte[Pieces.USUAL_BYTES]);
     Bytes piece =
-        Bytes.wrap(GetResponse.newBuilder().setFact(Fact.newBuilder().setBody(body)).build().toByteArray());
+        Bytes.wrap(
+            GetResponse.newBuilder()
+                .setFact(Fact.newBuilder().setBody(body))
+                .build()
+                .toByteArray());
     Pieces response =
         new Pieces() {
           @Override
@@ -310,8 +318,10 @@ final class HttpTransportTest {
             closed.incrementAndGet();
           }
         };
-    CallRuntime runtime = new CallRuntime(node.nanos::get, (what, cause) -> node.faults.add(cause), replies, null);
-    ServiceDescriptor service = new ServiceDescriptor(FactsGrpc.SERVICE_NAME, FactsGrpc.getGetMethod());
+    CallRuntime runtime =
+        new CallRuntime(node.nanos::get, (what, cause) -> node.faults.add(cause), replies, null);
+    ServiceDescriptor service =
+        new ServiceDescriptor(FactsGrpc.SERVICE_NAME, FactsGrpc.getGetMethod());
     ServerServiceDefinition get =
         new ServiceBuilder(service, runtime, new HashMap<>())
             .add(
@@ -368,7 +378,9 @@ final class HttpTransportTest {
   void jsonAssemblesPiecesUpToSixteenMebibytes() throws IOException {
     String get = "POST /get HTTP/1.1\r\nConnection: close\r\n\r\n";
     servePieces(65, -1);
-    assertThat(http(get)).startsWith("HTTP/1.1 429").contains("more than the 16777216 that JSON allows");
+    assertThat(http(get))
+        .startsWith("HTTP/1.1 429")
+        .contains("more than the 16777216 that JSON allows");
     awaitPiecesClosed();
     servePieces(12, -1);
     assertThat(http(get)).startsWith("HTTP/1.1 200").endsWith("AAA==\"}}");

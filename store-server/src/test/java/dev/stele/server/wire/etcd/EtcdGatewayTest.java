@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.abort;
+
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.testing.LocalCluster;
@@ -30,9 +34,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.abort;
 
 /** etcd's JSON gateway, over TLS with certificates like kubeadm's, which OpenSSL makes. */
 final class EtcdGatewayTest {
@@ -46,20 +47,28 @@ final class EtcdGatewayTest {
   static void start() throws Exception {
     certificate("ca", "/CN=etcd-ca", "");
     certificate("server", "/CN=etcd", "subjectAltName=IP:127.0.0.1");
-    certificate("api", "/O=system:masters/CN=kube-apiserver-etcd-client", "extendedKeyUsage=clientAuth");
+    certificate(
+        "api", "/O=system:masters/CN=kube-apiserver-etcd-client", "extendedKeyUsage=clientAuth");
     certificate("other", "/CN=other", "extendedKeyUsage=clientAuth");
     certificate("forged", "/CN=n0", "subjectAltName=URI:spiffe://stele/node/n0");
     cluster =
         LocalCluster.start(
             1,
             Map.of(
-                "etcd.listen", LocalCluster.FREE_PORT,
-                "web.listen", LocalCluster.FREE_PORT,
-                "etcd.cert", files.resolve("server.crt").toString(),
-                "etcd.key", files.resolve("server.key").toString(),
-                "etcd.client-ca", files.resolve("ca.crt").toString(),
-                "tls.mode", "require",
-                "cluster.auth", "enforce"));
+                "etcd.listen",
+                LocalCluster.FREE_PORT,
+                "web.listen",
+                LocalCluster.FREE_PORT,
+                "etcd.cert",
+                files.resolve("server.crt").toString(),
+                "etcd.key",
+                files.resolve("server.key").toString(),
+                "etcd.client-ca",
+                files.resolve("ca.crt").toString(),
+                "tls.mode",
+                "require",
+                "cluster.auth",
+                "enforce"));
     permit("grant/api", "name cn:kube-*\nrole admin");
     client = client("api");
   }
@@ -74,12 +83,16 @@ final class EtcdGatewayTest {
   private static void permit(String name, String body) {
     assertThat(cluster.node(0).putPermission(name, body, PATIENCE).join())
         .isInstanceOfSatisfying(
-            CommandLog.Proposal.Decided.class, it -> assertThat(it.result()).isNotInstanceOf(Refusal.class));
+            CommandLog.Proposal.Decided.class,
+            it -> assertThat(it.result()).isNotInstanceOf(Refusal.class));
   }
 
-  private static void certificate(String name, String subject, String extension) throws InterruptedException {
-    List<String> command = new ArrayList<>(List.of("openssl", "req", "-x509", "-nodes", "-days", "2"));
-    command.addAll(List.of("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", subject));
+  private static void certificate(String name, String subject, String extension)
+      throws InterruptedException {
+    List<String> command =
+        new ArrayList<>(List.of("openssl", "req", "-x509", "-nodes", "-days", "2"));
+    command.addAll(
+        List.of("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", subject));
     command.addAll(List.of("-keyout", name + ".key", "-out", name + ".crt"));
     if (!extension.isEmpty()) {
       command.addAll(List.of("-CA", "ca.crt", "-CAkey", "ca.key", "-addext", extension));
@@ -115,11 +128,14 @@ final class EtcdGatewayTest {
   }
 
   private static HttpRequest.Builder at(String path) {
-    return HttpRequest.newBuilder(URI.create("https://" + cluster.etcdEndpoints().get(0) + path)).timeout(PATIENCE);
+    return HttpRequest.newBuilder(URI.create("https://" + cluster.etcdEndpoints().get(0) + path))
+        .timeout(PATIENCE);
   }
 
   private static HttpRequest.Builder post(String path, String json) {
-    return at(path).header("Grpc-Timeout", "30S").POST(HttpRequest.BodyPublishers.ofString(json.replace('\'', '"')));
+    return at(path)
+        .header("Grpc-Timeout", "30S")
+        .POST(HttpRequest.BodyPublishers.ofString(json.replace('\'', '"')));
   }
 
   /** The status and the body, with single quotes. */
@@ -131,10 +147,13 @@ final class EtcdGatewayTest {
   @ParameterizedTest
   @EnumSource
   void putsRangesAndWatches(HttpClient.Version version) throws Exception {
-    String key = Base64.getEncoder().encodeToString(version.name().getBytes(StandardCharsets.UTF_8));
+    String key =
+        Base64.getEncoder().encodeToString(version.name().getBytes(StandardCharsets.UTF_8));
     HttpResponse<Stream<String>> watch =
         client.send(
-            post("/v3/watch", "{'create_request': {'key': '" + key + "'}}").version(version).build(),
+            post("/v3/watch", "{'create_request': {'key': '" + key + "'}}")
+                .version(version)
+                .build(),
             HttpResponse.BodyHandlers.ofLines());
     try (Stream<String> body = watch.body()) {
       assertThat(watch.version()).isEqualTo(version);
@@ -142,16 +161,20 @@ final class EtcdGatewayTest {
       assertThat(lines.next()).startsWith("{\"result\":{\"header\":").contains("\"created\":true");
       String value = "QUFB".repeat(100_000);
       String put = "{'key':'" + key + "','value':'" + value + "','unknown':[1]}";
-      assertThat(send(client, post("/v3beta/kv/put", put).version(version))).startsWith("200 {'header':");
+      assertThat(send(client, post("/v3beta/kv/put", put).version(version)))
+          .startsWith("200 {'header':");
       assertThat(lines.next()).contains("\"mod_revision\":\"").endsWith(value + "\"}}]}}");
-      assertThat(send(client, post("/v3/kv/range", "{'key':'" + key + "','limit':1}").version(version)))
+      assertThat(
+              send(
+                  client, post("/v3/kv/range", "{'key':'" + key + "','limit':1}").version(version)))
           .endsWith("'version':'1','value':'" + value + "'}],'count':'1'}");
     }
   }
 
   @Test
   void aKeepAliveAnswersEachRequestAndEndsWithTheBody() throws Exception {
-    assertThat(send(client, post("/v3/lease/grant", "{'ID':7,'TTL':'600'}"))).endsWith("'ID':'7','TTL':'600'}");
+    assertThat(send(client, post("/v3/lease/grant", "{'ID':7,'TTL':'600'}")))
+        .endsWith("'ID':'7','TTL':'600'}");
     assertThat(send(client, post("/v3/lease/keepalive", "{'ID':7}\n{'ID':8}")))
         .matches("200 \\{'result':.*'ID':'7','TTL':'600'}}\n\\{'result':.*'ID':'8'}}\n");
   }
@@ -162,8 +185,15 @@ final class EtcdGatewayTest {
     assertThat(send(client, post("/v3/kv/put", "{'key':'eA==','lease':99}")))
         .isEqualTo("404 {'error':'" + text + "','code':5,'message':'" + text + "'}");
     String put = "{'key':'eA=='}";
-    for (String bad : List.of("{", put + "x", "{'key':'*'}", "[".repeat(9_000), "{'a':[" + "1,".repeat(60_000) + "1]}")) {
-      assertThat(send(client, post("/v3/kv/put", bad))).startsWith("400 {'error':'stele: the body is not a valid PutRequest");
+    for (String bad :
+        List.of(
+            "{",
+            put + "x",
+            "{'key':'*'}",
+            "[".repeat(9_000),
+            "{'a':[" + "1,".repeat(60_000) + "1]}")) {
+      assertThat(send(client, post("/v3/kv/put", bad)))
+          .startsWith("400 {'error':'stele: the body is not a valid PutRequest");
     }
     assertThat(send(client, post("/v3/kv/put", put).header("Origin", "null"))).startsWith("403");
     assertThat(send(client, at("/v3/kv/put"))).startsWith("405");
@@ -173,13 +203,17 @@ final class EtcdGatewayTest {
   @Test
   void versionHealthAndMembersNeedNoCaller() throws Exception {
     HttpClient anonymous = client("");
-    assertThat(send(anonymous, at("/version"))).isEqualTo("200 {'etcdserver':'3.5.21','etcdcluster':'3.5.0'}");
+    assertThat(send(anonymous, at("/version")))
+        .isEqualTo("200 {'etcdserver':'3.5.21','etcdcluster':'3.5.0'}");
     assertThat(send(anonymous, at("/health"))).isEqualTo("200 {'health':'true','reason':''}");
     assertThat(send(anonymous, at("/livez"))).isEqualTo("200 ok\n");
     assertThat(send(anonymous, post("/v3/cluster/member/list", "")))
         .contains("'clientURLs':['https://" + cluster.etcdEndpoints().get(0) + "']");
-    assertThat(send(anonymous, post("/v3/kv/range", "{'key':'eA=='}"))).contains("etcdserver: user name is empty");
-    assertThat(send(anonymous, post("/v3/kv/range", "{'key':'eA=='}").header("Authorization", "wrong")))
+    assertThat(send(anonymous, post("/v3/kv/range", "{'key':'eA=='}")))
+        .contains("etcdserver: user name is empty");
+    assertThat(
+            send(
+                anonymous, post("/v3/kv/range", "{'key':'eA=='}").header("Authorization", "wrong")))
         .startsWith("401")
         .contains("etcdserver: invalid auth token");
     URI plain = URI.create("http://" + cluster.etcdEndpoints().get(0) + "/v3/cluster/member/list");
@@ -189,7 +223,8 @@ final class EtcdGatewayTest {
   @Test
   void aCommonNameIsGrantedAndDeniedLikeAnyCaller() throws Exception {
     HttpClient other = client("other");
-    HttpRequest.Builder range = post("/v3/kv/range", "{'key':'eA=='}").version(HttpClient.Version.HTTP_1_1);
+    HttpRequest.Builder range =
+        post("/v3/kv/range", "{'key':'eA=='}").version(HttpClient.Version.HTTP_1_1);
     assertThat(send(other, range)).startsWith("403").contains("etcdserver: permission denied");
     permit("grant/other", "name cn:other\nrole admin");
     assertThat(send(other, range)).startsWith("200");
@@ -211,7 +246,8 @@ final class EtcdGatewayTest {
     HttpClient forged = client("forged");
     assertThatThrownBy(() -> send(forged, at("/version"))).isInstanceOf(IOException.class);
     Path nodesCa = cluster.client("any").authorities();
-    HttpRequest.Builder web = at("").uri(URI.create("https://" + cluster.webEndpoints().get(0) + "/v1/openapi.json"));
+    HttpRequest.Builder web =
+        at("").uri(URI.create("https://" + cluster.webEndpoints().get(0) + "/v1/openapi.json"));
     assertThat(outcome(client("", nodesCa), web)).startsWith("200");
     assertThat(outcome(client("api", nodesCa), web)).isEqualTo("closed");
   }

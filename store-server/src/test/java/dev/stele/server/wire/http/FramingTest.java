@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.http;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.wire.call.ApiSettings;
 import dev.stele.server.wire.call.CallLimits;
-import dev.stele.server.wire.http.Framing;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;
@@ -20,8 +22,6 @@ import java.util.stream.Stream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 /** Requests are found wherever the network splits them, and garbage gets a typed refusal. */
 final class FramingTest {
@@ -40,7 +40,9 @@ final class FramingTest {
   void jsonObjectsSurviveAnySplit(@ForAll long seed) {
     Random random = new Random(seed);
     List<String> objects =
-        Stream.generate(() -> object(random, 3).toPrettyString()).limit(1 + random.nextInt(5)).toList();
+        Stream.generate(() -> object(random, 3).toPrettyString())
+            .limit(1 + random.nextInt(5))
+            .toList();
     String body = String.join(List.of("", "\n", " \r\n\t").get(random.nextInt(3)), objects) + "\n";
     assertThat(read(new Framing.JsonObjects(), Unpooled.wrappedBuffer(bytes(body)), random))
         .isEqualTo(objects);
@@ -56,7 +58,8 @@ final class FramingTest {
     }
     for (Supplier<Framing> framing :
         List.<Supplier<Framing>>of(Framing.LengthPrefixed::new, Framing.JsonObjects::new)) {
-      assertThat(outcome(framing.get(), body, random)).isEqualTo(outcome(framing.get(), body, random));
+      assertThat(outcome(framing.get(), body, random))
+          .isEqualTo(outcome(framing.get(), body, random));
     }
   }
 
