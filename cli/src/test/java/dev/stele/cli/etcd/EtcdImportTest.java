@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.etcd;
 
+import org.junit.jupiter.api.Tag;
 import static dev.stele.cli.etcd.EtcdClient.bytes;
 import static dev.stele.cli.etcd.ImportRun.COPIED;
 import static dev.stele.cli.etcd.ImportRun.VERIFYING;
@@ -134,6 +135,7 @@ final class EtcdImportTest {
   }
 
   @Test
+  @Tag("long")
   void dataBeyondStelesLimitsIsNamedBeforeTheClientsAreStopped() throws Exception {
     try (RealEtcd etcd =
         RealEtcd.start(folder, "--max-request-bytes=20000000", "--max-txn-ops=20000")) {

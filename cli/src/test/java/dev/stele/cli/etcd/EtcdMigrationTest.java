@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.etcd;
 
+import org.junit.jupiter.api.Tag;
 import static dev.stele.cli.etcd.EtcdClient.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -94,6 +95,7 @@ final class EtcdMigrationTest {
   }
 
   @Test
+  @Tag("long")
   void anOrdinaryRestoreKeepsTheKeysAndEndsTheLeases() throws Exception {
     Path file = folder.resolve("backup.snapshot");
     try (LostCluster stele = LostCluster.start(1, LISTENER)) {
