@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.etcd;
 
-import org.junit.jupiter.api.Tag;
 import static dev.stele.cli.etcd.EtcdClient.bytes;
 import static dev.stele.cli.etcd.ImportRun.COPIED;
 import static dev.stele.cli.etcd.ImportRun.VERIFYING;
@@ -35,6 +34,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
