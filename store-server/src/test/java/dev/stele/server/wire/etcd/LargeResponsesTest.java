@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.wire.etcd;
+
+import com.google.protobuf.ByteString;
+import dev.stele.proto.etcd.CompactionRequest;
+import dev.stele.proto.etcd.DeleteRangeRequest;
+import dev.stele.proto.etcd.DeleteRangeResponse;
+import dev.stele.proto.etcd.KVGrpc;
+import dev.stele.proto.etcd.KeyValue;
+import dev.stele.proto.etcd.RangeRequest;
+import dev.stele.proto.etcd.RangeResponse;
+import dev.stele.proto.etcd.TxnResponse;
+import dev.stele.server.testing.LocalCluster;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+import java.nio.ByteBuffer;
+import java.io.InputStream;
+import com.google.protobuf.BytesValue;
+import static dev.stele.server.wire.etcd.EtcdStubs.get;
+import static dev.stele.server.wire.etcd.EtcdStubs.list;
+import static dev.stele.server.wire.etcd.EtcdStubs.put;
+import static dev.stele.server.wire.etcd.EtcdStubs.refusal;
+import static dev.stele.server.wire.etcd.EtcdStubs.text;
+import static org.assertj.core.api.Assertions.assertThat;
+import io.grpc.stub.ClientCalls;
+import io.grpc.stub.MetadataUtils;
+import io.grpc.TlsChannelCredentials;
+import dev.stele.tls.TlsFiles;
+import dev.stele.tls.TlsContext;
+import org.awaitility.Awaitility;
+
+/** Responses that are larger than one piece, or than the whole budget for responses. */
+final class LargeResponsesTest {
+  private static final int KEYS = 20;
+  private static final int VALUE_BYTES = 1 << 20;
+
+  private static LocalCluster cluster;
+  private static EtcdStubs node;
+
+  @BeforeAll
+  static void start() throws InterruptedException {
+    cluster = LocalCluster.start(1, Map.of("etcd.listen", LocalCluster.FREE_PORT));
+    node = new EtcdStubs(cluster.etcdEndpoints().get(0));
+    fill("large/");
+  }
+
+  @AfterAll
+  static void stop() {
+    node.close();
+    cluster.close();
+  }
+
+  private static void fill(String prefix) {
+    for (int i = 0; i < KEYS; i++) {
+      node.kv().put(put(prefix + (100 + i), "").setValue(value(i)).build());
+    }
+  }
+
+  private static ByteString value(int number) {
+    byte[] bytes = new byte[VALUE_BYTES];
+    Arrays.fill(bytes, (byte) number);
+    return ByteString.copyFrom(bytes);
+  }
+
+  /** Without the values in the message of a failure. */
+  private static void assertFilled(List<KeyValue> kvs) {
+    assertThat(kvs.size()).isEqualTo(KEYS);
+    assertThat(IntStream.range(0, KEYS).filter(i -> !kvs.get(i).getValue().equals(value(i)))).isEmpty();
+  }
+
+  @Test
+  void aStreamedRangeMergesIntoTheWholeOne() {
+    RangeResponse whole = node.kv().range(list("large/").build());
+    List<RangeResponse> parts = new ArrayList<>();
+    node.kv().rangeStream(list("large/").build()).forEachRemaining(it -> parts.add(it.getRangeResponse()));
+
+    assertFilled(whole.getKvsList());
+    assertThat(parts.size()).isEqualTo(KEYS + 1);
+    assertThat(parts.stream().filter(RangeResponse::hasHeader).count()).isEqualTo(1);
+    RangeResponse.Builder merged = RangeResponse.newBuilder();
+    parts.forEach(merged::mergeFrom);
+    assertThat(merged.build().equals(whole)).isTrue();
+  }
+
+  @Test
+  void sortingByValueIsBoundedUnlessALimitIsSet() {
+    RangeRequest.Builder sorted =
+        list("large/").setSortTarget(RangeRequest.SortTarget.VALUE).setSortOrder(RangeRequest.SortOrder.DESCEND);
+
+    assertThat(refusal(() -> node.kv().range(sorted.build())))
+        .startsWith("RESOURCE_EXHAUSTED stele: sorting needs more than 16777216 bytes");
+    RangeResponse best = node.kv().range(sorted.setLimit(2).build());
+    assertThat(best.getKvsList().stream().map(kv -> kv.getKey().toStringUtf8())).containsExactly("large/119", "large/118");
+    assertThat(best.getCount()).isEqualTo(KEYS);
+    assertThat(best.getMore()).isTrue();
+  }
+
+  @Test
+  void aPausedReaderGetsItsRevisionAlthoughTheKeysAreDeletedAndCompacted() throws Exception {
+    fill("paused/");
+    PausedRange paused = new PausedRange(list("paused/").build());
+
+    DeleteRangeResponse deleted =
+        node.kv().deleteRange(DeleteRangeRequest.newBuilder().setKey(text("paused/")).setRangeEnd(text("paused0")).setPrevKv(true).build());
+    node.kv().compact(CompactionRequest.newBuilder().setRevision(deleted.getHeader().getRevision()).build());
+
+    assertFilled(deleted.getPrevKvsList());
+    assertThat(paused.resume().getCode()).isEqualTo(Status.Code.OK);
+    assertFilled(paused.response.join().getKvsList());
+  }
+
+  @Test
+  @Tag("long")
+  void stalledReadersHoldOnePieceEachAndAreCutOff() throws Exception {
+    List<PausedRange> stalled = new ArrayList<>();
+    for (int i = 0; i < 6; i++) {
+      stalled.add(new PausedRange(list("large/").build()));
+    }
+
+    // Held whole, their responses would exceed the largest budget, which is 64 MiB.
+    assertFilled(node.kv().range(list("large/").build()).getKvsList());
+    for (PausedRange reader : stalled) {
+      assertThat(reader.ended.join().getCode()).isIn(Status.Code.INTERNAL, Status.Code.CANCELLED);
+    }
+  }
+
+  @Test
+  void aLargeRequestThatNestsWithoutEndIsRejected() {
+    byte[] request = new byte[3 << 20];
+    ByteBuffer out = ByteBuffer.wrap(request);
+    // TxnRequest.success and RequestOp.request_txn in turn, each with a length of four bytes.
+    for (int level = 0; out.remaining() >= 5; level++) {
+      int rest = out.remaining() - 5;
+      out.put((byte) (level % 2 == 0 ? 0x12 : 0x22));
+      out.put((byte) (rest | 0x80)).put((byte) ((rest >> 7) | 0x80)).put((byte) ((rest >> 14) | 0x80)).put((byte) (rest >> 21));
+    }
+    MethodDescriptor<BytesValue, TxnResponse> raw =
+        KVGrpc.getTxnMethod().toBuilder(new RawMarshaller(), KVGrpc.getTxnMethod().getResponseMarshaller()).build();
+
+    assertThat(refusal(() -> ClientCalls.blockingUnaryCall(node.channel, raw, CallOptions.DEFAULT, BytesValue.of(ByteString.copyFrom(request)))))
+        .startsWith("INVALID_ARGUMENT");
+  }
+
+  private static final class RawMarshaller implements MethodDescriptor.Marshaller<BytesValue> {
+    @Override
+    public InputStream stream(BytesValue value) {
+      return value.getValue().newInput();
+    }
+
+    @Override
+    public BytesValue parse(InputStream stream) {
+      throw new UnsupportedOperationException("a client parses no requests");
+    }
+  }
+
+  /** A range whose response has begun, and which the client does not read. */
+  private static final class PausedRange extends ClientCall.Listener<RangeResponse> {
+    private final ClientCall<RangeRequest, RangeResponse> call =
+        node.channel.newCall(KVGrpc.getRangeMethod(), CallOptions.DEFAULT.withDeadlineAfter(60, TimeUnit.SECONDS));
+    private final CompletableFuture<Metadata> begun = new CompletableFuture<>();
+    private final CompletableFuture<RangeResponse> response = new CompletableFuture<>();
+    private final CompletableFuture<Status> ended = new CompletableFuture<>();
+
+    PausedRange(RangeRequest request) throws Exception {
+      call.start(this, new Metadata());
+      call.sendMessage(request);
+      call.halfClose();
+      begun.get(30, TimeUnit.SECONDS);
+    }
+
+    Status resume() {
+      call.request(2);
+      return ended.join();
+    }
+
+    @Override
+    public void onHeaders(Metadata headers) {
+      begun.complete(headers);
+    }
+
+    @Override
+    public void onMessage(RangeResponse message) {
+      response.complete(message);
+    }
+
+    @Override
+    public void onClose(Status status, Metadata trailers) {
+      ended.complete(status);
+    }
+  }
+}
