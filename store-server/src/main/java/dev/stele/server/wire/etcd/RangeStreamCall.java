@@ -5,38 +5,26 @@ import dev.stele.proto.etcd.RangeRequest;
 import dev.stele.proto.etcd.RangeResponse;
 import dev.stele.proto.etcd.RangeStreamResponse;
 import dev.stele.server.core.model.Position;
-import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
-import dev.stele.server.request.Failure;
-import dev.stele.server.wire.call.CallLimits;
 import dev.stele.server.wire.call.CallRuntime;
 import dev.stele.server.wire.call.Deadlines;
 import dev.stele.server.wire.call.ResponseStream;
-import dev.stele.server.wire.call.StreamCall.RequestListener;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/**
- * One call of RangeStream: a message for each chunk of keys, then one with the header and the
- * count. Its state belongs to the connection's event loop.
- */
-final class RangeStreamCall implements RequestListener<RangeRequest> {
+/** One call of RangeStream: a message for each chunk of keys, then one with header and count. */
+final class RangeStreamCall extends OneRequestCall<RangeRequest> {
   private final EtcdKv kv;
   private final EtcdHeaders headers;
   private final LargeResponses large;
-  private final ResponseStream responses;
   private final Call call;
-  private final CallRuntime runtime;
 
   private @Nullable Plan plan;
-  private boolean requested;
-  private boolean closed;
 
   /**
    * @param release gives back the heap and history that the messages need
@@ -44,41 +32,30 @@ final class RangeStreamCall implements RequestListener<RangeRequest> {
   private record Plan(Iterator<Encoding> messages, Runnable release) {}
 
   RangeStreamCall(
-      EtcdKv kv,
-      EtcdHeaders headers,
-      LargeResponses large,
-      CallRuntime runtime,
-      ResponseStream responses) {
-    Ticker ticker = runtime.ticker();
-    this.runtime = runtime;
+      EtcdKv kv, EtcdHeaders headers, LargeResponses large, CallRuntime runtime, ResponseStream responses) {
+    super(responses, runtime);
     this.kv = kv;
     this.headers = headers;
     this.large = large;
-    this.responses = responses;
-    call =
-        new Call(
-            CallRuntime.SOURCE.get(), EtcdLeader.UNFORWARDED, Deadlines.ofThisCall(ticker), ticker);
-    responses.expireAt(call.deadlineNanos() + CallLimits.REPLY_TIME.toNanos());
+    Ticker ticker = runtime.ticker();
+    call = new Call(source, EtcdLeader.UNFORWARDED, Deadlines.ofThisCall(ticker), ticker);
   }
 
   @Override
-  public void request(RangeRequest request) {
-    requested = true;
-    CompletableFuture<CallResult<Plan>> unused =
-        kv.readRange(call, request, snapshot -> CallResult.now(plan(snapshot, request)))
-            .exceptionally(thrown -> new CallResult.Failed<>(runtime.unexpected(thrown)))
-            .whenComplete(
-                (result, thrown) -> responses.connection().execute(() -> planned(result)));
+  void begin(RangeRequest request) {
+    run(
+        () -> kv.readRange(call, request, snapshot -> CallResult.now(plan(snapshot, request))),
+        this::planned,
+        this::fail);
   }
 
   private Plan plan(StateStore.Snapshot snapshot, RangeRequest request) {
     long revision = snapshot.meta().revision();
     Position position = ResponseEncoder.position(request, Position.behind(revision));
     KeySelection selection = new KeySelection(request);
-    // Every part must be a whole number of keys, so none is encoded in advance.
     List<Encoding> messages = new ArrayList<>();
-    for (Encoding.Part keys :
-        selection.select(snapshot, position, RangeResponse.KVS_FIELD_NUMBER, -1)) {
+    // Every part must be a whole number of keys, so none is encoded in advance.
+    for (Encoding.Part keys : selection.select(snapshot, position, RangeResponse.KVS_FIELD_NUMBER, -1)) {
       messages.add(message(new Encoding().add(keys)));
     }
     RangeResponse last = selection.totals().toBuilder().setHeader(headers.at(revision)).build();
@@ -91,14 +68,10 @@ final class RangeStreamCall implements RequestListener<RangeRequest> {
     return new Encoding().addField(RangeStreamResponse.RANGE_RESPONSE_FIELD_NUMBER, response);
   }
 
-  private void planned(CallResult<Plan> result) {
-    if (result instanceof CallResult.Failed<Plan> failed) {
-      responses.fail(failed.failure());
-      return;
-    }
-    plan = ((CallResult.Given<Plan>) result).message();
-    if (closed) {
-      closed();
+  private void planned(Plan planned) {
+    plan = planned;
+    if (isOver()) {
+      ended();
     } else {
       ready();
     }
@@ -115,15 +88,7 @@ final class RangeStreamCall implements RequestListener<RangeRequest> {
   }
 
   @Override
-  public void finished() {
-    if (!requested) {
-      responses.fail(Failure.of(Reason.INVALID_FIELD, "request", "no request"));
-    }
-  }
-
-  @Override
-  public void closed() {
-    closed = true;
+  void ended() {
     call.cancel();
     if (plan != null) {
       plan.release().run();

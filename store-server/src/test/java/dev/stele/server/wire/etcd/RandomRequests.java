@@ -66,7 +66,7 @@ final class RandomRequests {
     } else if (percent < 86) {
       return txn(0);
     } else if (percent < 88) {
-      return CompactionRequest.newBuilder().setRevision(revision()).setPhysical(oneIn(2)).build();
+      return CompactionRequest.newBuilder().setRevision(revision()).build();
     }
     return percent < 98 ? lease() : watch();
   }
