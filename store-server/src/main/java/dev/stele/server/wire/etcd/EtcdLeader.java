@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
+import java.time.Duration;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
@@ -47,6 +49,12 @@ public final class EtcdLeader {
           throw new IllegalStateException("only an operation can be forwarded");
         }
       };
+
+  /**
+   * The longest wait for one leader, as in etcd. A leader that is cut off never responds, and the
+   * client's deadline may be a minute.
+   */
+  private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(7);
 
   private final ServerContext context;
   private final PeerClient peers;
@@ -202,8 +210,10 @@ public final class EtcdLeader {
               .setRequest(request.toByteString())
               .build()
               .toByteArray();
-      return peers
-          .<R>forward(call, EtcdPeerGrpc.getForwardMethod(), bytes, node)
+      long nanos = Math.min(call.remainingNanos(), ATTEMPT_TIMEOUT.toNanos());
+      Call attempt = new Call(call.source(), this, context.ticker().nanos() + nanos, context.ticker());
+      call.onCancel(attempt::cancel);
+      return peers.<R>forward(attempt, EtcdPeerGrpc.getForwardMethod(), bytes, node)
           .thenApply(EtcdLeader::retryIfUndecided);
     }
   }

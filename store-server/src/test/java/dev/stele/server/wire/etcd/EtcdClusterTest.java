@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
+import dev.stele.proto.etcd.KVGrpc;
+import java.util.concurrent.TimeUnit;
+
 import dev.stele.proto.etcd.AlarmRequest;
 import dev.stele.proto.etcd.AlarmType;
 import dev.stele.proto.etcd.HashKVRequest;
@@ -175,6 +178,23 @@ final class EtcdClusterTest {
     assertThat(refusal(() -> ClientCalls.blockingUnaryCall(nodes.get(0).channel, add, CallOptions.DEFAULT, StatusRequest.getDefaultInstance())))
         .startsWith("UNIMPLEMENTED stele: ")
         .endsWith("use 'stele cluster add'");
+  }
+
+  @Test
+  @Tag("long")
+  void aWriteDoesNotWaitOutItsDeadlineForALeaderThatIsCutOff() throws InterruptedException {
+    int leader = cluster.awaitLeader(EtcdStubs.TIMEOUT);
+    KVGrpc.KVBlockingStub follower = nodes.get((leader + 1) % 3).kv().withDeadlineAfter(60, TimeUnit.SECONDS);
+    despiteElections(() -> follower.put(put("cut", "a").build()));
+    cluster.isolate(leader);
+    try {
+      long began = System.nanoTime();
+      despiteElections(() -> follower.put(put("cut", "b").build()));
+
+      assertThat(Duration.ofNanos(System.nanoTime() - began)).isLessThan(EtcdStubs.TIMEOUT);
+    } finally {
+      cluster.mend();
+    }
   }
 
   @Test
