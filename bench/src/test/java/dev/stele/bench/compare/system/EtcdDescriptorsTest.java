@@ -62,7 +62,26 @@ final class EtcdDescriptorsTest {
   void jetcdLacksOnlyNewerParts() {
     ours.keySet().removeAll(jetcd.keySet());
 
-    assertThat(ours.keySet()).isSubsetOf("etcdserverpb.AlarmType.2", "etcdserverpb.Auth.AuthStatus", "etcdserverpb.AuthStatusResponse.1", "etcdserverpb.AuthStatusResponse.2", "etcdserverpb.AuthStatusResponse.3", "etcdserverpb.Compare.8", "etcdserverpb.Compare.CompareTarget.4", "etcdserverpb.HashKVResponse.4", "etcdserverpb.KV.RangeStream", "etcdserverpb.Lease.LeaseLeases", "etcdserverpb.LeaseLeasesResponse.1", "etcdserverpb.LeaseLeasesResponse.2", "etcdserverpb.LeaseStatus.1", "etcdserverpb.MemberListRequest.1", "etcdserverpb.RangeStreamResponse.1", "etcdserverpb.WatchCreateRequest.7", "etcdserverpb.WatchCreateRequest.8", "etcdserverpb.WatchResponse.7");
+    assertThat(ours.keySet())
+        .isSubsetOf(
+            "etcdserverpb.AlarmType.2",
+            "etcdserverpb.Auth.AuthStatus",
+            "etcdserverpb.AuthStatusResponse.1",
+            "etcdserverpb.AuthStatusResponse.2",
+            "etcdserverpb.AuthStatusResponse.3",
+            "etcdserverpb.Compare.8",
+            "etcdserverpb.Compare.CompareTarget.4",
+            "etcdserverpb.HashKVResponse.4",
+            "etcdserverpb.KV.RangeStream",
+            "etcdserverpb.Lease.LeaseLeases",
+            "etcdserverpb.LeaseLeasesResponse.1",
+            "etcdserverpb.LeaseLeasesResponse.2",
+            "etcdserverpb.LeaseStatus.1",
+            "etcdserverpb.MemberListRequest.1",
+            "etcdserverpb.RangeStreamResponse.1",
+            "etcdserverpb.WatchCreateRequest.7",
+            "etcdserverpb.WatchCreateRequest.8",
+            "etcdserverpb.WatchResponse.7");
   }
 
   private static Map<String, String> parts(FileDescriptor... files) {
@@ -106,6 +125,7 @@ final class EtcdDescriptorsTest {
   private static void add(EnumDescriptor values, Map<String, String> parts) {
     values
         .getValues()
-        .forEach(value -> parts.put(values.getFullName() + "." + value.getNumber(), value.getName()));
+        .forEach(
+            value -> parts.put(values.getFullName() + "." + value.getNumber(), value.getName()));
   }
 }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
-import java.time.Duration;
-
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
@@ -25,6 +23,7 @@ import dev.stele.server.wire.call.PeerClient;
 import dev.stele.server.wire.call.PeerFailure;
 import dev.stele.server.wire.call.StatusMapping;
 import dev.stele.server.wire.call.UnaryCall.Handler;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -211,9 +210,11 @@ public final class EtcdLeader {
               .build()
               .toByteArray();
       long nanos = Math.min(call.remainingNanos(), ATTEMPT_TIMEOUT.toNanos());
-      Call attempt = new Call(call.source(), this, context.ticker().nanos() + nanos, context.ticker());
+      Call attempt =
+          new Call(call.source(), this, context.ticker().nanos() + nanos, context.ticker());
       call.onCancel(attempt::cancel);
-      return peers.<R>forward(attempt, EtcdPeerGrpc.getForwardMethod(), bytes, node)
+      return peers
+          .<R>forward(attempt, EtcdPeerGrpc.getForwardMethod(), bytes, node)
           .thenApply(EtcdLeader::retryIfUndecided);
     }
   }

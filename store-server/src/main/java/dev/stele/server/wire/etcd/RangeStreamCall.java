@@ -32,7 +32,11 @@ final class RangeStreamCall extends OneRequestCall<RangeRequest> {
   private record Plan(Iterator<Encoding> messages, Runnable release) {}
 
   RangeStreamCall(
-      EtcdKv kv, EtcdHeaders headers, LargeResponses large, CallRuntime runtime, ResponseStream responses) {
+      EtcdKv kv,
+      EtcdHeaders headers,
+      LargeResponses large,
+      CallRuntime runtime,
+      ResponseStream responses) {
     super(responses, runtime);
     this.kv = kv;
     this.headers = headers;
@@ -55,7 +59,8 @@ final class RangeStreamCall extends OneRequestCall<RangeRequest> {
     KeySelection selection = new KeySelection(request);
     List<Encoding> messages = new ArrayList<>();
     // Every part must be a whole number of keys, so none is encoded in advance.
-    for (Encoding.Part keys : selection.select(snapshot, position, RangeResponse.KVS_FIELD_NUMBER, -1)) {
+    for (Encoding.Part keys :
+        selection.select(snapshot, position, RangeResponse.KVS_FIELD_NUMBER, -1)) {
       messages.add(message(new Encoding().add(keys)));
     }
     RangeResponse last = selection.totals().toBuilder().setHeader(headers.at(revision)).build();

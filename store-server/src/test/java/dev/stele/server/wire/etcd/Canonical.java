@@ -9,6 +9,7 @@ import dev.stele.proto.etcd.LeaseLeasesResponse;
 import dev.stele.proto.etcd.LeaseStatus;
 import dev.stele.proto.etcd.LeaseTimeToLiveResponse;
 import dev.stele.proto.etcd.RangeRequest;
+import dev.stele.proto.etcd.RangeRequest.SortTarget;
 import dev.stele.proto.etcd.RangeResponse;
 import dev.stele.proto.etcd.RequestOp;
 import dev.stele.proto.etcd.ResponseHeader;
@@ -19,20 +20,21 @@ import dev.stele.proto.etcd.WatchResponse;
 import java.util.Comparator;
 import java.util.List;
 
-import dev.stele.proto.etcd.RangeRequest.SortTarget;
-
 /** Removes from a response what may differ between two correct servers. */
 final class Canonical {
-  private static final Comparator<ByteString> BYTES = ByteString.unsignedLexicographicalComparator();
+  private static final Comparator<ByteString> BYTES =
+      ByteString.unsignedLexicographicalComparator();
 
   private Canonical() {}
 
   static ResponseHeader header(Message response) {
-    return (ResponseHeader) response.getField(response.getDescriptorForType().findFieldByName("header"));
+    return (ResponseHeader)
+        response.getField(response.getDescriptorForType().findFieldByName("header"));
   }
 
   static Message of(Message request, Message response) {
-    ResponseHeader header = ResponseHeader.newBuilder().setRevision(header(response).getRevision()).build();
+    ResponseHeader header =
+        ResponseHeader.newBuilder().setRevision(header(response).getRevision()).build();
     return body(request, response).toBuilder()
         .setField(response.getDescriptorForType().findFieldByName("header"), header)
         .build();
@@ -55,15 +57,18 @@ final class Canonical {
     if (response instanceof LeaseLeasesResponse leases) {
       return leases.toBuilder()
           .clearLeases()
-          .addAllLeases(leases.getLeasesList().stream().sorted(Comparator.comparingLong(LeaseStatus::getID)).toList())
+          .addAllLeases(
+              leases.getLeasesList().stream()
+                  .sorted(Comparator.comparingLong(LeaseStatus::getID))
+                  .toList())
           .build();
     }
     return response;
   }
 
   /**
-   * etcd's sort is not stable. So this keeps the sorted field of each key in order, and then, unless
-   * the limit chose among ties, all keys in key order.
+   * etcd's sort is not stable. So this keeps the sorted field of each key in order, and then,
+   * unless the limit chose among ties, all keys in key order.
    */
   private static RangeResponse range(RangeRequest request, RangeResponse response) {
     if (request.getSortTarget() == SortTarget.KEY) {
@@ -72,7 +77,9 @@ final class Canonical {
     RangeResponse.Builder canonical = response.toBuilder().clearKvs();
     response.getKvsList().forEach(kv -> canonical.addKvs(sortedField(request.getSortTarget(), kv)));
     if (!response.getMore()) {
-      response.getKvsList().stream().sorted(Comparator.comparing(KeyValue::getKey, BYTES)).forEach(canonical::addKvs);
+      response.getKvsList().stream()
+          .sorted(Comparator.comparing(KeyValue::getKey, BYTES))
+          .forEach(canonical::addKvs);
     }
     return canonical.build();
   }
@@ -87,14 +94,19 @@ final class Canonical {
   }
 
   private static TxnResponse txn(TxnRequest request, TxnResponse response) {
-    List<RequestOp> branch = response.getSucceeded() ? request.getSuccessList() : request.getFailureList();
+    List<RequestOp> branch =
+        response.getSucceeded() ? request.getSuccessList() : request.getFailureList();
     TxnResponse.Builder canonical = response.toBuilder();
     for (int i = 0; i < Math.min(branch.size(), response.getResponsesCount()); i++) {
       ResponseOp op = response.getResponses(i);
       if (op.hasResponseRange()) {
-        canonical.getResponsesBuilder(i).setResponseRange(range(branch.get(i).getRequestRange(), op.getResponseRange()));
+        canonical
+            .getResponsesBuilder(i)
+            .setResponseRange(range(branch.get(i).getRequestRange(), op.getResponseRange()));
       } else if (op.hasResponseTxn()) {
-        canonical.getResponsesBuilder(i).setResponseTxn(txn(branch.get(i).getRequestTxn(), op.getResponseTxn()));
+        canonical
+            .getResponsesBuilder(i)
+            .setResponseTxn(txn(branch.get(i).getRequestTxn(), op.getResponseTxn()));
       }
     }
     return canonical.build();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
-import io.grpc.StatusRuntimeException;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
 import dev.stele.proto.etcd.CompactionRequest;
@@ -12,24 +12,22 @@ import dev.stele.proto.etcd.PutRequest;
 import dev.stele.proto.etcd.ResponseHeader;
 import dev.stele.proto.etcd.TxnRequest;
 import dev.stele.proto.etcd.WatchCreateRequest;
+import dev.stele.proto.etcd.WatchCreateRequest.FilterType;
 import dev.stele.proto.etcd.WatchGrpc;
 import dev.stele.proto.etcd.WatchRequest;
 import dev.stele.proto.etcd.WatchResponse;
 import io.grpc.CallOptions;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.BlockingClientCall;
+import io.grpc.stub.ClientCalls;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
-
-import static org.assertj.core.api.Assertions.assertThat;
-
-import dev.stele.proto.etcd.WatchCreateRequest.FilterType;
-import io.grpc.stub.BlockingClientCall;
-import io.grpc.stub.ClientCalls;
 
 /** Sends the same requests to etcd and to Stele, and fails at the first different response. */
 final class DifferentialRun {
@@ -95,11 +93,16 @@ final class DifferentialRun {
     Object expected = call(etcd, request);
     if (expected instanceof Message theirs && actual instanceof Message ours) {
       ResponseHeader header = Canonical.header(ours);
-      assertThat(List.of(header.getClusterId(), header.getMemberId(), header.getRaftTerm())).doesNotContain(0L);
+      assertThat(List.of(header.getClusterId(), header.getMemberId(), header.getRaftTerm()))
+          .doesNotContain(0L);
       steleRevision = Math.max(steleRevision, header.getRevision());
       revisions.learn(Canonical.header(theirs).getRevision(), header.getRevision());
-      agree(request, Canonical.of(request, revisions.responseAsEtcd(ours)), Canonical.of(request, theirs));
-      compactRevision = request instanceof CompactionRequest compact ? compact.getRevision() : compactRevision;
+      agree(
+          request,
+          Canonical.of(request, revisions.responseAsEtcd(ours)),
+          Canonical.of(request, theirs));
+      compactRevision =
+          request instanceof CompactionRequest compact ? compact.getRevision() : compactRevision;
     } else {
       agree(request, actual, expected);
     }
@@ -110,7 +113,8 @@ final class DifferentialRun {
    * the keyspace, or is in a nested transaction. Stele always rejects it.
    */
   private static boolean isKnownDifference(Message request, Object stele) {
-    return describe(EtcdError.DUPLICATE_KEY.status()).equals(stele) && hasOverlookedDelete((TxnRequest) request, false);
+    return describe(EtcdError.DUPLICATE_KEY.status()).equals(stele)
+        && hasOverlookedDelete((TxnRequest) request, false);
   }
 
   private static boolean hasOverlookedDelete(TxnRequest txn, boolean nested) {
@@ -120,20 +124,37 @@ final class DifferentialRun {
                 op.hasRequestTxn()
                     ? hasOverlookedDelete(op.getRequestTxn(), true)
                     : op.hasRequestDeleteRange()
-                        && (nested || op.getRequestDeleteRange().getRangeEnd().equals(RandomRequests.TO_THE_END)));
+                        && (nested
+                            || op.getRequestDeleteRange()
+                                .getRangeEnd()
+                                .equals(RandomRequests.TO_THE_END)));
   }
 
   private void agree(Message request, Object actual, Object expected) {
     if (!actual.equals(expected)) {
       throw new AssertionError(
-          "request " + number + " of seed " + seed + ", at revision " + revisions.current() + ": " + shown(request)
-              + "\netcd:  " + shown(expected) + "\nStele: " + shown(actual));
+          "request "
+              + number
+              + " of seed "
+              + seed
+              + ", at revision "
+              + revisions.current()
+              + ": "
+              + shown(request)
+              + "\netcd:  "
+              + shown(expected)
+              + "\nStele: "
+              + shown(actual));
     }
-    seen.merge(expected instanceof Message ? expected.getClass().getSimpleName() : expected.toString(), 1, Integer::sum);
+    seen.merge(
+        expected instanceof Message ? expected.getClass().getSimpleName() : expected.toString(),
+        1,
+        Integer::sum);
   }
 
   private static String shown(Object value) {
-    String text = value.toString().replaceAll("\\s*\n\\s*", " ").replaceAll("([a-c])\\1{20,}+", "$1...");
+    String text =
+        value.toString().replaceAll("\\s*\n\\s*", " ").replaceAll("([a-c])\\1{20,}+", "$1...");
     return value.getClass().getSimpleName() + " " + text;
   }
 
@@ -144,7 +165,8 @@ final class DifferentialRun {
   /** The response, or the error as text. */
   @SuppressWarnings("unchecked") // The method takes requests of this type.
   private static Object call(EtcdStubs server, Message request) {
-    MethodDescriptor<Message, Message> method = (MethodDescriptor<Message, Message>) method(request);
+    MethodDescriptor<Message, Message> method =
+        (MethodDescriptor<Message, Message>) method(request);
     try {
       return ClientCalls.blockingUnaryCall(server.channel, method, options(), request);
     } catch (StatusRuntimeException e) {
@@ -153,18 +175,24 @@ final class DifferentialRun {
   }
 
   private static CallOptions options() {
-    return CallOptions.DEFAULT.withDeadlineAfter(EtcdStubs.TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    return CallOptions.DEFAULT.withDeadlineAfter(
+        EtcdStubs.TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   private static MethodDescriptor<?, ?> method(Message request) {
     return METHODS.stream()
-        .filter(method -> ((MethodDescriptor.PrototypeMarshaller<?>) method.getRequestMarshaller()).getMessageClass().isInstance(request))
+        .filter(
+            method ->
+                ((MethodDescriptor.PrototypeMarshaller<?>) method.getRequestMarshaller())
+                    .getMessageClass()
+                    .isInstance(request))
         .findFirst()
         .orElseThrow();
   }
 
   private static BlockingClientCall<WatchRequest, WatchResponse> openWatch(EtcdStubs server) {
-    return ClientCalls.blockingBidiStreamingCall(server.channel, WatchGrpc.getWatchMethod(), options());
+    return ClientCalls.blockingBidiStreamingCall(
+        server.channel, WatchGrpc.getWatchMethod(), options());
   }
 
   /** Opens the watch at both, then puts and deletes its first key, and compares all up to those. */
@@ -183,8 +211,12 @@ final class DifferentialRun {
       }
       compare(PutRequest.newBuilder().setKey(create.getKey()).build());
       compare(DeleteRangeRequest.newBuilder().setKey(create.getKey()).build());
-      long last = revisions.current() - (create.getFiltersList().contains(FilterType.NODELETE) ? 1 : 0);
-      agree(request, eventsThrough(last, ours, revisions::responseAsEtcd), eventsThrough(last, theirs, it -> it));
+      long last =
+          revisions.current() - (create.getFiltersList().contains(FilterType.NODELETE) ? 1 : 0);
+      agree(
+          request,
+          eventsThrough(last, ours, revisions::responseAsEtcd),
+          eventsThrough(last, theirs, it -> it));
     } finally {
       theirs.cancel("compared", null);
       ours.cancel("compared", null);
@@ -192,9 +224,15 @@ final class DifferentialRun {
   }
 
   /** The responses merged into one, because servers batch events differently. */
-  private WatchResponse eventsThrough(long last, BlockingClientCall<WatchRequest, WatchResponse> watch, UnaryOperator<Message> asEtcd) throws Exception {
+  private WatchResponse eventsThrough(
+      long last,
+      BlockingClientCall<WatchRequest, WatchResponse> watch,
+      UnaryOperator<Message> asEtcd)
+      throws Exception {
     WatchResponse.Builder all = WatchResponse.newBuilder();
-    while (!all.getCanceled() && all.getEventsList().stream().noneMatch(event -> event.getKv().getModRevision() >= last)) {
+    while (!all.getCanceled()
+        && all.getEventsList().stream()
+            .noneMatch(event -> event.getKv().getModRevision() >= last)) {
       all.mergeFrom(asEtcd.apply(watch.read()));
     }
     return Canonical.events(all.build(), compactRevision);

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
-import dev.stele.proto.etcd.KVGrpc;
-import java.util.concurrent.TimeUnit;
+import static dev.stele.server.wire.etcd.EtcdStubs.get;
+import static dev.stele.server.wire.etcd.EtcdStubs.put;
+import static dev.stele.server.wire.etcd.EtcdStubs.refusal;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.proto.etcd.AlarmRequest;
 import dev.stele.proto.etcd.AlarmType;
 import dev.stele.proto.etcd.HashKVRequest;
+import dev.stele.proto.etcd.KVGrpc;
 import dev.stele.proto.etcd.KeyValue;
 import dev.stele.proto.etcd.MaintenanceGrpc;
 import dev.stele.proto.etcd.Member;
@@ -23,26 +26,17 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.grpc.stub.ClientCalls;
+import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-
-import static dev.stele.server.wire.etcd.EtcdStubs.get;
-import static dev.stele.server.wire.etcd.EtcdStubs.list;
-import static dev.stele.server.wire.etcd.EtcdStubs.put;
-import static dev.stele.server.wire.etcd.EtcdStubs.refusal;
-import static dev.stele.server.wire.etcd.EtcdStubs.text;
-import static org.assertj.core.api.Assertions.assertThat;
-import io.grpc.stub.ClientCalls;
-import io.grpc.stub.MetadataUtils;
-import io.grpc.TlsChannelCredentials;
-import dev.stele.tls.TlsFiles;
-import dev.stele.tls.TlsContext;
-import org.awaitility.Awaitility;
 
 /** The KV, Maintenance and Cluster services at every node of a cluster. */
 final class EtcdClusterTest {
@@ -114,9 +108,14 @@ final class EtcdClusterTest {
           .atMost(EtcdStubs.TIMEOUT)
           .untilAsserted(
               () -> {
-                List<Member> members = node.cluster().memberList(MemberListRequest.getDefaultInstance()).getMembersList();
+                List<Member> members =
+                    node.cluster()
+                        .memberList(MemberListRequest.getDefaultInstance())
+                        .getMembersList();
                 assertThat(members).map(Member::getID).containsExactlyInAnyOrderElementsOf(ids);
-                assertThat(members).flatMap(Member::getClientURLsList).containsExactlyInAnyOrderElementsOf(urls);
+                assertThat(members)
+                    .flatMap(Member::getClientURLsList)
+                    .containsExactlyInAnyOrderElementsOf(urls);
               });
     }
   }
@@ -132,20 +131,28 @@ final class EtcdClusterTest {
           long first = nodes.get(0).kv().put(put("hashed", "a").build()).getHeader().getRevision();
           long second = nodes.get(0).kv().put(put("hashed", "b").build()).getHeader().getRevision();
 
-          assertThat(nodes.stream().map(node -> hash(node, first)).distinct()).hasSize(1).doesNotContain(hash(nodes.get(1), second));
+          assertThat(nodes.stream().map(node -> hash(node, first)).distinct())
+              .hasSize(1)
+              .doesNotContain(hash(nodes.get(1), second));
         });
   }
 
   private static int hash(EtcdStubs node, long revision) {
     // The hash is local, so a linearizable read comes first.
     assertThat(node.kv().range(get("hashed").build()).getCount()).isEqualTo(1);
-    return node.maintenance().hashKV(HashKVRequest.newBuilder().setRevision(revision).build()).getHash();
+    return node.maintenance()
+        .hashKV(HashKVRequest.newBuilder().setRevision(revision).build())
+        .getHash();
   }
 
   @Test
   void leadershipMovesToTheNamedMember() {
     StatusResponse before = status(nodes.get(0));
-    EtcdStubs target = nodes.stream().filter(node -> status(node).getHeader().getMemberId() != before.getLeader()).findFirst().orElseThrow();
+    EtcdStubs target =
+        nodes.stream()
+            .filter(node -> status(node).getHeader().getMemberId() != before.getLeader())
+            .findFirst()
+            .orElseThrow();
     long id = status(target).getHeader().getMemberId();
 
     // On a busy machine a transfer may be refused, or be followed by an election.
@@ -154,28 +161,49 @@ final class EtcdClusterTest {
         .ignoreExceptionsInstanceOf(StatusRuntimeException.class)
         .until(
             () -> {
-              target.maintenance().moveLeader(MoveLeaderRequest.newBuilder().setTargetID(id).build());
+              target
+                  .maintenance()
+                  .moveLeader(MoveLeaderRequest.newBuilder().setTargetID(id).build());
               return status(target).getLeader() == id;
             });
-    assertThat(refusal(() -> target.maintenance().moveLeader(MoveLeaderRequest.newBuilder().setTargetID(1).build())))
+    assertThat(
+            refusal(
+                () ->
+                    target
+                        .maintenance()
+                        .moveLeader(MoveLeaderRequest.newBuilder().setTargetID(1).build())))
         .isEqualTo("FAILED_PRECONDITION etcdserver: bad leader transferee");
   }
 
   @Test
   void alarmsAreListedButNotChanged() {
     MaintenanceGrpc.MaintenanceBlockingStub maintenance = nodes.get(0).maintenance();
-    AlarmRequest disarm = AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.DEACTIVATE).build();
+    AlarmRequest disarm =
+        AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.DEACTIVATE).build();
 
-    assertThat(maintenance.alarm(AlarmRequest.newBuilder().setAlarm(AlarmType.CORRUPT).build()).getAlarmsList()).isEmpty();
+    assertThat(
+            maintenance
+                .alarm(AlarmRequest.newBuilder().setAlarm(AlarmType.CORRUPT).build())
+                .getAlarmsList())
+        .isEmpty();
     assertThat(refusal(() -> maintenance.alarm(disarm))).startsWith("UNIMPLEMENTED stele: ");
   }
 
   @Test
   void anUnsupportedMethodNamesStelesCommand() {
     MethodDescriptor<StatusRequest, StatusResponse> add =
-        MaintenanceGrpc.getStatusMethod().toBuilder().setFullMethodName("etcdserverpb.Cluster/MemberAdd").build();
+        MaintenanceGrpc.getStatusMethod().toBuilder()
+            .setFullMethodName("etcdserverpb.Cluster/MemberAdd")
+            .build();
 
-    assertThat(refusal(() -> ClientCalls.blockingUnaryCall(nodes.get(0).channel, add, CallOptions.DEFAULT, StatusRequest.getDefaultInstance())))
+    assertThat(
+            refusal(
+                () ->
+                    ClientCalls.blockingUnaryCall(
+                        nodes.get(0).channel,
+                        add,
+                        CallOptions.DEFAULT,
+                        StatusRequest.getDefaultInstance())))
         .startsWith("UNIMPLEMENTED stele: ")
         .endsWith("use 'stele cluster add'");
   }
@@ -184,7 +212,8 @@ final class EtcdClusterTest {
   @Tag("long")
   void aWriteDoesNotWaitOutItsDeadlineForALeaderThatIsCutOff() throws InterruptedException {
     int leader = cluster.awaitLeader(EtcdStubs.TIMEOUT);
-    KVGrpc.KVBlockingStub follower = nodes.get((leader + 1) % 3).kv().withDeadlineAfter(60, TimeUnit.SECONDS);
+    KVGrpc.KVBlockingStub follower =
+        nodes.get((leader + 1) % 3).kv().withDeadlineAfter(60, TimeUnit.SECONDS);
     despiteElections(() -> follower.put(put("cut", "a").build()));
     cluster.isolate(leader);
     try {
@@ -210,7 +239,12 @@ final class EtcdClusterTest {
       Awaitility.await().atMost(EtcdStubs.TIMEOUT).until(() -> status(node).getLeader() == 0);
 
       assertThat(node.kv().range(local).getCount()).isEqualTo(1);
-      assertThat(refusal(() -> node.kv().withInterceptors(MetadataUtils.newAttachHeadersInterceptor(needsLeader)).range(local)))
+      assertThat(
+              refusal(
+                  () ->
+                      node.kv()
+                          .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(needsLeader))
+                          .range(local)))
           .isEqualTo("UNAVAILABLE etcdserver: no leader");
     } finally {
       cluster.mend();

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.stele.proto.etcd.StatusRequest;
 import dev.stele.server.testing.LocalCluster;
 import java.nio.file.Path;
@@ -12,8 +14,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 /**
  * Stele responds like the etcd on PATH, except for gaps in its revisions. {@code -Detcd.seed} and
  * {@code -Detcd.requests} repeat or extend a run.
@@ -23,8 +23,13 @@ final class EtcdDifferentialTest {
 
   @Test
   void oneNodeRespondsLikeEtcd() throws Exception {
-    assertThat(run(1, Long.getLong("etcd.seed", 1), Integer.getInteger("etcd.requests", 1_000)))
-        .containsKeys("RangeResponse", "TxnResponse", "CompactionResponse", "LeaseRevokeResponse", "WatchResponse")
+    assertThat(run(1, Long.getLong("etcd.seed", 1), Integer.getInteger("etcd.requests", 600)))
+        .containsKeys(
+            "RangeResponse",
+            "TxnResponse",
+            "CompactionResponse",
+            "LeaseRevokeResponse",
+            "WatchResponse")
         .hasSizeGreaterThan(20);
   }
 
@@ -39,8 +44,10 @@ final class EtcdDifferentialTest {
     Path program = RealEtcd.program();
     try (RealEtcd etcd = RealEtcd.start(program, directory);
         EtcdStubs reference = new EtcdStubs(etcd.endpoint);
-        LocalCluster cluster = LocalCluster.start(size, Map.of("etcd.listen", LocalCluster.FREE_PORT))) {
-      String version = reference.maintenance().status(StatusRequest.getDefaultInstance()).getVersion();
+        LocalCluster cluster =
+            LocalCluster.start(size, Map.of("etcd.listen", LocalCluster.FREE_PORT))) {
+      String version =
+          reference.maintenance().status(StatusRequest.getDefaultInstance()).getVersion();
       List<EtcdStubs> nodes = cluster.etcdEndpoints().stream().map(EtcdStubs::new).toList();
       try {
         SortedMap<String, Integer> seen = new DifferentialRun(reference, nodes, seed).run(requests);

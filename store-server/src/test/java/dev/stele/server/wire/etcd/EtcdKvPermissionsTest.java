@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
+import static dev.stele.server.wire.etcd.EtcdStubs.get;
+import static dev.stele.server.wire.etcd.EtcdStubs.list;
+import static dev.stele.server.wire.etcd.EtcdStubs.put;
+import static dev.stele.server.wire.etcd.EtcdStubs.refusal;
+import static dev.stele.server.wire.etcd.EtcdStubs.text;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.stele.proto.etcd.CompactionRequest;
 import dev.stele.proto.etcd.Compare;
 import dev.stele.proto.etcd.DefragmentRequest;
@@ -13,28 +20,15 @@ import dev.stele.proto.etcd.RangeRequest;
 import dev.stele.proto.etcd.RequestOp;
 import dev.stele.proto.etcd.StatusRequest;
 import dev.stele.proto.etcd.TxnRequest;
-import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.testing.LocalCluster;
+import dev.stele.tls.TlsFiles;
+import io.grpc.TlsChannelCredentials;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-
-import static dev.stele.server.wire.etcd.EtcdStubs.get;
-import static dev.stele.server.wire.etcd.EtcdStubs.list;
-import static dev.stele.server.wire.etcd.EtcdStubs.put;
-import static dev.stele.server.wire.etcd.EtcdStubs.refusal;
-import static dev.stele.server.wire.etcd.EtcdStubs.text;
-import static org.assertj.core.api.Assertions.assertThat;
-import io.grpc.stub.ClientCalls;
-import io.grpc.stub.MetadataUtils;
-import io.grpc.TlsChannelCredentials;
-import dev.stele.tls.TlsFiles;
-import dev.stele.tls.TlsContext;
-import org.awaitility.Awaitility;
 
 /** Every compare and step needs its permission, however deep it is and whether or not it runs. */
 final class EtcdKvPermissionsTest {
@@ -50,12 +44,33 @@ final class EtcdKvPermissionsTest {
   @BeforeAll
   static void start() throws Exception {
     cluster =
-        LocalCluster.start(1, Map.of("etcd.listen", LocalCluster.FREE_PORT, "tls.mode", "require", "cluster.auth", "enforce"));
-    TlsFiles files = cluster.client("app", List.of(rule("read", "own/"), rule("write", "own/"), rule("read", "shown/"), rule("write", "drop/")));
+        LocalCluster.start(
+            1,
+            Map.of(
+                "etcd.listen",
+                LocalCluster.FREE_PORT,
+                "tls.mode",
+                "require",
+                "cluster.auth",
+                "enforce"));
+    TlsFiles files =
+        cluster.client(
+            "app",
+            List.of(
+                rule("read", "own/"),
+                rule("write", "own/"),
+                rule("read", "shown/"),
+                rule("write", "drop/")));
     String endpoint = cluster.etcdEndpoints().get(0);
-    TlsChannelCredentials.Builder tls = TlsChannelCredentials.newBuilder().trustManager(files.authorities().toFile());
+    TlsChannelCredentials.Builder tls =
+        TlsChannelCredentials.newBuilder().trustManager(files.authorities().toFile());
     anonymous = new EtcdStubs(endpoint, tls.build());
-    client = new EtcdStubs(endpoint, tls.keyManager(files.certificate().orElseThrow().toFile(), files.key().orElseThrow().toFile()).build());
+    client =
+        new EtcdStubs(
+            endpoint,
+            tls.keyManager(
+                    files.certificate().orElseThrow().toFile(), files.key().orElseThrow().toFile())
+                .build());
   }
 
   private static String rule(String access, String prefix) {
@@ -79,18 +94,27 @@ final class EtcdKvPermissionsTest {
 
   private static RequestOp delete(String key, String end, boolean previous) {
     return RequestOp.newBuilder()
-        .setRequestDeleteRange(DeleteRangeRequest.newBuilder().setKey(text(key)).setRangeEnd(text(end)).setPrevKv(previous))
+        .setRequestDeleteRange(
+            DeleteRangeRequest.newBuilder()
+                .setKey(text(key))
+                .setRangeEnd(text(end))
+                .setPrevKv(previous))
         .build();
   }
 
   private static RequestOp compare(String key, String end) {
     Compare.Builder compare = Compare.newBuilder().setKey(text(key)).setRangeEnd(text(end));
-    return RequestOp.newBuilder().setRequestTxn(TxnRequest.newBuilder().addCompare(compare)).build();
+    return RequestOp.newBuilder()
+        .setRequestTxn(TxnRequest.newBuilder().addCompare(compare))
+        .build();
   }
 
-  /** {@code op} alone, and two levels down in a branch that does not run, with and without a put. */
+  /**
+   * {@code op} alone, and two levels down in a branch that does not run, with and without a put.
+   */
   private static List<TxnRequest> around(RequestOp op) {
-    RequestOp inner = RequestOp.newBuilder().setRequestTxn(TxnRequest.newBuilder().addFailure(op)).build();
+    RequestOp inner =
+        RequestOp.newBuilder().setRequestTxn(TxnRequest.newBuilder().addFailure(op)).build();
     TxnRequest hidden = TxnRequest.newBuilder().addFailure(inner).build();
     return List.of(
         TxnRequest.newBuilder().addSuccess(op).build(),
@@ -120,7 +144,8 @@ final class EtcdKvPermissionsTest {
             delete("own/", "own1", false),
             delete("drop/", "drop0", true))
         .flatMap(op -> around(op).stream())
-        .forEach(txn -> assertThat(refusal(() -> client.kv().txn(txn))).as("%s", txn).isEqualTo(DENIED));
+        .forEach(
+            txn -> assertThat(refusal(() -> client.kv().txn(txn))).as("%s", txn).isEqualTo(DENIED));
 
     assertThat(revision()).isEqualTo(before);
   }
@@ -150,7 +175,8 @@ final class EtcdKvPermissionsTest {
             () -> client.maintenance().moveLeader(MoveLeaderRequest.getDefaultInstance()))
         .forEach(call -> assertThat(refusal(call)).isEqualTo(DENIED));
 
-    assertThat(client.maintenance().status(StatusRequest.getDefaultInstance()).getVersion()).isEqualTo("3.5.21");
+    assertThat(client.maintenance().status(StatusRequest.getDefaultInstance()).getVersion())
+        .isEqualTo("3.5.21");
   }
 
   @Test
@@ -158,7 +184,13 @@ final class EtcdKvPermissionsTest {
     String empty = "INVALID_ARGUMENT etcdserver: user name is empty";
 
     assertThat(refusal(() -> anonymous.kv().range(get("own/a").build()))).isEqualTo(empty);
-    assertThat(refusal(() -> anonymous.maintenance().status(StatusRequest.getDefaultInstance()))).isEqualTo(empty);
-    assertThat(anonymous.cluster().memberList(MemberListRequest.getDefaultInstance()).getMembersCount()).isEqualTo(1);
+    assertThat(refusal(() -> anonymous.maintenance().status(StatusRequest.getDefaultInstance())))
+        .isEqualTo(empty);
+    assertThat(
+            anonymous
+                .cluster()
+                .memberList(MemberListRequest.getDefaultInstance())
+                .getMembersCount())
+        .isEqualTo(1);
   }
 }

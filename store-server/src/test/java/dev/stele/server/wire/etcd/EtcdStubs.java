@@ -1,23 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
-import io.grpc.StatusRuntimeException;
-
+import com.google.protobuf.ByteString;
 import dev.stele.proto.etcd.ClusterGrpc;
 import dev.stele.proto.etcd.KVGrpc;
 import dev.stele.proto.etcd.LeaseGrpc;
 import dev.stele.proto.etcd.MaintenanceGrpc;
 import dev.stele.proto.etcd.PutRequest;
 import dev.stele.proto.etcd.RangeRequest;
+import io.grpc.ChannelCredentials;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.AbstractStub;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-
-import com.google.protobuf.ByteString;
-import io.grpc.Grpc;
-import io.grpc.ChannelCredentials;
-import io.grpc.InsecureChannelCredentials;
-import io.grpc.stub.AbstractStub;
 
 /** A connection to one endpoint of etcd's protocol, and shorthands for requests. */
 final class EtcdStubs implements AutoCloseable {
@@ -32,7 +30,9 @@ final class EtcdStubs implements AutoCloseable {
 
   EtcdStubs(String endpoint, ChannelCredentials credentials) {
     channel =
-        Grpc.newChannelBuilder(endpoint, credentials).maxInboundMessageSize(Integer.MAX_VALUE).build();
+        Grpc.newChannelBuilder(endpoint, credentials)
+            .maxInboundMessageSize(Integer.MAX_VALUE)
+            .build();
   }
 
   static <S extends AbstractStub<S>> S timed(S stub) {
@@ -80,7 +80,8 @@ final class EtcdStubs implements AutoCloseable {
   /** All keys that start with {@code prefix}, which ends with an ASCII character. */
   static RangeRequest.Builder list(String prefix) {
     int last = prefix.length() - 1;
-    return get(prefix).setRangeEnd(text(prefix.substring(0, last) + (char) (prefix.charAt(last) + 1)));
+    return get(prefix)
+        .setRangeEnd(text(prefix.substring(0, last) + (char) (prefix.charAt(last) + 1)));
   }
 
   @Override

@@ -1,10 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
+import static dev.stele.server.wire.etcd.EtcdStubs.list;
+import static dev.stele.server.wire.etcd.EtcdStubs.put;
+import static dev.stele.server.wire.etcd.EtcdStubs.refusal;
+import static dev.stele.server.wire.etcd.EtcdStubs.text;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.google.protobuf.ByteString;
+import com.google.protobuf.BytesValue;
 import dev.stele.proto.etcd.CompactionRequest;
 import dev.stele.proto.etcd.DeleteRangeRequest;
-import dev.stele.proto.etcd.DeleteRangeResponse;
 import dev.stele.proto.etcd.KVGrpc;
 import dev.stele.proto.etcd.KeyValue;
 import dev.stele.proto.etcd.RangeRequest;
@@ -16,6 +22,12 @@ import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import io.grpc.stub.ClientCalls;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -23,26 +35,11 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-
-import java.nio.ByteBuffer;
-import java.io.InputStream;
-import com.google.protobuf.BytesValue;
-import static dev.stele.server.wire.etcd.EtcdStubs.get;
-import static dev.stele.server.wire.etcd.EtcdStubs.list;
-import static dev.stele.server.wire.etcd.EtcdStubs.put;
-import static dev.stele.server.wire.etcd.EtcdStubs.refusal;
-import static dev.stele.server.wire.etcd.EtcdStubs.text;
-import static org.assertj.core.api.Assertions.assertThat;
-import io.grpc.stub.ClientCalls;
-import io.grpc.stub.MetadataUtils;
-import io.grpc.TlsChannelCredentials;
-import dev.stele.tls.TlsFiles;
-import dev.stele.tls.TlsContext;
-import org.awaitility.Awaitility;
 
 /** Responses that are larger than one piece, or than the whole budget for responses. */
 final class LargeResponsesTest {
@@ -80,14 +77,17 @@ final class LargeResponsesTest {
   /** Without the values in the message of a failure. */
   private static void assertFilled(List<KeyValue> kvs) {
     assertThat(kvs.size()).isEqualTo(KEYS);
-    assertThat(IntStream.range(0, KEYS).filter(i -> !kvs.get(i).getValue().equals(value(i)))).isEmpty();
+    assertThat(IntStream.range(0, KEYS).filter(i -> !kvs.get(i).getValue().equals(value(i))))
+        .isEmpty();
   }
 
   @Test
   void aStreamedRangeMergesIntoTheWholeOne() {
     RangeResponse whole = node.kv().range(list("large/").build());
     List<RangeResponse> parts = new ArrayList<>();
-    node.kv().rangeStream(list("large/").build()).forEachRemaining(it -> parts.add(it.getRangeResponse()));
+    node.kv()
+        .rangeStream(list("large/").build())
+        .forEachRemaining(it -> parts.add(it.getRangeResponse()));
 
     assertFilled(whole.getKvsList());
     assertThat(parts.size()).isEqualTo(KEYS + 1);
@@ -100,12 +100,15 @@ final class LargeResponsesTest {
   @Test
   void sortingByValueIsBoundedUnlessALimitIsSet() {
     RangeRequest.Builder sorted =
-        list("large/").setSortTarget(RangeRequest.SortTarget.VALUE).setSortOrder(RangeRequest.SortOrder.DESCEND);
+        list("large/")
+            .setSortTarget(RangeRequest.SortTarget.VALUE)
+            .setSortOrder(RangeRequest.SortOrder.DESCEND);
 
     assertThat(refusal(() -> node.kv().range(sorted.build())))
         .startsWith("RESOURCE_EXHAUSTED stele: sorting needs more than 16777216 bytes");
     RangeResponse best = node.kv().range(sorted.setLimit(2).build());
-    assertThat(best.getKvsList().stream().map(kv -> kv.getKey().toStringUtf8())).containsExactly("large/119", "large/118");
+    assertThat(best.getKvsList().stream().map(kv -> kv.getKey().toStringUtf8()))
+        .containsExactly("large/119", "large/118");
     assertThat(best.getCount()).isEqualTo(KEYS);
     assertThat(best.getMore()).isTrue();
   }
@@ -115,13 +118,36 @@ final class LargeResponsesTest {
     fill("paused/");
     PausedRange paused = new PausedRange(list("paused/").build());
 
-    DeleteRangeResponse deleted =
-        node.kv().deleteRange(DeleteRangeRequest.newBuilder().setKey(text("paused/")).setRangeEnd(text("paused0")).setPrevKv(true).build());
-    node.kv().compact(CompactionRequest.newBuilder().setRevision(deleted.getHeader().getRevision()).build());
+    long revision = node.kv().deleteRange(delete("paused").build()).getHeader().getRevision();
+    node.kv().compact(CompactionRequest.newBuilder().setRevision(revision).build());
 
-    assertFilled(deleted.getPrevKvsList());
     assertThat(paused.resume().getCode()).isEqualTo(Status.Code.OK);
     assertFilled(paused.response.join().getKvsList());
+  }
+
+  @Test
+  void aDeleteReturnsAllPreviousValues() {
+    fill("deleted/");
+
+    assertFilled(node.kv().deleteRange(delete("deleted").setPrevKv(true).build()).getPrevKvsList());
+  }
+
+  private static DeleteRangeRequest.Builder delete(String directory) {
+    return DeleteRangeRequest.newBuilder()
+        .setKey(text(directory + "/"))
+        .setRangeEnd(text(directory + "0"));
+  }
+
+  private static double callsInFlight() throws IOException {
+    URI metrics = URI.create("http://" + cluster.node(0).httpAddress() + "/metrics");
+    try (InputStream in = metrics.toURL().openStream()) {
+      return new String(in.readAllBytes(), StandardCharsets.UTF_8)
+          .lines()
+          .filter(line -> line.matches("stele_api_calls[{ ].*"))
+          .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' '))))
+          .findFirst()
+          .orElseThrow();
+    }
   }
 
   @Test
@@ -134,8 +160,9 @@ final class LargeResponsesTest {
 
     // Held whole, their responses would exceed the largest budget, which is 64 MiB.
     assertFilled(node.kv().range(list("large/").build()).getKvsList());
+    Awaitility.await().atMost(EtcdStubs.TIMEOUT).until(() -> callsInFlight() == 0);
     for (PausedRange reader : stalled) {
-      assertThat(reader.ended.join().getCode()).isIn(Status.Code.INTERNAL, Status.Code.CANCELLED);
+      assertThat(reader.resume().getCode()).isIn(Status.Code.INTERNAL, Status.Code.CANCELLED);
     }
   }
 
@@ -147,12 +174,24 @@ final class LargeResponsesTest {
     for (int level = 0; out.remaining() >= 5; level++) {
       int rest = out.remaining() - 5;
       out.put((byte) (level % 2 == 0 ? 0x12 : 0x22));
-      out.put((byte) (rest | 0x80)).put((byte) ((rest >> 7) | 0x80)).put((byte) ((rest >> 14) | 0x80)).put((byte) (rest >> 21));
+      out.put((byte) (rest | 0x80))
+          .put((byte) ((rest >> 7) | 0x80))
+          .put((byte) ((rest >> 14) | 0x80))
+          .put((byte) (rest >> 21));
     }
     MethodDescriptor<BytesValue, TxnResponse> raw =
-        KVGrpc.getTxnMethod().toBuilder(new RawMarshaller(), KVGrpc.getTxnMethod().getResponseMarshaller()).build();
+        KVGrpc.getTxnMethod().toBuilder(
+                new RawMarshaller(), KVGrpc.getTxnMethod().getResponseMarshaller())
+            .build();
 
-    assertThat(refusal(() -> ClientCalls.blockingUnaryCall(node.channel, raw, CallOptions.DEFAULT, BytesValue.of(ByteString.copyFrom(request)))))
+    assertThat(
+            refusal(
+                () ->
+                    ClientCalls.blockingUnaryCall(
+                        node.channel,
+                        raw,
+                        CallOptions.DEFAULT,
+                        BytesValue.of(ByteString.copyFrom(request)))))
         .startsWith("INVALID_ARGUMENT");
   }
 
@@ -171,7 +210,8 @@ final class LargeResponsesTest {
   /** A range whose response has begun, and which the client does not read. */
   private static final class PausedRange extends ClientCall.Listener<RangeResponse> {
     private final ClientCall<RangeRequest, RangeResponse> call =
-        node.channel.newCall(KVGrpc.getRangeMethod(), CallOptions.DEFAULT.withDeadlineAfter(60, TimeUnit.SECONDS));
+        node.channel.newCall(
+            KVGrpc.getRangeMethod(), CallOptions.DEFAULT.withDeadlineAfter(60, TimeUnit.SECONDS));
     private final CompletableFuture<Metadata> begun = new CompletableFuture<>();
     private final CompletableFuture<RangeResponse> response = new CompletableFuture<>();
     private final CompletableFuture<Status> ended = new CompletableFuture<>();

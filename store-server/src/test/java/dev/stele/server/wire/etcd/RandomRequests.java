@@ -1,39 +1,60 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
 import dev.stele.proto.etcd.CompactionRequest;
 import dev.stele.proto.etcd.Compare;
 import dev.stele.proto.etcd.DeleteRangeRequest;
-import dev.stele.proto.etcd.PutRequest;
-import dev.stele.proto.etcd.RangeRequest;
-import dev.stele.proto.etcd.RequestOp;
-import dev.stele.proto.etcd.TxnRequest;
-import java.nio.charset.StandardCharsets;
-import java.util.Random;
-import java.util.function.LongSupplier;
-
-import com.google.protobuf.ByteString;
-import com.google.protobuf.Message;
 import dev.stele.proto.etcd.LeaseGrantRequest;
 import dev.stele.proto.etcd.LeaseKeepAliveRequest;
 import dev.stele.proto.etcd.LeaseLeasesRequest;
 import dev.stele.proto.etcd.LeaseRevokeRequest;
 import dev.stele.proto.etcd.LeaseTimeToLiveRequest;
-import dev.stele.proto.etcd.WatchCreateRequest;
-import java.util.List;
-import java.util.stream.Stream;
-
+import dev.stele.proto.etcd.PutRequest;
+import dev.stele.proto.etcd.RangeRequest;
 import dev.stele.proto.etcd.RangeRequest.SortOrder;
 import dev.stele.proto.etcd.RangeRequest.SortTarget;
+import dev.stele.proto.etcd.RequestOp;
+import dev.stele.proto.etcd.TxnRequest;
+import dev.stele.proto.etcd.WatchCreateRequest;
 import dev.stele.proto.etcd.WatchCreateRequest.FilterType;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Random;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 
 /** Random requests on a few keys and leases. Some are invalid. Revisions are etcd's. */
 final class RandomRequests {
   /** Around each boundary of the key encoding, and prefixes of each other. */
   private static final List<ByteString> KEYS =
       Stream.of(
-              "\0", "\0\0", " ", "!", "!21", "\"", ".", "/", "//", "/=", "/a", "/a/", "/a/b", "/a0",
-              "0", "a", "a\0", "b", "}", "~", "~7e", "\177", "\303\251", "\377", "\377\377")
+              "\0",
+              "\0\0",
+              " ",
+              "!",
+              "!21",
+              "\"",
+              ".",
+              "/",
+              "//",
+              "/=",
+              "/a",
+              "/a/",
+              "/a/b",
+              "/a0",
+              "0",
+              "a",
+              "a\0",
+              "b",
+              "}",
+              "~",
+              "~7e",
+              "\177",
+              "\303\251",
+              "\377",
+              "\377\377")
           .map(key -> ByteString.copyFrom(key, StandardCharsets.ISO_8859_1))
           .toList();
 
@@ -90,7 +111,8 @@ final class RandomRequests {
   private ByteString value() {
     if (oneIn(60)) {
       // Together, a few of these exceed one piece of a response.
-      return EtcdStubs.text(Character.toString('a' + random.nextInt(3)).repeat(1 + random.nextInt(400_000)));
+      return EtcdStubs.text(
+          Character.toString('a' + random.nextInt(3)).repeat(1 + random.nextInt(400_000)));
     }
     return oneIn(3) ? any(KEYS) : EtcdStubs.text(any(List.of("", "x", "y")));
   }

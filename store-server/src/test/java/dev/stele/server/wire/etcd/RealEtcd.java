@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
 import dev.stele.server.testing.FreePorts;
 import io.grpc.StatusRuntimeException;
 import java.io.File;
@@ -10,9 +12,6 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-
 import org.awaitility.Awaitility;
 
 /** One etcd process on loopback. */

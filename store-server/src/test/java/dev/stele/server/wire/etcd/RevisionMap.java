@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.wire.etcd;
 
+import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.BiFunction;
-
-import com.google.protobuf.Descriptors.FieldDescriptor;
 
 /**
  * Pairs each revision of etcd with the revision of the same write in Stele, which has more of them
@@ -60,7 +59,8 @@ final class RevisionMap {
               if (value instanceof Message inner) {
                 copy.setField(field, map(inner, mapping));
               } else if (value instanceof List<?> list && list.get(0) instanceof Message) {
-                copy.setField(field, list.stream().map(each -> map((Message) each, mapping)).toList());
+                copy.setField(
+                    field, list.stream().map(each -> map((Message) each, mapping)).toList());
               } else if (field.getName().endsWith("revision") && (Long) value > 0) {
                 copy.setField(field, mapping.apply(field, (Long) value));
               }
