@@ -3,6 +3,7 @@ package dev.stele.bench;
 
 import dev.stele.bench.compare.BenchCompareCommand;
 import dev.stele.bench.growth.BenchGrowthCommand;
+import dev.stele.bench.json.BenchJsonCommand;
 import dev.stele.bench.load.BenchGetCommand;
 import dev.stele.bench.load.BenchLeaseCommand;
 import dev.stele.bench.load.BenchMemberCommand;
@@ -40,6 +41,7 @@ public final class BenchCommand {
                 .addSubcommand(new BenchWatchCommand(terminal))
                 .addSubcommand(new BenchLeaseCommand(terminal))
                 .addSubcommand(new BenchMemberCommand(terminal))
+                .addSubcommand(new BenchJsonCommand(terminal))
                 .addSubcommand(new BenchCompareCommand(terminal))
                 .addSubcommand(new BenchGrowthCommand(terminal)));
   }
