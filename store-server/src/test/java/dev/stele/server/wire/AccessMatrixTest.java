@@ -27,11 +27,12 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Calls each method as each sort of caller, in each mode, with requests that succeed for whoever
- * may make them. {@link MethodTable} says who may.
+ * Calls each method as each sort of caller, in each mode and by both protocols, with requests that
+ * succeed for whoever may make them. {@link MethodTable} says who may.
  */
 final class AccessMatrixTest {
   private static final String SERVED = "served";
@@ -71,21 +72,32 @@ final class AccessMatrixTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"open", "observe", "enforce"})
-  void eachCallerGetsWhatTheTableSays(String mode) {
+  @CsvSource({
+    "GRPC,open",
+    "GRPC,observe",
+    "GRPC,enforce",
+    "JSON,open",
+    "JSON,observe",
+    "JSON,enforce"
+  })
+  void eachCallerGetsWhatTheTableSays(Protocol protocol, String mode) {
     secured.permit("mode", mode);
     List<String> wrong = new ArrayList<>();
-    for (Row row : table.rows()) {
+    for (Row row : rows(protocol)) {
       allow(row.rules());
       for (Identity identity : Identity.values()) {
         String expected = expected(row.needs(), identity, mode.equals("enforce"));
-        String outcome = outcome(row, identity);
+        String outcome = outcome(row, identity, protocol);
         if (!outcome.equals(expected)) {
           wrong.add("%s by %s: %s, not %s".formatted(row, identity, outcome, expected));
         }
       }
     }
     assertThat(wrong).isEmpty();
+  }
+
+  private static List<Row> rows(Protocol protocol) {
+    return table.rows().stream().filter(row -> protocol.has(row.method())).toList();
   }
 
   private static String expected(Needs needs, Identity identity, boolean enforced) {
@@ -107,16 +119,17 @@ final class AccessMatrixTest {
     return enforced || identity == Identity.DENIED ? FORBIDDEN : SERVED;
   }
 
-  @Test
-  void noneOfTheRulesOfARowCanBeLeftOut() {
+  @ParameterizedTest
+  @EnumSource
+  void noneOfTheRulesOfARowCanBeLeftOut(Protocol protocol) {
     secured.permit("mode", "enforce");
     List<String> wrong = new ArrayList<>();
-    for (Row row : table.rows()) {
+    for (Row row : rows(protocol)) {
       for (String missing : row.rules()) {
         List<String> others = new ArrayList<>(row.rules());
         others.remove(missing);
         allow(others);
-        String outcome = outcome(row, Identity.EXACT);
+        String outcome = outcome(row, Identity.EXACT, protocol);
         if (!outcome.equals(FORBIDDEN)) {
           wrong.add("%s without '%s': %s".formatted(row, missing, outcome));
         }
@@ -133,11 +146,12 @@ final class AccessMatrixTest {
     }
   }
 
-  private static String outcome(Row row, Identity identity) {
+  private static String outcome(Row row, Identity identity, Protocol protocol) {
     // Enough for the limits of refusals and reports.
     secured.node.nanos.addAndGet(Duration.ofSeconds(2).toNanos());
     Heard heard =
-        RawCall.listen(secured.channel(identity), row.method(), row.request().get().toByteArray());
+        RawCall.listen(
+            secured.channel(identity, protocol), row.method(), row.request().get().toByteArray());
     Status status = heard.status();
     if (status.getCode() == Status.Code.UNAVAILABLE && heard.reason().isEmpty()) {
       return NO_CONNECTION;

@@ -5,6 +5,7 @@ import static dev.stele.server.wire.Requests.lease;
 import static dev.stele.server.wire.Requests.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.io.MoreFiles;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
@@ -26,6 +27,8 @@ import dev.stele.proto.v1.TxnRequest;
 import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.proto.v1.WatchResponse;
 import dev.stele.proto.v1.WatchResponse.ResponseCase;
+import dev.stele.server.TestTls;
+import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClaimCommands.TakeOverClaim;
@@ -47,6 +50,7 @@ import dev.stele.server.watch.NamedWatchers.Seat;
 import dev.stele.server.watch.Selector;
 import dev.stele.server.watch.WatcherName;
 import dev.stele.server.wire.RawCall.Heard;
+import dev.stele.tls.TlsFiles;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
 import io.grpc.Metadata;
@@ -56,6 +60,8 @@ import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -71,8 +77,9 @@ import net.jqwik.api.lifecycle.AfterContainer;
 import net.jqwik.api.lifecycle.BeforeContainer;
 
 /**
- * Callers ask for everything that they may not read, by every method. What is secret has the canary
- * in it, and so has each key that callers can't guess. No byte of what they get may have it.
+ * Callers ask for everything that they may not read, by every method and protocol. What is secret
+ * has the canary in it, and so has each key that callers can't guess. No byte of what they get may
+ * have it.
  */
 final class CanaryTest {
   private static final String CANARY = "canary-7f3a";
@@ -110,11 +117,20 @@ final class CanaryTest {
   private static TestNode node;
 
   /** With their rights: to some keys, to write all, and none. */
-  private static final Map<String, Channel> CALLERS = new TreeMap<>();
+  private static final List<String> CALLERS = List.of("open", "writer", "nobody");
+
+  private static final Map<String, Channel> JSON_CHANNELS = new TreeMap<>();
+  private static Path certificates;
 
   @BeforeContainer
-  static void start() throws IOException {
-    node = TestNode.formed("n1");
+  static void start() throws Exception {
+    certificates = Files.createTempDirectory("canary");
+    TestTls authority = new TestTls(certificates, "test");
+    node = TestNode.secured("n1", TestNode.LIMITS, authority.node("n1", Mode.ALLOW));
+    for (String name : List.of("open", "writer", "nobody", "admin")) {
+      TlsFiles client = authority.client(name);
+      JSON_CHANNELS.put(name, node.jsonChannel(client, client.authorities()));
+    }
     node.decide(new RaiseFeatureLevel(2));
     node.decide(new RaiseFeatureLevel(3));
     put("config/open/a", "open");
@@ -133,13 +149,14 @@ final class CanaryTest {
     put("stele-auth/role/open", open);
     put("stele-auth/role/" + CANARY, "read config/" + CANARY);
     put("stele-auth/role/writer", open + "\nwrite /\nwrite watcher:*");
-    put("stele-auth/grant/open", "name open\nrole open");
-    put("stele-auth/grant/writer", "name writer\nrole writer");
-    put("stele-auth/grant/admin", "name admin\nrole admin");
+    for (String name : List.of("open", "writer", "admin")) {
+      put("stele-auth/grant/" + name, "name " + identity(name) + "\nrole " + name);
+    }
     put("stele-auth/mode", "enforce");
-    CALLERS.put("open", channel("open"));
-    CALLERS.put("writer", channel("writer"));
-    CALLERS.put("nobody", channel("nobody"));
+  }
+
+  private static String identity(String name) {
+    return "spiffe://test/client/" + name;
   }
 
   private static void register() {
@@ -158,8 +175,9 @@ final class CanaryTest {
   }
 
   @AfterContainer
-  static void stop() {
+  static void stop() throws IOException {
     node.close();
+    MoreFiles.deleteRecursively(certificates);
     assertThat(node.faults).isEmpty();
   }
 
@@ -172,9 +190,13 @@ final class CanaryTest {
     assertThat(node.decide(new CallerCommand(self, command))).isNotInstanceOf(Refusal.class);
   }
 
-  private static Channel channel(String name) {
+  /** A JSON caller has a certificate, and a gRPC caller is forwarded by another node. */
+  private static Channel channel(String name, Protocol protocol) {
+    if (protocol == Protocol.JSON) {
+      return JSON_CHANNELS.get(name);
+    }
     Metadata headers = RawCall.peerHeaders("n2", TestNode.SECRET);
-    Caller caller = new Caller(name, Caller.Kind.CLIENT, "");
+    Caller caller = new Caller(identity(name), Caller.Kind.CLIENT, "");
     headers.merge(RawCall.headers("stele-forwarded", "c1", "stele-caller", caller.text()));
     return ClientInterceptors.intercept(
         node.channel(), MetadataUtils.newAttachHeadersInterceptor(headers));
@@ -199,7 +221,14 @@ final class CanaryTest {
         .forEach(
             method -> {
               Message request = request(method, random);
-              CALLERS.forEach((name, channel) -> ask(method, request, name, channel));
+              for (String name : CALLERS) {
+                String reason = ask(method, request, name, Protocol.GRPC);
+                if (Protocol.JSON.has(method)) {
+                  assertThat(ask(method, request, name, Protocol.JSON))
+                      .as("%s by %s with %s", method.getFullMethodName(), name, request)
+                      .isEqualTo(reason);
+                }
+              }
             });
   }
 
@@ -219,23 +248,29 @@ final class CanaryTest {
     return MESSAGES.next(type, random, 4);
   }
 
-  private static void ask(
-      MethodDescriptor<?, ?> method, Message request, String caller, Channel channel) {
+  /** Returns the reason for which the call failed; empty if it did not. */
+  private static String ask(
+      MethodDescriptor<?, ?> method, Message request, String caller, Protocol protocol) {
+    Channel channel = channel(caller, protocol);
     // Who is refused again and again is heard less often.
     node.nanos.addAndGet(Duration.ofSeconds(1).toNanos());
     boolean waits = is(method, WatchGrpc.getAwaitAppliedMethod());
     node.gate = waits ? node.lateGate(50) : new TestNode.OpenGate();
     String answer;
+    String reason = "";
     if (is(method, WatchGrpc.getWatchMethod())) {
       answer = watch(request, channel);
     } else if (is(method, PipelineGrpc.getExchangeMethod())) {
       answer = RawCall.listen(channel, method, batch(request)).bytes();
     } else {
-      answer = RawCall.listen(channel, method, request.toByteArray()).bytes();
+      Heard heard = RawCall.listen(channel, method, request.toByteArray());
+      answer = heard.bytes();
+      reason = heard.reason();
     }
     assertThat(answer)
         .as("%s by %s with %s", method.getFullMethodName(), caller, request)
         .doesNotContain(CANARY);
+    return reason;
   }
 
   /** The node has other forms of the same methods. */
@@ -277,8 +312,8 @@ final class CanaryTest {
   }
 
   /** A writer is told whether its write was done, and at which revision things stand. */
-  @Example
-  void whoMayOnlyWriteLearnsNothingFromRefusals() {
+  @Property
+  void whoMayOnlyWriteLearnsNothingFromRefusals(@ForAll Protocol protocol) {
     node.log = CanaryTest::decideOnly;
     long wrong = 1;
     Map<MethodDescriptor<?, ?>, Message.Builder> writes =
@@ -303,7 +338,7 @@ final class CanaryTest {
     writes.forEach(
         (method, request) -> {
           Heard heard =
-              RawCall.listen(CALLERS.get("writer"), method, request.build().toByteArray());
+              RawCall.listen(channel("writer", protocol), method, request.build().toByteArray());
           assertThat(heard.reason())
               .as("%s: %s", method.getFullMethodName(), heard.status())
               .isIn("LEASE_HELD", "FENCED");
@@ -316,17 +351,17 @@ final class CanaryTest {
   }
 
   /** The token of a page begins where a caller may not read. */
-  @Example
-  void aPageOfOthersCanNotBeTurned() {
+  @Property
+  void aPageOfOthersCanNotBeTurned(@ForAll Protocol protocol) {
     ListRequest secret = Requests.list("config/secret/").setLimit(1).build();
-    ListResponse first = FactsGrpc.newBlockingStub(channel("admin")).list(secret);
+    ListResponse first = FactsGrpc.newBlockingStub(channel("admin", protocol)).list(secret);
     assertThat(first.toString()).contains(CANARY);
     for (ListRequest.Builder next :
         List.of(
             secret.toBuilder(), Requests.list("config/open/"), Requests.list("config/open/a"))) {
       Heard heard =
           RawCall.listen(
-              CALLERS.get("open"),
+              channel("open", protocol),
               FactsGrpc.getListMethod(),
               next.setPageToken(first.getNextPageToken()).build().toByteArray());
       assertThat(heard.reason()).isIn("FORBIDDEN", "INVALID_FIELD");
@@ -335,8 +370,8 @@ final class CanaryTest {
   }
 
   /** What the store keeps for retries is for who asked first. */
-  @Example
-  void anAnswerThatWasKeptForAnotherIsNotRepeated() {
+  @Property
+  void anAnswerThatWasKeptForAnotherIsNotRepeated(@ForAll Protocol protocol) {
     node.log = node::apply;
     TxnRequest read =
         Requests.then(
@@ -346,10 +381,12 @@ final class CanaryTest {
                     .build())
             .setHeader(LeasesTest.tagged(1))
             .build();
-    assertThat(FactsGrpc.newBlockingStub(channel("admin")).txn(read).toString()).contains(CANARY);
+    assertThat(FactsGrpc.newBlockingStub(channel("admin", protocol)).txn(read).toString())
+        .contains(CANARY);
     CALLERS.forEach(
-        (name, channel) -> {
-          Heard heard = RawCall.listen(channel, FactsGrpc.getTxnMethod(), read.toByteArray());
+        name -> {
+          Heard heard =
+              RawCall.listen(channel(name, protocol), FactsGrpc.getTxnMethod(), read.toByteArray());
           assertThat(heard.status().isOk()).as(name).isFalse();
           assertThat(heard.bytes()).as(name).doesNotContain(CANARY);
         });
@@ -372,7 +409,7 @@ final class CanaryTest {
       ExchangeCall.get(6, Requests.get("config/open/a"))
     };
     for (String caller : List.of("open", "writer")) {
-      try (ExchangeCall exchange = ExchangeCall.open(CALLERS.get(caller))) {
+      try (ExchangeCall exchange = ExchangeCall.open(channel(caller, Protocol.GRPC))) {
         exchange.send(calls);
         for (int answers = 0; answers < calls.length; answers++) {
           ExchangeCall.Told told = exchange.next();

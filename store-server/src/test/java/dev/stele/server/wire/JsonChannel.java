@@ -12,6 +12,8 @@ import dev.stele.server.wire.call.StatusMapping;
 import dev.stele.server.wire.json.JsonRoutes;
 import dev.stele.server.wire.json.MessageReader;
 import dev.stele.server.wire.json.MessageWriter;
+import dev.stele.tls.TlsContext;
+import dev.stele.tls.TlsFiles;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -19,9 +21,12 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
 import io.grpc.Status;
+import io.grpc.util.AdvancedTlsX509KeyManager;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -32,6 +37,9 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import javax.net.SocketFactory;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,6 +58,21 @@ final class JsonChannel extends Channel implements AutoCloseable {
   JsonChannel(SocketFactory sockets, int port) {
     this.sockets = sockets;
     this.port = port;
+  }
+
+  /** Sockets that present the certificate of {@code shown}, if any, even if it has expired. */
+  static SocketFactory tls(TlsFiles shown, Path trusted) throws Exception {
+    KeyManager[] keys = {};
+    if (shown.certificate().isPresent()) {
+      AdvancedTlsX509KeyManager key = new AdvancedTlsX509KeyManager();
+      key.updateIdentityCredentials(
+          shown.certificate().get().toFile(), shown.key().orElseThrow().toFile());
+      keys = new KeyManager[] {key};
+    }
+    TlsFiles trust = new TlsFiles(trusted, Optional.empty(), Optional.empty(), Optional.empty());
+    SSLContext ssl = SSLContext.getInstance("TLS");
+    ssl.init(keys, new TrustManager[] {TlsContext.ofClient(trust).servers()}, null);
+    return ssl.getSocketFactory();
   }
 
   static Optional<JsonRoutes.Route> route(MethodDescriptor<?, ?> method) {
@@ -95,7 +118,7 @@ final class JsonChannel extends Channel implements AutoCloseable {
       return response;
     } catch (IOException e) {
       disconnect(http);
-      if (kept == null) {
+      if (kept == null || e instanceof SocketTimeoutException) {
         throw e;
       }
       return post(path, headers, body);

@@ -81,6 +81,7 @@ final class SecuredNode implements AutoCloseable {
   final TestNode node;
   private final List<ManagedChannel> connections = new ArrayList<>();
   private final Map<Identity, Channel> channels = new EnumMap<>(Identity.class);
+  private final Map<Identity, Channel> jsonChannels = new EnumMap<>(Identity.class);
 
   SecuredNode(Path folder) throws Exception {
     TestTls authority = new TestTls(Files.createDirectory(folder.resolve("own")), "test");
@@ -101,6 +102,7 @@ final class SecuredNode implements AutoCloseable {
             default -> authority.client(name(identity));
           };
       channels.put(identity, connect(shown, trusted));
+      jsonChannels.put(identity, node.jsonChannel(shown, trusted));
     }
     attachProof(Identity.NODE, OTHER);
     attachProof(Identity.REMOVED_NODE, REMOVED);
@@ -142,11 +144,13 @@ final class SecuredNode implements AutoCloseable {
   }
 
   private void attach(Identity identity, Metadata headers) {
-    channels.compute(
-        identity,
-        (same, channel) ->
-            ClientInterceptors.intercept(
-                channel, MetadataUtils.newAttachHeadersInterceptor(headers)));
+    for (Map<Identity, Channel> protocol : List.of(channels, jsonChannels)) {
+      protocol.compute(
+          identity,
+          (same, channel) ->
+              ClientInterceptors.intercept(
+                  channel, MetadataUtils.newAttachHeadersInterceptor(headers)));
+    }
   }
 
   private void grantRoles() {
@@ -166,8 +170,11 @@ final class SecuredNode implements AutoCloseable {
     permit("grant/old", "role admin\nname token:old");
     permit("mode", "enforce");
     for (Identity admin : List.of(Identity.ADMIN, Identity.REVOKED)) {
-      var unused =
-          ClusterGrpc.newBlockingStub(channel(admin)).status(StatusRequest.getDefaultInstance());
+      for (Protocol protocol : Protocol.values()) {
+        var unused =
+            ClusterGrpc.newBlockingStub(channel(admin, protocol))
+                .status(StatusRequest.getDefaultInstance());
+      }
     }
     forget("grant/revoked");
   }
@@ -180,6 +187,10 @@ final class SecuredNode implements AutoCloseable {
 
   Channel channel(Identity identity) {
     return channels.get(identity);
+  }
+
+  Channel channel(Identity identity, Protocol protocol) {
+    return (protocol == Protocol.GRPC ? channels : jsonChannels).get(identity);
   }
 
   /** Writes the permission {@code stele-auth/PLACE}. */

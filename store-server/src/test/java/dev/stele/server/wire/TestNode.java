@@ -36,11 +36,15 @@ import dev.stele.server.watch.WatchSettings;
 import dev.stele.server.watch.WatcherRegistry;
 import dev.stele.server.wire.call.ApiSettings;
 import dev.stele.server.wire.call.RequestLimits;
+import dev.stele.server.wire.call.WebSettings;
 import dev.stele.server.wire.service.WatchEncoder;
+import dev.stele.tls.TlsFiles;
+import io.grpc.Channel;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -50,6 +54,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import javax.net.SocketFactory;
 
 /** A listener over a store in memory, with everything around it in the test's hands. */
 final class TestNode implements AutoCloseable {
@@ -101,6 +106,8 @@ final class TestNode implements AutoCloseable {
   private final RequestLayer requests;
   private final ApiServer server;
   private final ManagedChannel channel;
+  private final int webPort;
+  private final List<JsonChannel> jsonChannels = new ArrayList<>();
 
   TestNode(String id, NodeAddress... others) throws IOException {
     this(id, 0, LIMITS, NodeTls.OFF, others);
@@ -157,6 +164,8 @@ final class TestNode implements AutoCloseable {
     requests = new RequestLayer(context, 2, limits.replyBytes());
     server = ApiServer.start(settings(port, limits), requests, Network.REAL);
     channel = channel(server.port());
+    webPort = server.listenForJson();
+    jsonChannels.add(new JsonChannel(SocketFactory.getDefault(), webPort));
   }
 
   private static ApiSettings settings(int port, RequestLimits limits) {
@@ -170,7 +179,9 @@ final class TestNode implements AutoCloseable {
         limits,
         Duration.ofMillis(200),
         Optional.empty(),
-        Optional.empty());
+        Optional.of(
+            new WebSettings(
+                "127.0.0.1", 0, List.of("listed.test"), List.of("https://listed.test"))));
   }
 
   static ManagedChannel channel(int port) {
@@ -239,6 +250,21 @@ final class TestNode implements AutoCloseable {
     return channel;
   }
 
+  Channel channel(Protocol protocol) {
+    return protocol == Protocol.GRPC ? channel : jsonChannels.get(0);
+  }
+
+  /** A channel to the JSON API over TLS, which is closed with the node. */
+  Channel jsonChannel(TlsFiles shown, Path trusted) throws Exception {
+    JsonChannel secured = new JsonChannel(JsonChannel.tls(shown, trusted), webPort());
+    jsonChannels.add(secured);
+    return secured;
+  }
+
+  int webPort() {
+    return webPort;
+  }
+
   FactsGrpc.FactsBlockingStub facts() {
     return FactsGrpc.newBlockingStub(channel);
   }
@@ -273,6 +299,7 @@ final class TestNode implements AutoCloseable {
   @Override
   public void close() {
     channel.shutdownNow();
+    jsonChannels.forEach(JsonChannel::close);
     watches.stop();
     server.close();
     requests.close();

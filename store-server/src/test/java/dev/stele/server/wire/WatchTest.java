@@ -43,6 +43,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Watches over a real stream. */
@@ -363,15 +364,17 @@ final class WatchTest {
     call.events(1, 1);
   }
 
-  @Test
-  void whoDoesNotReadLagsAndGetsEverythingLater() {
-    try (WatchCall slow = WatchCall.openUnread(node.channel())) {
+  @ParameterizedTest
+  @EnumSource
+  void whoDoesNotReadLagsAndGetsEverythingLater(Protocol protocol) {
+    try (WatchCall slow = WatchCall.openUnread(node.channel(protocol))) {
       slow.send(WatchCall.create(1, "config/"));
       slow.read(1);
       slow.next(1, CREATED);
       call.send(WatchCall.create(1, "config/"));
       call.next(1, CREATED);
-      int writes = 400;
+      // More than HTTP/2's window, or than the buffers of a socket, which grow to 4 MiB.
+      int writes = protocol == Protocol.GRPC ? 400 : 1_200;
       for (int i = 0; i < writes; i++) {
         write(put("config/a").setBody(Requests.config(8_000)));
       }
