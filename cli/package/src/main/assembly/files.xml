@@ -29,7 +29,7 @@
       <outputDirectory>.</outputDirectory>
       <fileMode>0644</fileMode>
     </fileSet>
-    <!-- PackageFiles writes them: completions/, licenses/, man/. -->
+    <!-- PackageFiles writes them: completions/, licenses/, man/, proto/. -->
     <fileSet>
       <directory>${files}</directory>
       <outputDirectory>.</outputDirectory>

@@ -10,6 +10,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Enumeration;
 import java.util.Locale;
 import java.util.Map;
@@ -21,12 +22,16 @@ import picocli.CommandLine;
 import picocli.CommandLine.Help.Ansi;
 
 /**
- * Writes what a package has beside the program: the manual page, completions, and the licences of
- * the libraries. It asks the commands themselves, so all of it is as old as they are.
+ * Writes what a package has beside the program: the manual page, completions, the protocol, and the
+ * licences of the libraries. It asks the commands themselves, so all of it is as old as they are.
  */
 public final class PackageFiles {
   private static final Pattern LICENSE =
       Pattern.compile("(META-INF/)?(LICEN[SC]E|NOTICE|COPYING)[^/]*", Pattern.CASE_INSENSITIVE);
+
+  /** The public protocol, and its one import that protoc does not bring. */
+  private static final Pattern PROTOCOL =
+      Pattern.compile("(stele/v1/\\w+|google/rpc/status)\\.proto");
 
   private PackageFiles() {}
 
@@ -37,6 +42,7 @@ public final class PackageFiles {
     write(out.resolve("completions/stele.bash"), printed("completion", "bash"));
     write(out.resolve("completions/stele.zsh"), printed("completion", "zsh"));
     copyLicenses(Path.of(args[0]), out.resolve("licenses"));
+    copyProtocol(Path.of(args[0]), out.resolve("proto"));
   }
 
   private static void write(Path file, String text) throws IOException {
@@ -104,6 +110,22 @@ public final class PackageFiles {
    */
   private static String escape(String text) {
     return text.replace("\\", "\\e").replace("-", "\\-").replaceAll("(?m)^(?=[.'])", "\\\\&");
+  }
+
+  static void copyProtocol(Path lib, Path out) throws IOException {
+    try (DirectoryStream<Path> jars =
+        Files.newDirectoryStream(lib, "{stele-proto,proto-google}-*.jar")) {
+      for (Path jar : jars) {
+        try (ZipFile zip = new ZipFile(jar.toFile())) {
+          for (ZipEntry entry : Collections.list(zip.entries())) {
+            if (PROTOCOL.matcher(entry.getName()).matches()) {
+              byte[] text = zip.getInputStream(entry).readAllBytes();
+              write(out.resolve(entry.getName()), new String(text, StandardCharsets.UTF_8));
+            }
+          }
+        }
+      }
+    }
   }
 
   private static void copyLicenses(Path lib, Path out) throws IOException {
