@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.jepsen;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.abort;
+
+import dev.stele.server.testing.FreePorts;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Kubernetes, Patroni and etcd's clients run unchanged on three real nodes. */
+final class EtcdUsersIT {
+  private static final int NOT_INSTALLED = 77;
+
+  @TempDir Path directory;
+
+  @ParameterizedTest
+  @ValueSource(strings = {"clients", "kubernetes"})
+  void theyWork(String scenario) throws IOException, InterruptedException {
+    Path log = directory.resolve("run.log");
+    ProcessBuilder builder =
+        new ProcessBuilder("etcd/run", scenario, Integer.toString(FreePorts.findRow(100)))
+            .redirectErrorStream(true)
+            .redirectOutput(log.toFile());
+    builder.environment().put("STELE_NO_BUILD", "1");
+    Process run = builder.start();
+    try {
+      assertThat(run.waitFor(15, TimeUnit.MINUTES)).as("finished: %s", read(log)).isTrue();
+    } finally {
+      // The scripts stop what they started when they get SIGTERM.
+      run.descendants().forEach(ProcessHandle::destroy);
+      run.destroy();
+    }
+    String output = read(log);
+    System.out.println(output);
+    if (run.exitValue() == NOT_INSTALLED) {
+      String reason = output + "See jepsen/etcd/install.\n";
+      // Maven hides both System.err and the reason for a skip.
+      new FileOutputStream(FileDescriptor.err).write(reason.getBytes(UTF_8));
+      abort(reason);
+    }
+    assertThat(run.exitValue()).as(output).isZero();
+  }
+
+  @Tag("long")
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "kubernetes-large",
+        "kubernetes-tls",
+        "kubernetes-kills",
+        "kubernetes-migrate",
+        "patroni",
+        "patroni-tls"
+      })
+  void theyWorkInHarderConditions(String scenario) throws IOException, InterruptedException {
+    theyWork(scenario);
+  }
+
+  private static String read(Path log) throws IOException {
+    return new String(Files.readAllBytes(log), UTF_8);
+  }
+}
