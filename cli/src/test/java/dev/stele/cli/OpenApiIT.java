@@ -62,6 +62,7 @@ final class OpenApiIT {
             "store-server/src/main/resources/dev/stele/server/wire/json/openapi.json");
     // No operation refers to the schemas of bodies, because their key chooses among them.
     assertThat(succeed(GENERATE + "validate -i '" + file + "'").lines())
+        .filteredOn(line -> !line.isEmpty())
         .allMatch(line -> line.matches("Validating .*|Warnings: |\t- Unused model: .*|\\[info] .*"))
         .isNotEmpty();
   }
