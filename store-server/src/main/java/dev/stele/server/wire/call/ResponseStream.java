@@ -129,7 +129,7 @@ public final class ResponseStream {
 
   /**
    * Sends one message in pieces. Until it is complete the stream is not ready, and later messages
-   * are queued behind it. Then the method is told that it is ready, as usual.
+   * are queued behind it. Then the method gets its usual ready callback.
    */
   public synchronized void send(Pieces pieces) {
     if (ended) {

@@ -97,7 +97,7 @@ final class Http2Handler extends Http2ConnectionHandler {
           TransportLimits.RESETS_MAX, TransportLimits.RESETS_WINDOW_SECONDS);
       encoderEnforceMaxRstFramesPerWindow(
           TransportLimits.RESETS_MAX, TransportLimits.RESETS_WINDOW_SECONDS);
-      // Whoever closes the connection also cuts it after a grace period.
+      // The caller that closes the connection also aborts it after a grace period.
       gracefulShutdownTimeoutMillis(-1);
       return build();
     }
