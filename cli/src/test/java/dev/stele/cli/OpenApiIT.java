@@ -59,7 +59,7 @@ final class OpenApiIT {
   void theFileIsValid() throws Exception {
     Path file =
         Manual.ROOT.resolve(
-            "store-server/src/main/resources/dev/stele/server/wire/json/openapi.json");
+            "store-server/src/main/resources/dev/stele/server/api/json/openapi.json");
     // No operation refers to the schemas of bodies, because their key chooses among them.
     assertThat(succeed(GENERATE + "validate -i '" + file + "'").lines())
         .filteredOn(line -> !line.isEmpty())

@@ -54,7 +54,14 @@ final class ArchitectureTest {
   private static final String WATCH = "dev.stele.server.watch..";
   private static final String ADMISSION = "dev.stele.server.admission..";
   private static final String REQUEST = "dev.stele.server.request..";
-  private static final String WIRE = "dev.stele.server.wire..";
+  private static final String TRANSPORT = "dev.stele.server.transport..";
+  private static final String API = "dev.stele.server.api..";
+  private static final String PEER = "dev.stele.server.peer..";
+  private static final String DIAGNOSTICS = "dev.stele.server.diagnostics..";
+  private static final String GRPC = "dev.stele.server.api.grpc..";
+  private static final String ETCD = "dev.stele.server.api.etcd..";
+  private static final String JSON = "dev.stele.server.api.json..";
+  private static final String CONSOLE = "dev.stele.server.api.console..";
   private static final String BOOT = "dev.stele.server.boot..";
   private static final String TESTING = "dev.stele.server.testing..";
 
@@ -133,37 +140,90 @@ final class ArchitectureTest {
           WATCH,
           ADMISSION,
           REQUEST,
-          WIRE);
+          TRANSPORT,
+          API,
+          PEER,
+          DIAGNOSTICS);
 
   @ArchTest
   static final ArchRule storageServesPortsAndKnowsNoNeighbour =
-      nothingIn(STORAGE, CONSENSUS, LEASE, MAINTENANCE, INTEGRITY, WATCH, ADMISSION, REQUEST, WIRE);
+      nothingIn(
+          STORAGE,
+          CONSENSUS,
+          LEASE,
+          MAINTENANCE,
+          INTEGRITY,
+          WATCH,
+          ADMISSION,
+          REQUEST,
+          TRANSPORT,
+          API,
+          PEER,
+          DIAGNOSTICS);
 
   @ArchTest
   static final ArchRule consensusServesPortsAndKnowsNoNeighbour =
-      nothingIn(CONSENSUS, STORAGE, LEASE, MAINTENANCE, INTEGRITY, WATCH, ADMISSION, REQUEST, WIRE);
+      nothingIn(
+          CONSENSUS,
+          STORAGE,
+          LEASE,
+          MAINTENANCE,
+          INTEGRITY,
+          WATCH,
+          ADMISSION,
+          REQUEST,
+          TRANSPORT,
+          API,
+          PEER,
+          DIAGNOSTICS);
 
   @ArchTest
-  static final ArchRule leaseUsesPorts = nothingIn(LEASE, STORAGE, CONSENSUS, REQUEST, WIRE);
+  static final ArchRule leaseUsesPorts =
+      nothingIn(LEASE, STORAGE, CONSENSUS, REQUEST, TRANSPORT, API, PEER, DIAGNOSTICS);
 
   @ArchTest
   static final ArchRule maintenanceUsesPorts =
-      nothingIn(MAINTENANCE, STORAGE, CONSENSUS, LEASE, WATCH, ADMISSION, REQUEST, WIRE);
+      nothingIn(
+          MAINTENANCE,
+          STORAGE,
+          CONSENSUS,
+          LEASE,
+          WATCH,
+          ADMISSION,
+          REQUEST,
+          TRANSPORT,
+          API,
+          PEER,
+          DIAGNOSTICS);
 
   @ArchTest
   static final ArchRule integrityUsesPorts =
-      nothingIn(INTEGRITY, STORAGE, CONSENSUS, LEASE, MAINTENANCE, WATCH, ADMISSION, REQUEST, WIRE);
+      nothingIn(
+          INTEGRITY,
+          STORAGE,
+          CONSENSUS,
+          LEASE,
+          MAINTENANCE,
+          WATCH,
+          ADMISSION,
+          REQUEST,
+          TRANSPORT,
+          API,
+          PEER,
+          DIAGNOSTICS);
 
   @ArchTest
-  static final ArchRule watchUsesPorts = nothingIn(WATCH, STORAGE, CONSENSUS, REQUEST, WIRE);
+  static final ArchRule watchUsesPorts =
+      nothingIn(WATCH, STORAGE, CONSENSUS, REQUEST, TRANSPORT, API, PEER, DIAGNOSTICS);
 
   @ArchTest
   static final ArchRule admissionUsesPorts =
-      nothingIn(ADMISSION, STORAGE, CONSENSUS, REQUEST, WIRE);
+      nothingIn(ADMISSION, STORAGE, CONSENSUS, REQUEST, TRANSPORT, API, PEER, DIAGNOSTICS);
 
   /** With the rules for gRPC and Protobuf below, this keeps the layer free of any protocol. */
   @ArchTest
-  static final ArchRule requestKnowsNoListener = nothingIn(REQUEST, STORAGE, CONSENSUS, WIRE);
+  static final ArchRule requestKnowsNoListener =
+      nothingIn(REQUEST, STORAGE, CONSENSUS, TRANSPORT, API, PEER, DIAGNOSTICS);
 
   @ArchTest
   static final ArchRule onlyBootBuildsTheRequestLayer = onlyBuiltIn(BOOT, RequestLayer.class);
@@ -177,7 +237,26 @@ final class ArchitectureTest {
           DiskSpaceGuard.class,
           MemberReports.class);
 
-  @ArchTest static final ArchRule wireUsesPorts = nothingIn(WIRE, STORAGE, CONSENSUS);
+  @ArchTest
+  static final ArchRule transportKnowsNoProtocol =
+      nothingIn(TRANSPORT, STORAGE, CONSENSUS, API, PEER, DIAGNOSTICS);
+
+  @ArchTest static final ArchRule apiUsesPorts = nothingIn(API, STORAGE, CONSENSUS);
+
+  @ArchTest static final ArchRule grpcKnowsNoOtherProtocol = nothingIn(GRPC, ETCD, JSON, CONSOLE);
+
+  @ArchTest static final ArchRule etcdKnowsNoOtherProtocol = nothingIn(ETCD, GRPC, JSON, CONSOLE);
+
+  @ArchTest static final ArchRule jsonKnowsOnlyGrpc = nothingIn(JSON, ETCD);
+
+  @ArchTest static final ArchRule consoleKnowsOnlyJson = nothingIn(CONSOLE, GRPC, ETCD);
+
+  @ArchTest
+  static final ArchRule peerUsesPorts = nothingIn(PEER, STORAGE, CONSENSUS, ETCD, JSON, CONSOLE);
+
+  @ArchTest
+  static final ArchRule diagnosticsUsesPorts =
+      nothingIn(DIAGNOSTICS, STORAGE, CONSENSUS, ETCD, JSON, CONSOLE);
 
   @ArchTest static final ArchRule onlyTestingImportsBoot = onlyIn(BOOT, BOOT, TESTING);
 
@@ -203,13 +282,17 @@ final class ArchitectureTest {
                               .matches("getDeclared.*|(set|trySet)Accessible|privateLookupIn")))
           .because("RatisInternals verifies every such member at startup");
 
-  @ArchTest static final ArchRule grpcOnlyAtTheEdges = onlyIn("io.grpc..", WIRE, CONSENSUS);
+  @ArchTest
+  static final ArchRule grpcOnlyAtTheEdges =
+      onlyIn("io.grpc..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS);
 
   @ArchTest
-  static final ArchRule protobufOnlyAtTheEdges = onlyIn("com.google.protobuf..", WIRE, CONSENSUS);
+  static final ArchRule protobufOnlyAtTheEdges =
+      onlyIn("com.google.protobuf..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS);
 
   @ArchTest
-  static final ArchRule messagesOnlyAtTheEdges = onlyIn("dev.stele.proto..", WIRE, CONSENSUS);
+  static final ArchRule messagesOnlyAtTheEdges =
+      onlyIn("dev.stele.proto..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS);
 
   @ArchTest
   static final ArchRule serverNeverImportsItsClients =

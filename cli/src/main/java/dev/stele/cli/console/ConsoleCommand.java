@@ -8,7 +8,7 @@ import dev.stele.cli.Target;
 import dev.stele.cli.Terminal;
 import dev.stele.client.Calls;
 import dev.stele.client.StoreClient;
-import dev.stele.server.wire.json.ConsoleProxy;
+import dev.stele.server.api.console.ConsoleProxy;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import picocli.CommandLine.Command;

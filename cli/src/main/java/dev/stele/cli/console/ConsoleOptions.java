@@ -3,7 +3,7 @@ package dev.stele.cli.console;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.Terminal;
-import dev.stele.server.wire.json.ConsoleProxy;
+import dev.stele.server.api.console.ConsoleProxy;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;

@@ -4,7 +4,7 @@ package dev.stele.cli.console;
 import dev.stele.cli.ClientFiles;
 import dev.stele.client.internal.transport.NettyChannels;
 import dev.stele.client.internal.transport.TokenSource;
-import dev.stele.server.wire.json.ConsoleProxy;
+import dev.stele.server.api.console.ConsoleProxy;
 import dev.stele.tls.TlsContext;
 import io.grpc.ManagedChannel;
 import java.time.Duration;

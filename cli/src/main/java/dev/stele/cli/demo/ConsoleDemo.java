@@ -6,7 +6,7 @@ import dev.stele.cli.Terminal;
 import dev.stele.cli.console.ConsoleOptions;
 import dev.stele.cli.console.NodeConnector;
 import dev.stele.client.error.SteleException;
-import dev.stele.server.wire.json.ConsoleProxy;
+import dev.stele.server.api.console.ConsoleProxy;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.util.List;

@@ -7,7 +7,7 @@ import dev.stele.cli.Terminal;
 import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Printable;
 import dev.stele.proto.v1.MissingNode;
-import dev.stele.server.wire.json.MessageWriter;
+import dev.stele.server.api.json.MessageWriter;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;

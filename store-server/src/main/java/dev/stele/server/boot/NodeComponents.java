@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
+import dev.stele.server.api.ApiServer;
 import dev.stele.server.consensus.ConsensusNode;
+import dev.stele.server.diagnostics.HttpListener;
 import dev.stele.server.integrity.IntegrityMonitor;
 import dev.stele.server.lease.LeaseManager;
 import dev.stele.server.maintenance.LeaderTasks;
@@ -9,8 +11,6 @@ import dev.stele.server.port.ReadIndex;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.storage.RocksStateStore;
 import dev.stele.server.watch.WatchManager;
-import dev.stele.server.wire.ApiServer;
-import dev.stele.server.wire.HttpListener;
 import java.time.Duration;
 
 /**

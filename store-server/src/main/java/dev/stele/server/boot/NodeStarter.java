@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
+import dev.stele.server.api.ApiServer;
+import dev.stele.server.api.grpc.WatchEncoder;
 import dev.stele.server.boot.FaultPolicies.DiskFault;
 import dev.stele.server.boot.config.EffectiveSettings;
 import dev.stele.server.boot.config.Endpoint;
@@ -12,6 +14,7 @@ import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.ConsensusNode;
 import dev.stele.server.consensus.CopyTarget;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
+import dev.stele.server.diagnostics.HttpListener;
 import dev.stele.server.integrity.IntegrityMonitor;
 import dev.stele.server.lease.LeaseManager;
 import dev.stele.server.maintenance.CompactionPolicy;
@@ -31,15 +34,12 @@ import dev.stele.server.request.SupportInfo;
 import dev.stele.server.storage.RocksStateStore;
 import dev.stele.server.trace.NodeTracer;
 import dev.stele.server.trace.RecentTraces;
+import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.watch.NamedWatchers;
 import dev.stele.server.watch.WatchFeed;
 import dev.stele.server.watch.WatchManager;
 import dev.stele.server.watch.WatchSettings;
 import dev.stele.server.watch.WatcherRegistry;
-import dev.stele.server.wire.ApiServer;
-import dev.stele.server.wire.HttpListener;
-import dev.stele.server.wire.call.ApiSettings;
-import dev.stele.server.wire.service.WatchEncoder;
 import java.io.IOException;
 import java.net.SocketException;
 import java.net.UnknownHostException;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.restore;
 
+import dev.stele.server.api.grpc.parse.SavedBodies;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
@@ -32,7 +33,6 @@ import dev.stele.server.request.RefusedException;
 import dev.stele.server.storage.RocksStateStore;
 import dev.stele.server.storage.StorageSettings;
 import dev.stele.server.storage.StoreBuilder;
-import dev.stele.server.wire.parse.SavedBodies;
 import dev.stele.snapshot.SnapshotException;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;

@@ -7,8 +7,8 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.ReadMode;
+import dev.stele.server.api.Refused;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.wire.Refused;
 import io.grpc.StatusRuntimeException;
 import java.net.URI;
 import java.net.http.HttpClient;

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.proto.v1.WatchEvent;
 import dev.stele.proto.v1.WatchResponse;
-import dev.stele.server.wire.WatchCall;
+import dev.stele.server.api.WatchCall;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import java.time.Duration;

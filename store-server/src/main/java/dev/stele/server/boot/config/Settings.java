@@ -21,7 +21,7 @@ import dev.stele.server.maintenance.CompactionPolicy;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.storage.StorageSettings;
 import dev.stele.server.storage.StorageSettings.Compression;
-import dev.stele.server.wire.call.RequestLimits;
+import dev.stele.server.transport.RequestLimits;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

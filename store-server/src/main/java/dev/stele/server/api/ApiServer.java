@@ -1,0 +1,356 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api;
+
+import dev.stele.proto.v1.FactsGrpc;
+import dev.stele.server.api.grpc.AppliedMetrics;
+import dev.stele.server.peer.PeerDisks;
+import dev.stele.server.port.Network;
+import dev.stele.server.port.PeerStateHashes;
+import dev.stele.server.request.Readiness;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.ApiSettings;
+import dev.stele.server.transport.CallLimits;
+import dev.stele.server.transport.ConnectionLimiter;
+import dev.stele.server.transport.EventLoops;
+import dev.stele.server.transport.TransportLimits;
+import dev.stele.server.transport.call.AuthInterceptor;
+import dev.stele.server.transport.call.CallTimes;
+import dev.stele.server.transport.call.LimitInterceptor;
+import dev.stele.server.transport.call.MetricsInterceptor;
+import dev.stele.server.transport.call.NetworkInterceptor;
+import dev.stele.server.transport.call.Revocations;
+import dev.stele.server.transport.call.Role;
+import dev.stele.server.transport.call.TlsOnlyInterceptor;
+import dev.stele.server.transport.call.TokenCallers;
+import dev.stele.server.transport.http.HttpRuntime;
+import dev.stele.server.transport.http.Site;
+import dev.stele.server.watch.WatcherRegistry;
+import io.grpc.Server;
+import io.grpc.ServerInterceptor;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import io.grpc.protobuf.services.HealthStatusManager;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The API listener. It serves gRPC to clients, and to the other nodes, which prove their identity.
+ *
+ * <p>A call runs on the event loop that reads it: to hand it to another thread would cost more than
+ * most calls do.
+ */
+public final class ApiServer implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(ApiServer.class);
+
+  /** Clients that ping more often are disconnected. */
+  private static final Duration PERMITTED_KEEPALIVE = Duration.ofSeconds(5);
+
+  /** Time for the last answers to reach their callers, after the grace for unanswered calls. */
+  private static final Duration LAST_ANSWERS = Duration.ofMillis(500);
+
+  private static final Duration HEALTH_EVERY = Duration.ofMillis(500);
+  private static final Duration CALLS_SWEEP_EVERY = Duration.ofMillis(500);
+  private static final Duration WATCHERS_SWEEP_EVERY = Duration.ofSeconds(1);
+  private static final Duration DIAGNOSTICS_EVERY = Duration.ofSeconds(1);
+  private static final Duration REVOCATIONS_SWEEP_EVERY = Duration.ofMillis(200);
+  private static final Duration KEEP_ALIVES_SWEEP_EVERY = Duration.ofMillis(100);
+
+  private final ApiSettings settings;
+  private final EventLoops loops;
+  private final HealthStatusManager health = new HealthStatusManager();
+  private final Readiness readiness;
+  private final GrpcServices services;
+  private final CorruptionInterceptor corruption;
+  private final ConnectionLimiter connections;
+  private final LimitInterceptor callLimits;
+  private final AppliedMetrics appliedMetrics;
+  private final Server server;
+  private final HttpSites sites;
+  private final List<ServerServiceDefinition> served;
+  private final List<ServerServiceDefinition> etcdServices;
+  private final List<ScheduledFuture<?>> timers = new ArrayList<>();
+
+  private ApiServer(ApiSettings settings, RequestLayer requests, Network network) {
+    ServerContext context = requests.context();
+    this.settings = settings;
+    loops = new EventLoops("stele-api", settings.eventLoops());
+    readiness = new Readiness(context);
+    CallTimes times = new CallTimes(context.meters());
+    connections =
+        new ConnectionLimiter(
+            context.selfId(),
+            settings.limits().maxConnections(),
+            context.tls(),
+            loops.timer(),
+            context.meters());
+    services = new GrpcServices(requests, settings, loops, times, health, readiness, connections);
+    corruption =
+        new CorruptionInterceptor(
+            context, services.keepAlives, services.pipelines, requests.readers());
+    callLimits = new LimitInterceptor(settings.limits(), context.ticker(), context.meters());
+    appliedMetrics =
+        new AppliedMetrics(
+            context.meters(), context.namedWatchers(), () -> context.store().meta().revision());
+    TokenCallers tokens = TokenCallers.of(context, connections.cryptography());
+    Revocations revocations =
+        new Revocations(
+            context.store(), context.accesses(), tokens, connections, Clock.systemUTC());
+    served = services.all();
+    etcdServices = settings.etcd().isPresent() ? services.etcd.all() : List.of();
+    AuthInterceptor auth = auth(context, network, tokens, revocations);
+    server = server(interceptors(context, network, times, auth, false));
+    sites =
+        new HttpSites(
+            requests,
+            readiness,
+            loops,
+            connections,
+            interceptors(context, network, times, auth, true),
+            new HttpRuntime(settings, services.runtime, times, requests.readers()));
+    settings.etcd().ifPresent(own -> services.etcd.advertise(own.advertise()));
+    every(REVOCATIONS_SWEEP_EVERY, revocations::sweep);
+    every(HEALTH_EVERY, this::showHealth);
+    every(CALLS_SWEEP_EVERY, this::sweepCalls);
+    every(WATCHERS_SWEEP_EVERY, () -> sweepWatchers(context.namedWatchers()));
+    every(DIAGNOSTICS_EVERY, services.diagnostics::tick);
+    every(KEEP_ALIVES_SWEEP_EVERY, services.keepAlives::sweep);
+    timers.add(new PeerDisks(context, services.statuses, requests.disks()).start(loops.timer()));
+  }
+
+  private void every(Duration delay, Runnable task) {
+    timers.add(
+        loops.timer().scheduleWithFixedDelay(task, 0, delay.toMillis(), TimeUnit.MILLISECONDS));
+  }
+
+  /**
+   * Starts to listen.
+   *
+   * @param network lets tests cut links and pause nodes
+   * @throws IOException when the address cannot be bound
+   */
+  public static ApiServer start(ApiSettings settings, RequestLayer requests, Network network)
+      throws IOException {
+    ApiServer api = new ApiServer(settings, requests, network);
+    // gRPC reports a service as serving until it is told otherwise.
+    api.showHealth(ServingStatus.NOT_SERVING);
+    try {
+      api.server.start();
+    } catch (IOException e) {
+      api.close();
+      throw e;
+    }
+    log.atInfo()
+        .addKeyValue("node", requests.context().selfId())
+        .addKeyValue("host", settings.host())
+        .addKeyValue("port", api.port())
+        .log("API listener started");
+    return api;
+  }
+
+  private Server server(List<ServerInterceptor> interceptors) {
+    NettyServerBuilder builder =
+        NettyServerBuilder.forAddress(new InetSocketAddress(settings.host(), settings.port()))
+            .addServices(served)
+            .bossEventLoopGroup(loops.group())
+            .workerEventLoopGroup(loops.group())
+            .channelFactory(() -> loops.serverChannel(connections))
+            .addTransportFilter(connections.transportFilter())
+            .addStreamTracerFactory(LimitInterceptor.tracers())
+            .flowControlWindow(TransportLimits.WINDOW_BYTES)
+            .withChildOption(ChannelOption.RECVBUF_ALLOCATOR, TransportLimits.READ_BUFFERS)
+            .withChildOption(ChannelOption.WRITE_BUFFER_WATER_MARK, TransportLimits.WRITE_BUFFERS)
+            .directExecutor()
+            .maxInboundMessageSize(CallLimits.TRANSPORT_MAX_BYTES)
+            .maxInboundMetadataSize(settings.maxMetadataBytes())
+            .maxConcurrentCallsPerConnection(settings.maxCallsPerConnection())
+            .maxRstFramesPerWindow(
+                TransportLimits.RESETS_MAX, TransportLimits.RESETS_WINDOW_SECONDS)
+            .permitKeepAliveTime(PERMITTED_KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
+            .permitKeepAliveWithoutCalls(true)
+            .keepAliveTime(TransportLimits.KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
+            .keepAliveTimeout(TransportLimits.KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    interceptors.forEach(builder::intercept);
+    return builder.build();
+  }
+
+  /**
+   * The interceptors of one listener. All listeners share their state, so each limit holds for the
+   * node. The last one runs first, so the metrics include what the others refuse.
+   */
+  private List<ServerInterceptor> interceptors(
+      ServerContext context,
+      Network network,
+      CallTimes times,
+      AuthInterceptor auth,
+      boolean isHttp) {
+    List<ServerInterceptor> all = new ArrayList<>(List.of(corruption, callLimits));
+    if (isHttp) {
+      all.add(new TlsOnlyInterceptor());
+    }
+    all.add(auth);
+    all.add(new MetricsInterceptor(times, context.ticker()));
+    if (network != Network.REAL) {
+      all.add(new NetworkInterceptor(network, context.selfId()));
+    }
+    return all;
+  }
+
+  private AuthInterceptor auth(
+      ServerContext context, Network network, TokenCallers tokens, Revocations revocations) {
+    Map<String, Role> roles = new HashMap<>(services.roles);
+    roles.putAll(services.etcd.roles());
+    return new AuthInterceptor(
+        Map.copyOf(roles),
+        context.identity(),
+        context.membership()::waitsAt,
+        peer -> connected(network, context.selfId(), peer),
+        context.store(),
+        context.readIndex(),
+        context.accesses(),
+        tokens,
+        revocations,
+        context.ticker());
+  }
+
+  /** A call needs both directions: one for the request, and one for the answer. */
+  private static boolean connected(Network network, String self, String peer) {
+    return network.delivers(peer, self) && network.delivers(self, peer);
+  }
+
+  private void sweepCalls() {
+    callLimits.sweep();
+    services.watchLimiter.sweep();
+  }
+
+  private void sweepWatchers(WatcherRegistry named) {
+    named.sweep();
+    appliedMetrics.refresh();
+  }
+
+  private void showHealth() {
+    corruption.sweep();
+    showHealth(servingStatus(readiness));
+  }
+
+  /** Load balancers name no service, and so ask for the whole server. */
+  private void showHealth(ServingStatus status) {
+    health.setStatus(FactsGrpc.SERVICE_NAME, status);
+    health.setStatus(HealthStatusManager.SERVICE_NAME_ALL_SERVICES, status);
+  }
+
+  private static ServingStatus servingStatus(Readiness readiness) {
+    try {
+      return readiness.obstacle().isEmpty() ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
+    } catch (RuntimeException e) {
+      // If this were thrown, the timer would stop, and the last status would stay for ever.
+      log.atError().setCause(e).log("the readiness check failed");
+      return ServingStatus.NOT_SERVING;
+    }
+  }
+
+  public Readiness readiness() {
+    return readiness;
+  }
+
+  /** Asks all nodes for the hashes of their states. */
+  public PeerStateHashes stateHashes() {
+    return services.statuses;
+  }
+
+  public int port() {
+    return server.getPort();
+  }
+
+  /**
+   * Opens the etcd listener of the settings. It closes with this one.
+   *
+   * @return its port
+   * @throws IOException when the address cannot be bound
+   */
+  public int listenForEtcd() throws IOException {
+    return sites.etcd(settings.etcd().orElseThrow(), etcdServices);
+  }
+
+  /** The same for the JSON listener. */
+  public int listenForJson() throws IOException {
+    return sites.json(settings.web().orElseThrow(), served);
+  }
+
+  /** Opens a plaintext listener on a free port, and returns that. For tests of the transport. */
+  int listen(Site site) throws IOException {
+    return sites.listen("test", settings.host(), 0, site, Optional.empty());
+  }
+
+  private boolean awaitTermination(long millis) throws InterruptedException {
+    long deadlineNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
+    return server.awaitTermination(millis, TimeUnit.MILLISECONDS)
+        && sites.awaitTermination(deadlineNanos);
+  }
+
+  /** Every service that is served. */
+  List<ServerServiceDefinition> services() {
+    return server.getServices();
+  }
+
+  /** What each method requires, by its full name. */
+  Map<String, Role> roles() {
+    return services.roles;
+  }
+
+  /** Refuses new calls, gives the others some time to end, and stops everything. */
+  @Override
+  public void close() {
+    close(settings.closeGrace());
+  }
+
+  /** Ends all calls at once, and stops everything. */
+  public void kill() {
+    close(Duration.ZERO);
+  }
+
+  /**
+   * The same as {@link #close()} with another {@code grace} for unanswered calls. When it is over,
+   * the outcome of calls that wait for another node is unknown, and their callers are told so. With
+   * no grace, all calls end without an answer.
+   */
+  public void close(Duration grace) {
+    readiness.stop();
+    timers.forEach(timer -> timer.cancel(false));
+    health.enterTerminalState();
+    server.shutdown();
+    sites.shutdown();
+    services.endLongCalls();
+    try {
+      if (!awaitTermination(grace.toMillis())) {
+        // This answers the calls that were forwarded to another node.
+        services.peers.close();
+        long answerMillis = Math.min(grace.toMillis(), LAST_ANSWERS.toMillis());
+        if (!awaitTermination(answerMillis)) {
+          server.shutdownNow();
+        }
+      }
+    } catch (InterruptedException e) {
+      server.shutdownNow();
+      Thread.currentThread().interrupt();
+    }
+    sites.shutdownNow();
+    services.close();
+    appliedMetrics.unbind();
+    connections.close();
+    loops.close();
+  }
+}

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api;
+
+import dev.stele.proto.peer.v1.PeerGrpc;
+import dev.stele.proto.v1.ClusterGrpc;
+import dev.stele.proto.v1.DiagnosticsGrpc;
+import dev.stele.server.api.grpc.LeaseKeepAlives;
+import dev.stele.server.api.grpc.OpenPipelines;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Alarm;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.call.StatusMapping;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import io.grpc.health.v1.HealthGrpc;
+import io.grpc.reflection.v1.ServerReflectionGrpc;
+import java.util.Set;
+import java.util.concurrent.Executor;
+
+/**
+ * Refuses clients' calls after this node has raised {@link Alarm#CORRUPT}, also forwarded ones, and
+ * ends the open streams. It still serves operators, and the calls with which the nodes work
+ * together: the node goes on voting and keeping the log. But it gives its state to no other node
+ * ({@link dev.stele.server.peer.CheckpointSender}).
+ */
+final class CorruptionInterceptor implements ServerInterceptor {
+  private static final Set<String> SERVED =
+      Set.of(
+          ClusterGrpc.SERVICE_NAME,
+          DiagnosticsGrpc.SERVICE_NAME,
+          PeerGrpc.SERVICE_NAME,
+          HealthGrpc.SERVICE_NAME,
+          ServerReflectionGrpc.SERVICE_NAME,
+          io.grpc.reflection.v1alpha.ServerReflectionGrpc.SERVICE_NAME);
+
+  /** Refused, because clients would take the answer for that of a node that serves. */
+  private static final String HELLO = ClusterGrpc.getHelloMethod().getFullMethodName();
+
+  private final ServerContext context;
+  private final LeaseKeepAlives keepAlives;
+  private final OpenPipelines pipelines;
+  private final Executor readers;
+  private boolean ended;
+
+  /**
+   * @param readers threads that may block
+   */
+  CorruptionInterceptor(
+      ServerContext context,
+      LeaseKeepAlives keepAlives,
+      OpenPipelines pipelines,
+      Executor readers) {
+    this.context = context;
+    this.keepAlives = keepAlives;
+    this.pipelines = pipelines;
+    this.readers = readers;
+  }
+
+  @Override
+  public <Q, R> ServerCall.Listener<Q> interceptCall(
+      ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+    if (!context.alarms().isRaised(Alarm.CORRUPT) || isServed(call.getMethodDescriptor())) {
+      return next.startCall(call, headers);
+    }
+    Failure failure =
+        Failure.of(
+            Reason.CORRUPT,
+            "the state of node " + context.selfId() + " is corrupt, so it has stopped serving");
+    call.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
+    return new ServerCall.Listener<>() {};
+  }
+
+  private static boolean isServed(MethodDescriptor<?, ?> method) {
+    return SERVED.contains(String.valueOf(method.getServiceName()))
+        && !method.getFullMethodName().equals(HELLO);
+  }
+
+  /** Ends the streams after the alarm was raised. One thread calls it regularly. */
+  void sweep() {
+    if (!ended && context.alarms().isRaised(Alarm.CORRUPT)) {
+      readers.execute(context.watches()::stop);
+      keepAlives.close();
+      pipelines.close();
+      ended = true;
+    }
+  }
+}

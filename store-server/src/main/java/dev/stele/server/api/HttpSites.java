@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api;
+
+import dev.stele.server.api.etcd.EtcdGateway;
+import dev.stele.server.api.json.JsonApi;
+import dev.stele.server.request.Readiness;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.ConnectionLimiter;
+import dev.stele.server.transport.EtcdSettings;
+import dev.stele.server.transport.EventLoops;
+import dev.stele.server.transport.WebSettings;
+import dev.stele.server.transport.http.HttpRuntime;
+import dev.stele.server.transport.http.Site;
+import dev.stele.server.transport.http.SiteListener;
+import dev.stele.tls.ServerTls;
+import io.grpc.ServerInterceptor;
+import io.grpc.ServerServiceDefinition;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The etcd listener and the JSON listener. They share the API listener's threads, interceptors and
+ * limits.
+ */
+final class HttpSites {
+  private static final Logger log = LoggerFactory.getLogger(HttpSites.class);
+
+  private final RequestLayer requests;
+  private final ServerContext context;
+  private final Readiness readiness;
+  private final EventLoops loops;
+  private final ConnectionLimiter connections;
+  private final List<ServerInterceptor> interceptors;
+  private final HttpRuntime runtime;
+  private final List<SiteListener> listeners = new CopyOnWriteArrayList<>();
+
+  HttpSites(
+      RequestLayer requests,
+      Readiness readiness,
+      EventLoops loops,
+      ConnectionLimiter connections,
+      List<ServerInterceptor> interceptors,
+      HttpRuntime runtime) {
+    this.requests = requests;
+    this.context = requests.context();
+    this.readiness = readiness;
+    this.loops = loops;
+    this.connections = connections;
+    this.interceptors = interceptors;
+    this.runtime = runtime;
+  }
+
+  /** Opens the etcd listener, and returns its port. */
+  int etcd(EtcdSettings settings, List<ServerServiceDefinition> services) throws IOException {
+    Site site = EtcdGateway.site(services, context, readiness::obstacle);
+    Optional<? extends ServerTls> tls =
+        context.tls().etcd().isPresent() ? context.tls().etcd() : context.tls().context();
+    return listen("etcd", settings.host(), settings.port(), site, tls);
+  }
+
+  /** Opens the JSON listener, and returns its port. */
+  int json(WebSettings settings, List<ServerServiceDefinition> services) throws IOException {
+    Site site = JsonApi.site(services, requests, settings.hosts(), settings.origins());
+    return listen("JSON", settings.host(), settings.port(), site, context.tls().context());
+  }
+
+  /** Opens a listener, and returns its port. */
+  int listen(String name, String host, int port, Site site, Optional<? extends ServerTls> tls)
+      throws IOException {
+    SiteListener listener =
+        SiteListener.start(
+            new InetSocketAddress(host, port),
+            site,
+            interceptors,
+            connections.forHttp(name.toLowerCase(Locale.ROOT), tls),
+            loops,
+            runtime);
+    listeners.add(listener);
+    log.atInfo()
+        .addKeyValue("node", context.selfId())
+        .addKeyValue("host", host)
+        .addKeyValue("port", listener.port())
+        .log("{} listener started", name);
+    return listener.port();
+  }
+
+  /** Refuses new connections and calls. */
+  void shutdown() {
+    listeners.forEach(SiteListener::shutdown);
+  }
+
+  /**
+   * Waits until all calls have ended. Returns false on timeout.
+   *
+   * @param deadlineNanos by {@link System#nanoTime}
+   */
+  boolean awaitTermination(long deadlineNanos) throws InterruptedException {
+    for (SiteListener listener : listeners) {
+      if (!listener.awaitTermination(deadlineNanos - System.nanoTime())) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Ends the remaining calls without a response. */
+  void shutdownNow() {
+    listeners.forEach(SiteListener::shutdownNow);
+  }
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.console;
+
+import com.google.protobuf.Message;
+import dev.stele.server.api.json.BrowserGuard;
+import dev.stele.server.api.json.JsonApi;
+import dev.stele.server.api.json.JsonRoutes;
+import dev.stele.server.api.json.MessageWriter;
+import dev.stele.server.api.json.SteleDialect;
+import dev.stele.server.common.NodeTls;
+import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Ticker;
+import dev.stele.server.request.Failure;
+import dev.stele.server.transport.ApiSettings;
+import dev.stele.server.transport.ConnectionLimiter;
+import dev.stele.server.transport.EventLoops;
+import dev.stele.server.transport.TrustedHosts;
+import dev.stele.server.transport.call.CallTimes;
+import dev.stele.server.transport.call.CheckedRequests;
+import dev.stele.server.transport.http.HttpRuntime;
+import dev.stele.server.transport.http.Route;
+import dev.stele.server.transport.http.Site;
+import dev.stele.server.transport.http.SiteListener;
+import io.grpc.ManagedChannel;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.stub.ServerCalls;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+
+/**
+ * Serves the console and the JSON API on loopback, and relays each call to a node's API listener.
+ * So the browser needs no certificates, and the nodes need no {@code web.listen}. It has one user,
+ * and does everything on one thread.
+ */
+public final class ConsoleProxy implements AutoCloseable {
+  private static final String HOST = "127.0.0.1";
+  private static final String NAME = "stele-console";
+  private static final int MAX_CONNECTIONS = 128;
+
+  private final EventLoops loops = new EventLoops(NAME, 1);
+  private final MeterRegistry noMeters = new CompositeMeterRegistry();
+  private final ConnectionLimiter connections =
+      new ConnectionLimiter(NAME, MAX_CONNECTIONS, NodeTls.OFF, loops.timer(), noMeters);
+  private final ProxyNodes nodes;
+  private final ProxySession session;
+  private final SiteListener listener;
+
+  /** Connects to nodes with the user's credentials. */
+  public interface Connector {
+    ManagedChannel connect(String endpoint);
+
+    /** A number that changes when the credentials do. */
+    int credentials();
+  }
+
+  /**
+   * Starts to listen.
+   *
+   * @param port 0 for any free one
+   * @param timeout for finding a node that responds
+   * @param onNewLink receives the next {@link #link} whenever one was used
+   * @throws IOException when the port cannot be bound
+   */
+  public ConsoleProxy(
+      int port,
+      List<String> endpoints,
+      Connector connector,
+      Duration timeout,
+      Consumer<String> onNewLink)
+      throws IOException {
+    nodes = new ProxyNodes(endpoints, connector, timeout, this::execute);
+    session = new ProxySession(() -> onNewLink.accept(link()));
+    ApiSettings settings = ApiSettings.at(HOST, port);
+    HttpRuntime runtime =
+        new HttpRuntime(
+            settings,
+            Ticker.SYSTEM,
+            thrown ->
+                Failure.of(Reason.OUTCOME_UNKNOWN, "internal error in stele console: " + thrown),
+            new CallTimes(noMeters),
+            Runnable::run);
+    try {
+      listener =
+          SiteListener.start(
+              new InetSocketAddress(settings.host(), port),
+              site(),
+              List.of(),
+              connections.forHttp("json", Optional.empty()),
+              loops,
+              runtime);
+    } catch (IOException e) {
+      connections.close();
+      loops.close();
+      throw e;
+    }
+  }
+
+  private Site site() {
+    List<ServerServiceDefinition> services = new ArrayList<>();
+    services.add(service(ProxySession.OPEN, ServerCalls.asyncUnaryCall(session::open)));
+    for (JsonRoutes.Route route : JsonRoutes.ALL) {
+      services.add(
+          service(
+              route.rpc(),
+              (call, headers) -> ProxyCall.start(call, headers, nodes, this::execute)));
+    }
+    return new Site(
+        services,
+        List.of(),
+        false,
+        JsonApi.routes(Runnable::run).post(ProxySession.PATH, new Route.Rpc(ProxySession.OPEN)),
+        new SteleDialect(
+            new BrowserGuard(new TrustedHosts(List.of(), List::of), List.of()),
+            // The user may not be allowed to read kind policies, so other bodies go by their looks.
+            new MessageWriter(KindNames.ETCD::equals),
+            session::check));
+  }
+
+  private static ServerServiceDefinition service(
+      MethodDescriptor<Message, Message> method, ServerCallHandler<Message, Message> handler) {
+    return ServerServiceDefinition.builder(method.getServiceName())
+        .addMethod(CheckedRequests.of(method), handler)
+        .build();
+  }
+
+  private void execute(Runnable task) {
+    try {
+      loops.group().execute(task);
+    } catch (RejectedExecutionException closed) {
+      // The page's connections are closed too, so nobody waits for the task.
+    }
+  }
+
+  /** The URL that signs one browser tab in. */
+  public String link() {
+    return "http://" + HOST + ":" + listener.port() + ConsoleFiles.PATH + "#code=" + session.code();
+  }
+
+  @Override
+  public void close() {
+    listener.shutdown();
+    listener.shutdownNow();
+    connections.close();
+    loops.close();
+    nodes.close();
+  }
+}

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import dev.stele.proto.etcd.AuthStatusRequest;
+import dev.stele.proto.etcd.AuthStatusResponse;
+import dev.stele.proto.etcd.AuthenticateRequest;
+import dev.stele.proto.etcd.AuthenticateResponse;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.ReadConsistency;
+import dev.stele.server.request.ReadExecutor;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.Connection;
+import dev.stele.server.transport.call.CallRuntime;
+import dev.stele.server.transport.call.ResponseStream;
+import dev.stele.server.transport.call.StreamCall.RequestListener;
+import dev.stele.server.transport.call.TokenCallers;
+import dev.stele.tls.AccessToken;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Serves Authenticate and AuthStatus. The password of the user NAME is the access token of the
+ * caller {@code token:NAME}, and Authenticate returns that same token. So there is no state of its
+ * own: every node accepts the token, and revoking it works at once.
+ */
+final class EtcdAuth {
+  private final ServerContext context;
+  private final ReadExecutor reads;
+  private final CallRuntime runtime;
+  private final EtcdHeaders headers;
+  private final TokenCallers tokens;
+
+  EtcdAuth(RequestLayer requests, CallRuntime runtime, EtcdHeaders headers) {
+    this.context = requests.context();
+    this.reads = requests.reads();
+    this.runtime = runtime;
+    this.headers = headers;
+    this.tokens = TokenCallers.of(context, requests.readers());
+  }
+
+  CompletableFuture<CallResult<AuthStatusResponse>> status(Call call, AuthStatusRequest request) {
+    return reads.read(
+        call,
+        new ReadConsistency.Linearizable(),
+        snapshot ->
+            AuthStatusResponse.newBuilder()
+                .setHeader(headers.at(snapshot.meta().revision()))
+                .setEnabled(!snapshot.permissions().isOpen())
+                // etcd counts from 1.
+                .setAuthRevision(Math.max(1, snapshot.meta().authRevision()))
+                .build());
+  }
+
+  RequestListener<AuthenticateRequest> authenticate(ResponseStream responses) {
+    return new OneRequestCall<>(responses, runtime) {
+      @Override
+      void begin(AuthenticateRequest request) {
+        Call call = step();
+        run(
+            () ->
+                EtcdLeader.then(
+                    isEnabled(call),
+                    enabled ->
+                        enabled
+                            ? check(call, request, responses.connection())
+                            : CallResult.now(EtcdError.AUTH_NOT_ENABLED.failure())),
+            this::respond,
+            this::fail);
+      }
+    };
+  }
+
+  /** A client never asks again after "not enabled", so that answer needs a quorum check. */
+  private CompletableFuture<CallResult<Boolean>> isEnabled(Call call) {
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      if (!snapshot.permissions().isOpen()) {
+        return CallResult.now(true);
+      }
+    }
+    return reads.read(
+        call, new ReadConsistency.Linearizable(), snapshot -> !snapshot.permissions().isOpen());
+  }
+
+  private CompletableFuture<CallResult<AuthenticateResponse>> check(
+      Call call, AuthenticateRequest request, Connection connection) {
+    if (!connection.isEncrypted()) {
+      return CallResult.now(tokens.inClear(connection.remoteAddress()));
+    }
+    Optional<AccessToken> token = AccessToken.of(request.getPassword()).filter(it -> !it.isJwt());
+    if (token.isEmpty()) {
+      return CallResult.now(
+          wrong(connection, "the password of an etcd user is not an access token"));
+    }
+    return tokens
+        .caller(token.get().headerValue(), connection.remoteAddress(), call.deadlineNanos())
+        .thenApply(shown -> result(shown, request, connection));
+  }
+
+  private CallResult<AuthenticateResponse> result(
+      TokenCallers.Shown shown, AuthenticateRequest request, Connection connection) {
+    if (shown instanceof TokenCallers.Known known) {
+      String owner = known.caller().name();
+      return owner.equals(Principal.TOKEN + request.getName())
+          ? new CallResult.Given<>(
+              AuthenticateResponse.newBuilder()
+                  .setHeader(headers.current())
+                  .setToken(request.getPassword())
+                  .build())
+          : new CallResult.Failed<>(
+              wrong(connection, "the token of " + owner + " was sent with another etcd user name"));
+    }
+    return new CallResult.Failed<>(
+        shown instanceof TokenCallers.Refused refused
+                && refused.failure().reason() != Reason.UNAUTHENTICATED
+            ? refused.failure()
+            : EtcdError.AUTH_FAILED.failure());
+  }
+
+  /** Only the node's log says why. */
+  private Failure wrong(Connection connection, String why) {
+    tokens.logRefusal(connection.remoteAddress(), why);
+    return EtcdError.AUTH_FAILED.failure();
+  }
+}

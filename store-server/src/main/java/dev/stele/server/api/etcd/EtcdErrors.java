@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import dev.stele.server.core.command.EtcdRefusal;
+import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Caller;
+import dev.stele.server.request.Failure;
+import dev.stele.server.transport.Connection;
+import dev.stele.server.transport.call.StatusMapping;
+import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import io.grpc.Status;
+import io.grpc.Status.Code;
+import java.util.Optional;
+
+/**
+ * Translates Stele's failures into etcd's statuses. As the outermost interceptor it also covers the
+ * refusals of the shared interceptors, and the metrics still count Stele's reasons.
+ */
+public final class EtcdErrors implements ServerInterceptor {
+  /** Key in {@link Failure#details}: the gRPC code, for a message that is sent unchanged. */
+  private static final String CODE = "etcdCode";
+
+  private static final String OWN = "stele: ";
+  private static final Metadata.Key<String> TOKEN = key("token");
+  private static final Metadata.Key<String> AUTHORIZATION = key("authorization");
+
+  private static Metadata.Key<String> key(String name) {
+    return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
+  }
+
+  /** A failure that reaches the client with exactly this code and text. */
+  public static Failure verbatim(Reason reason, Code code, String text) {
+    return Failure.of(reason, text).with(CODE, code.name());
+  }
+
+  /** The failure for a refusal by the core. */
+  static Failure failure(Refusal refusal) {
+    return EtcdRefusal.of(refusal)
+        .map(known -> error(known).failure())
+        .orElseGet(() -> Failure.of(refusal));
+  }
+
+  private static EtcdError error(EtcdRefusal refusal) {
+    return switch (refusal) {
+      case EMPTY_KEY -> EtcdError.EMPTY_KEY;
+      case KEY_NOT_FOUND -> EtcdError.KEY_NOT_FOUND;
+      case VALUE_PROVIDED -> EtcdError.VALUE_PROVIDED;
+      case LEASE_PROVIDED -> EtcdError.LEASE_PROVIDED;
+      case TOO_MANY_OPERATIONS -> EtcdError.TOO_MANY_OPS;
+      case DUPLICATE_KEY -> EtcdError.DUPLICATE_KEY;
+      case REQUEST_TOO_LARGE -> EtcdError.REQUEST_TOO_LARGE;
+      case COMPACTED -> EtcdError.COMPACTED;
+      case FUTURE_REVISION -> EtcdError.FUTURE_REVISION;
+      case LEASE_NOT_FOUND -> EtcdError.LEASE_NOT_FOUND;
+    };
+  }
+
+  /** The status for {@code failure}: etcd's if it has one, otherwise Stele's own message. */
+  public static Status status(Failure failure) {
+    String code = failure.details().get(CODE);
+    if (code != null) {
+      return Code.valueOf(code).toStatus().withDescription(failure.message());
+    }
+    return switch (failure.reason()) {
+      case BODY_TOO_LARGE -> EtcdError.REQUEST_TOO_LARGE.status();
+      case COMPACTED -> EtcdError.COMPACTED.status();
+      case KIND_FULL, STORE_FULL -> EtcdError.NO_SPACE.status();
+      case OVERLOADED, OVER_BUDGET -> EtcdError.TOO_MANY_REQUESTS.status();
+      case NOT_LEADER -> EtcdError.LEADER_CHANGED.status();
+      case NO_QUORUM -> EtcdError.NO_LEADER.status();
+      case OUTCOME_UNKNOWN -> EtcdError.TIMEOUT.status();
+      case FORBIDDEN -> EtcdError.PERMISSION_DENIED.status();
+      case UNAUTHENTICATED -> EtcdError.INVALID_TOKEN.status();
+      case CORRUPT -> EtcdError.CORRUPT.status();
+      case REPLY_TOO_LARGE -> own(Code.RESOURCE_EXHAUSTED, failure);
+      default -> own(StatusMapping.code(failure), failure);
+    };
+  }
+
+  private static Status own(Code code, Failure failure) {
+    return code.toStatus().withDescription(OWN + failure.message());
+  }
+
+  /** The status for a method that is not served, by its full name. */
+  public static Status unimplemented(String method) {
+    String name = method.substring(method.indexOf('/') + 1);
+    return Status.UNIMPLEMENTED.withDescription(
+        OWN + "the method " + method + " is not supported" + alternative(name));
+  }
+
+  private static String alternative(String name) {
+    if (name.startsWith("User") || name.startsWith("Role") || name.startsWith("Auth")) {
+      return ": manage callers and roles with 'stele auth'";
+    }
+    return switch (name) {
+      case "MemberAdd" -> ": use 'stele cluster add'";
+      case "MemberRemove" -> ": use 'stele cluster remove'";
+      case "MemberPromote" -> ": use 'stele cluster promote'";
+      case "MemberUpdate" -> ": use 'stele cluster replace'";
+      case "Snapshot" -> ": use 'stele snapshot save'";
+      case "Hash" -> ": use 'stele hash'";
+      case "Downgrade" -> ": the feature level cannot be lowered, see 'stele cluster level'";
+      default -> "";
+    };
+  }
+
+  @Override
+  public <Q, R> ServerCall.Listener<Q> interceptCall(
+      ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+    boolean hasToken = headers.containsKey(TOKEN) || headers.containsKey(AUTHORIZATION);
+    return next.startCall(
+        new SimpleForwardingServerCall<>(call) {
+          @Override
+          public void close(Status status, Metadata trailers) {
+            Optional<Failure> failure = StatusMapping.failure(trailers);
+            // Go's client would take code and text from the details.
+            trailers.discardAll(StatusMapping.DETAILS);
+            super.close(failure.map(it -> statusIn(call, hasToken, it)).orElse(status), trailers);
+          }
+        },
+        headers);
+  }
+
+  private static Status statusIn(ServerCall<?, ?> call, boolean hasToken, Failure failure) {
+    if (failure.details().containsKey(CODE)) {
+      return status(failure);
+    }
+    boolean isStream =
+        call.getMethodDescriptor().getType() == MethodDescriptor.MethodType.BIDI_STREAMING;
+    return switch (failure.reason()) {
+      // Go's client resumes its watches only after UNAVAILABLE, and not after "no leader".
+      case OVERLOADED, OVER_BUDGET, NO_QUORUM ->
+          isStream ? own(Code.UNAVAILABLE, failure) : status(failure);
+      case UNAUTHENTICATED -> hasToken ? status(failure) : own(Code.UNAUTHENTICATED, failure);
+      // Clients with a password take this as the request to authenticate.
+      case FORBIDDEN ->
+          hasToken || hasCertificate(call) ? status(failure) : EtcdError.USER_EMPTY.status();
+      default -> status(failure);
+    };
+  }
+
+  private static boolean hasCertificate(ServerCall<?, ?> call) {
+    return Connection.of(call.getAttributes()).client().caller().kind() != Caller.Kind.ANONYMOUS;
+  }
+}

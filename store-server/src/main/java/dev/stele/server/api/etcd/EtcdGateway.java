@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.google.protobuf.Message;
+import dev.stele.proto.etcd.AuthGrpc;
+import dev.stele.proto.etcd.ClusterGrpc;
+import dev.stele.proto.etcd.ElectionGrpc;
+import dev.stele.proto.etcd.KVGrpc;
+import dev.stele.proto.etcd.LeaseGrpc;
+import dev.stele.proto.etcd.LockGrpc;
+import dev.stele.proto.etcd.MaintenanceGrpc;
+import dev.stele.proto.etcd.WatchGrpc;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.port.Alarm;
+import dev.stele.server.port.ReadIndex;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.http.Reply;
+import dev.stele.server.transport.http.RequestHead;
+import dev.stele.server.transport.http.Route;
+import dev.stele.server.transport.http.Routes;
+import dev.stele.server.transport.http.Site;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServerServiceDefinition;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** What the etcd listener serves: gRPC, the paths of etcd's JSON gateway, and its health pages. */
+public final class EtcdGateway {
+  private static final Duration HEALTH_TIMEOUT = Duration.ofSeconds(3);
+
+  private final Routes routes = new Routes();
+  private final ServerContext context;
+  private final Supplier<Optional<String>> obstacle;
+
+  /** Anybody may ask, so concurrent probes share one quorum check. */
+  private @Nullable CompletableFuture<Reply> probe;
+
+  private EtcdGateway(ServerContext context, Supplier<Optional<String>> obstacle) {
+    this.context = context;
+    this.obstacle = obstacle;
+  }
+
+  /**
+   * @param services from {@link EtcdServices#all}
+   * @param obstacle why the node is not ready; empty if it is
+   */
+  public static Site site(
+      List<ServerServiceDefinition> services,
+      ServerContext context,
+      Supplier<Optional<String>> obstacle) {
+    EtcdGateway gateway = new EtcdGateway(context, obstacle);
+    gateway.addCalls();
+    gateway.addPages();
+    return new Site(
+        services, List.of(new EtcdErrors()), true, gateway.routes, new GatewayDialect());
+  }
+
+  private void addCalls() {
+    add("kv/range", KVGrpc.getRangeMethod());
+    add("kv/put", KVGrpc.getPutMethod());
+    add("kv/deleterange", KVGrpc.getDeleteRangeMethod());
+    add("kv/txn", KVGrpc.getTxnMethod());
+    add("kv/compaction", KVGrpc.getCompactMethod());
+    add("watch", WatchGrpc.getWatchMethod());
+    add("lease/grant", LeaseGrpc.getLeaseGrantMethod());
+    add("lease/keepalive", LeaseGrpc.getLeaseKeepAliveMethod());
+    for (String lease : List.of("lease/", "kv/lease/")) {
+      add(lease + "revoke", LeaseGrpc.getLeaseRevokeMethod());
+      add(lease + "timetolive", LeaseGrpc.getLeaseTimeToLiveMethod());
+      add(lease + "leases", LeaseGrpc.getLeaseLeasesMethod());
+    }
+    add("cluster/member/list", ClusterGrpc.getMemberListMethod());
+    add("maintenance/status", MaintenanceGrpc.getStatusMethod());
+    add("maintenance/alarm", MaintenanceGrpc.getAlarmMethod());
+    add("maintenance/defragment", MaintenanceGrpc.getDefragmentMethod());
+    add("maintenance/hashkv", MaintenanceGrpc.getHashKVMethod());
+    add("maintenance/transfer-leadership", MaintenanceGrpc.getMoveLeaderMethod());
+    add("auth/authenticate", AuthGrpc.getAuthenticateMethod());
+    add("auth/status", AuthGrpc.getAuthStatusMethod());
+    add("lock/lock", LockGrpc.getLockMethod());
+    add("lock/unlock", LockGrpc.getUnlockMethod());
+    add("election/campaign", ElectionGrpc.getCampaignMethod());
+    add("election/proclaim", ElectionGrpc.getProclaimMethod());
+    add("election/leader", ElectionGrpc.getLeaderMethod());
+    add("election/observe", ElectionGrpc.getObserveMethod());
+    add("election/resign", ElectionGrpc.getResignMethod());
+  }
+
+  private void add(String path, MethodDescriptor<? extends Message, ? extends Message> method) {
+    Route route = new Route.Rpc(method);
+    routes.post("/v3/" + path, route).post("/v3beta/" + path, route);
+  }
+
+  private void addPages() {
+    String version = EtcdHeaders.VERSION;
+    String versions =
+        JsonNodeFactory.instance
+            .objectNode()
+            .put("etcdserver", version)
+            .put("etcdcluster", version.substring(0, version.lastIndexOf('.')) + ".0")
+            .toString();
+    Route.Resource health = this::health;
+    Route.Resource ready = head -> CompletableFuture.completedFuture(ready());
+    routes
+        .get("/version", Route.Resource.of(Reply.json(200, Bytes.utf8(versions))))
+        .get("/health", health)
+        .get("/livez", Route.Resource.of(Reply.text(200, "ok")))
+        .get("/readyz", ready);
+  }
+
+  private Reply ready() {
+    return obstacle
+        .get()
+        .map(why -> Reply.text(503, "not ready: " + why))
+        .orElseGet(() -> Reply.text(200, "ok"));
+  }
+
+  /** With {@code serializable=true}, as in kubeadm's liveness probe, no quorum is needed. */
+  private synchronized CompletableFuture<Reply> health(RequestHead head) {
+    if (context.alarms().isRaised(Alarm.CORRUPT)) {
+      return CompletableFuture.completedFuture(health("ALARM CORRUPT"));
+    }
+    if (head.query().getOrDefault("serializable", List.of()).contains("true")) {
+      return CompletableFuture.completedFuture(health(""));
+    }
+    if (probe == null || probe.isDone()) {
+      probe =
+          context
+              .readIndex()
+              .linearizable(context.ticker().nanos() + HEALTH_TIMEOUT.toNanos())
+              .thenApply(
+                  read ->
+                      health(
+                          read instanceof ReadIndex.Denied denied
+                              ? denied.message()
+                              : levelProblem()));
+    }
+    return probe;
+  }
+
+  private String levelProblem() {
+    return context.store().meta().hasEtcd() ? "" : "etcd's protocol needs feature level 4";
+  }
+
+  /**
+   * @param problem empty if the node is healthy
+   */
+  private static Reply health(String problem) {
+    String body =
+        JsonNodeFactory.instance
+            .objectNode()
+            .put("health", Boolean.toString(problem.isEmpty()))
+            .put("reason", problem)
+            .toString();
+    return Reply.json(problem.isEmpty() ? 200 : 503, Bytes.utf8(body));
+  }
+}

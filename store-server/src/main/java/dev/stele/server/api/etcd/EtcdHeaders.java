@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import dev.stele.proto.etcd.ResponseHeader;
+import dev.stele.server.core.model.Fingerprint;
+import dev.stele.server.request.ServerContext;
+
+/** Makes etcd's response headers, and its numeric ids from Stele's names. Thread-safe. */
+public final class EtcdHeaders {
+  /** The etcd release that Stele reports. Kubernetes enables features by it. */
+  public static final String VERSION = "3.5.21";
+
+  private final ServerContext context;
+  private final long memberId;
+
+  /** 0 until the cluster is formed. Then it is constant: a restore needs a restart. */
+  private volatile long clusterId;
+
+  public EtcdHeaders(ServerContext context) {
+    this.context = context;
+    this.memberId = memberId(context.selfId());
+  }
+
+  /** The member id of the node {@code nodeId}. */
+  public static long memberId(String nodeId) {
+    return id(Fingerprint.of(0).add(nodeId));
+  }
+
+  /** Positive, because some clients read ids as signed numbers, and 0 means none. */
+  private static long id(Fingerprint print) {
+    return Math.max(1, print.value() >>> 1);
+  }
+
+  /** The header for the revision that this node has applied. */
+  public ResponseHeader current() {
+    return at(context.store().meta().revision());
+  }
+
+  public ResponseHeader at(long revision) {
+    return ResponseHeader.newBuilder()
+        .setClusterId(clusterId())
+        .setMemberId(memberId)
+        .setRevision(revision)
+        .setRaftTerm(context.leadership().standing().term())
+        .build();
+  }
+
+  private long clusterId() {
+    if (clusterId == 0) {
+      context
+          .store()
+          .meta()
+          .identity()
+          .ifPresent(
+              own -> clusterId = id(Fingerprint.of(0).add(own.clusterId()).add(own.epoch())));
+    }
+    return clusterId;
+  }
+}

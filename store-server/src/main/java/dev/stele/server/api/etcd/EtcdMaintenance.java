@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import dev.stele.proto.etcd.AlarmMember;
+import dev.stele.proto.etcd.AlarmRequest;
+import dev.stele.proto.etcd.AlarmResponse;
+import dev.stele.proto.etcd.AlarmType;
+import dev.stele.proto.etcd.DefragmentRequest;
+import dev.stele.proto.etcd.DefragmentResponse;
+import dev.stele.proto.etcd.HashKVRequest;
+import dev.stele.proto.etcd.HashKVResponse;
+import dev.stele.proto.etcd.MoveLeaderRequest;
+import dev.stele.proto.etcd.MoveLeaderResponse;
+import dev.stele.proto.etcd.StatusRequest;
+import dev.stele.proto.etcd.StatusResponse;
+import dev.stele.proto.peer.v1.NodeResponse;
+import dev.stele.proto.v1.NodeStatus;
+import dev.stele.server.core.command.EtcdRefusal;
+import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.EtcdRevisions;
+import dev.stele.server.core.model.Position;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.peer.NodeStatusReader;
+import dev.stele.server.port.Alarm;
+import dev.stele.server.port.Leadership;
+import dev.stele.server.port.Membership;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.AdminLog;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.LeaderCall.Repeat;
+import dev.stele.server.request.ReadConsistency;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.call.PeerClient.PeerAnswer;
+import io.grpc.Status;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+
+/** Serves etcd's Maintenance service. */
+final class EtcdMaintenance {
+  /** Alarm calls in flight: each asks all nodes. */
+  private static final int ALARM_MAX_CALLS = 64;
+
+  private static final ReadConsistency LOCAL = new ReadConsistency.Local();
+
+  private final RequestLayer requests;
+  private final ServerContext context;
+  private final EtcdHeaders headers;
+  private final NodeStatusReader statuses;
+  private final EtcdLeader.Operation<MoveLeaderRequest, MoveLeaderResponse> transfers;
+  private final InFlightLimit alarmCalls = new InFlightLimit(ALARM_MAX_CALLS, Long.MAX_VALUE);
+
+  EtcdMaintenance(
+      RequestLayer requests, EtcdHeaders headers, EtcdLeader leader, NodeStatusReader statuses) {
+    this.requests = requests;
+    this.context = requests.context();
+    this.headers = headers;
+    this.statuses = statuses;
+    transfers =
+        leader.operation(
+            "MoveLeader",
+            MoveLeaderRequest.getDefaultInstance(),
+            MoveLeaderResponse.getDefaultInstance(),
+            (call, request) ->
+                requests.atLeader(call, Repeat.IDEMPOTENT, () -> transfer(call, request)));
+  }
+
+  /** Runs on a reader, because the store's size may have to be read from disk. */
+  CompletableFuture<CallResult<StatusResponse>> status(Call call, StatusRequest request) {
+    return requests.reads().read(call, LOCAL, this::status);
+  }
+
+  private StatusResponse status(StateStore.Snapshot snapshot) {
+    Leadership.Standing standing = context.leadership().standing();
+    Optional<String> leader = EtcdGate.leader(standing);
+    // Kubernetes takes a size of 0 for a failure.
+    long size = Math.max(1, context.store().sizeBytes());
+    long applied = Math.max(0, snapshot.applied().index());
+    StatusResponse.Builder status =
+        StatusResponse.newBuilder()
+            .setHeader(headers.at(snapshot.meta().revision()))
+            .setVersion(EtcdHeaders.VERSION)
+            .setDbSize(size)
+            .setDbSizeInUse(size)
+            .setLeader(leader.map(EtcdHeaders::memberId).orElse(0L))
+            .setRaftIndex(Math.max(applied, standing.commitIndex()))
+            .setRaftTerm(standing.term())
+            .setRaftAppliedIndex(applied)
+            .setIsLearner(standing.role() == Leadership.Role.LEARNER);
+    if (leader.isEmpty()) {
+      status.addErrors(EtcdError.NO_LEADER.failure().message());
+    }
+    context.alarms().raised().keySet().forEach(alarm -> status.addErrors("stele: alarm " + alarm));
+    return status.build();
+  }
+
+  /** Lists the alarms of the nodes that respond. */
+  CompletableFuture<CallResult<AlarmResponse>> alarm(Call call, AlarmRequest request) {
+    if (request.getAction() != AlarmRequest.AlarmAction.GET) {
+      return CallResult.now(
+          EtcdErrors.verbatim(
+              Reason.INVALID_FIELD,
+              Status.Code.UNIMPLEMENTED,
+              "stele: alarms cannot be raised or cleared by hand: 'stele cluster status' shows"
+                  + " the cause of each"));
+    }
+    if (!alarmCalls.tryTake(0)) {
+      return CallResult.now(EtcdError.TOO_MANY_REQUESTS.failure());
+    }
+    List<CompletableFuture<PeerAnswer<NodeResponse>>> asked =
+        context.nodes().stream().map(statuses::read).toList();
+    return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
+        .<CallResult<AlarmResponse>>thenApply(
+            all -> new CallResult.Given<>(alarms(asked, request.getAlarm())))
+        .whenComplete((result, thrown) -> alarmCalls.giveBack(0));
+  }
+
+  private AlarmResponse alarms(
+      List<CompletableFuture<PeerAnswer<NodeResponse>>> answers, AlarmType wanted) {
+    return AlarmResponse.newBuilder()
+        .setHeader(headers.current())
+        .addAllAlarms(
+            answers.stream()
+                .flatMap(answer -> answer.join().response().stream())
+                .flatMap(node -> alarms(node.getStatus()))
+                .filter(alarm -> wanted == AlarmType.NONE || alarm.getAlarm() == wanted)
+                .toList())
+        .build();
+  }
+
+  private static Stream<AlarmMember> alarms(NodeStatus node) {
+    return node.getAlarmsList().stream()
+        .map(alarm -> type(alarm.getName()))
+        .filter(type -> type != AlarmType.NONE)
+        .distinct()
+        .map(
+            type ->
+                AlarmMember.newBuilder()
+                    .setMemberID(EtcdHeaders.memberId(node.getId()))
+                    .setAlarm(type)
+                    .build());
+  }
+
+  private static AlarmType type(String alarm) {
+    if (alarm.equals(Alarm.DISK_LOW.name())) {
+      return AlarmType.NOSPACE;
+    }
+    return alarm.equals(Alarm.CORRUPT.name()) || alarm.equals(Alarm.DISPUTED.name())
+        ? AlarmType.CORRUPT
+        : AlarmType.NONE;
+  }
+
+  /** There is nothing to do: RocksDB reclaims space continuously. */
+  CompletableFuture<CallResult<DefragmentResponse>> defragment(
+      Call call, DefragmentRequest request) {
+    return CallResult.now(DefragmentResponse.newBuilder().setHeader(headers.current()).build());
+  }
+
+  /** Hashes this node's etcd keys at one revision. Unlike etcd's, the hash omits their history. */
+  CompletableFuture<CallResult<HashKVResponse>> hash(Call call, HashKVRequest request) {
+    return requests
+        .reads()
+        .beginPage(call, LOCAL, snapshot -> CallResult.now(hash(snapshot, request.getRevision())));
+  }
+
+  private HashKVResponse hash(StateStore.Snapshot snapshot, long wanted) {
+    StoreMeta meta = snapshot.meta();
+    EtcdRequests.require(EtcdRefusal.ofRead(meta, wanted));
+    long revision = wanted > 0 ? wanted : meta.revision();
+    long[] sum = {0};
+    KeyChunk.reader(snapshot, Position.behind(revision))
+        .facts(
+            EtcdKeys.ALL,
+            fact -> {
+              sum[0] += fact.hash();
+              return true;
+            });
+    long compacted = EtcdRevisions.compacted(meta);
+    return HashKVResponse.newBuilder()
+        .setHeader(headers.at(meta.revision()))
+        .setHash(Long.hashCode(sum[0]))
+        .setCompactRevision(compacted == 0 ? -1 : compacted)
+        .setHashRevision(revision)
+        .build();
+  }
+
+  /** Unlike etcd's, a follower accepts this too. */
+  CompletableFuture<CallResult<MoveLeaderResponse>> moveLeader(
+      Call call, MoveLeaderRequest request) {
+    return EtcdLeader.then(
+        transfers.call(call, request),
+        moved -> CallResult.now(moved.toBuilder().setHeader(headers.current()).build()));
+  }
+
+  private CompletableFuture<CallResult<MoveLeaderResponse>> transfer(
+      Call call, MoveLeaderRequest request) {
+    Membership.Change change =
+        context.membership().members().voters().stream()
+            .filter(node -> EtcdHeaders.memberId(node.id()) == request.getTargetID())
+            .map(node -> new Membership.Transfer(node.id()))
+            .findFirst()
+            .orElseThrow(EtcdError.BAD_TRANSFEREE::exception);
+    return context
+        .membership()
+        .change(change, call.deadlineNanos())
+        .thenApply(
+            outcome -> {
+              if (outcome instanceof Membership.Refused refused) {
+                return new CallResult.Failed<>(Failure.of(refused.reason(), refused.message()));
+              }
+              if (outcome instanceof Membership.Waiting) {
+                return new CallResult.Failed<>(EtcdError.TIMEOUT.failure());
+              }
+              AdminLog.changed(call.caller().principal(), change);
+              return new CallResult.Given<>(MoveLeaderResponse.getDefaultInstance());
+            });
+  }
+}

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import static dev.stele.server.transport.call.Role.ANYBODY;
+import static dev.stele.server.transport.call.Role.BY_REQUEST;
+import static dev.stele.server.transport.call.Role.CLUSTER_READER;
+import static dev.stele.server.transport.call.Role.CLUSTER_WRITER;
+import static dev.stele.server.transport.call.Role.KNOWN;
+import static dev.stele.server.transport.call.UnaryCall.Access.READ;
+import static dev.stele.server.transport.call.UnaryCall.Access.WRITE;
+
+import dev.stele.proto.etcd.AuthGrpc;
+import dev.stele.proto.etcd.ClusterGrpc;
+import dev.stele.proto.etcd.ElectionGrpc;
+import dev.stele.proto.etcd.KVGrpc;
+import dev.stele.proto.etcd.LeaseGrpc;
+import dev.stele.proto.etcd.LockGrpc;
+import dev.stele.proto.etcd.MaintenanceGrpc;
+import dev.stele.proto.etcd.WatchGrpc;
+import dev.stele.server.peer.NodeStatusReader;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.ApiSettings;
+import dev.stele.server.transport.EtcdSettings;
+import dev.stele.server.transport.call.CallRuntime;
+import dev.stele.server.transport.call.Role;
+import dev.stele.server.transport.call.ServiceBuilder;
+import dev.stele.server.transport.call.SlowWatchLimiter;
+import io.grpc.ServerInterceptors;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.ServiceDescriptor;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.stream.Stream;
+
+/**
+ * The table of etcd's RPCs: each row has a method, who may call it, its access and its handler.
+ *
+ * <p>Every node has one, with or without an etcd listener, because any node may become the leader
+ * to which the others forward. The constructor builds only what that needs.
+ */
+public final class EtcdServices {
+  private final RequestLayer requests;
+  private final ServerContext context;
+  private final CallRuntime runtime;
+  private final EtcdHeaders headers;
+  private final EtcdLeader leader;
+  private final EtcdMembers members;
+  private final EtcdWrites writes;
+  private final LargeResponses large;
+  private final EtcdKv kv;
+  private final EtcdMaintenance maintenance;
+  private final SlowWatchLimiter limiter;
+  private final EtcdLeaseService leases;
+  private final EtcdKeepAlives keepAlives;
+  private final WaitingCalls waiting;
+  private final Duration progressInterval;
+  private final Map<String, Role> roles = new HashMap<>();
+
+  public EtcdServices(
+      RequestLayer requests,
+      CallRuntime runtime,
+      NodeStatusReader statuses,
+      ScheduledExecutorService timer,
+      SlowWatchLimiter limiter,
+      ApiSettings settings) {
+    this.requests = requests;
+    this.context = requests.context();
+    this.runtime = runtime;
+    headers = new EtcdHeaders(context);
+    leader = new EtcdLeader(context, runtime.peers());
+    members = new EtcdMembers(context, runtime.peers(), headers);
+    writes = new EtcdWrites(requests, leader);
+    large = new LargeResponses(requests);
+    kv = new EtcdKv(requests, headers, writes, large);
+    maintenance = new EtcdMaintenance(requests, headers, leader, statuses);
+    this.limiter = limiter;
+    leases = new EtcdLeaseService(requests, leader, headers);
+    keepAlives = new EtcdKeepAlives(context, runtime, leases);
+    waiting = new WaitingCalls(context, timer);
+    progressInterval = settings.etcd().map(EtcdSettings::progressInterval).orElse(Duration.ZERO);
+  }
+
+  public EtcdLeader leader() {
+    return leader;
+  }
+
+  public EtcdMembers members() {
+    return members;
+  }
+
+  /** Sets the URLs at which clients reach this node's etcd listener. */
+  public void advertise(List<String> clientUrls) {
+    members.advertise(clientUrls);
+  }
+
+  /**
+   * Builds the services of the etcd listener. It must wrap them in the shared interceptors, and
+   * those in {@link EtcdErrors}. For other methods it responds with {@link
+   * EtcdErrors#unimplemented}.
+   */
+  public List<ServerServiceDefinition> all() {
+    EtcdGate gate = new EtcdGate(context, runtime, writes);
+    EtcdElections elections =
+        new EtcdElections(
+            new EtcdElections.Setup(
+                kv,
+                leases,
+                requests.reads(),
+                context.watches(),
+                headers,
+                waiting,
+                limiter,
+                runtime));
+    return Stream.of(
+            kv(),
+            watch(),
+            lease(),
+            lock(elections),
+            election(elections),
+            auth(),
+            maintenance(),
+            cluster())
+        .map(service -> ServerInterceptors.intercept(service, gate))
+        .toList();
+  }
+
+  /** What each method requires, by its full name. Filled by {@link #all}. */
+  public Map<String, Role> roles() {
+    return Map.copyOf(roles);
+  }
+
+  /** Ends the streams that would not end by themselves. Watches end with their manager. */
+  public void endLongCalls() {
+    keepAlives.close();
+    waiting.close();
+  }
+
+  private ServiceBuilder service(ServiceDescriptor descriptor) {
+    return new ServiceBuilder(descriptor, runtime, roles);
+  }
+
+  private ServerServiceDefinition kv() {
+    return service(KVGrpc.getServiceDescriptor())
+        .add(KVGrpc.getRangeMethod(), BY_REQUEST, READ, kv::range)
+        .addStream(
+            KVGrpc.getRangeStreamMethod(),
+            BY_REQUEST,
+            responses -> new RangeStreamCall(kv, headers, large, runtime, responses))
+        .add(KVGrpc.getPutMethod(), BY_REQUEST, WRITE, kv::put)
+        .add(KVGrpc.getDeleteRangeMethod(), BY_REQUEST, WRITE, kv::delete)
+        .add(KVGrpc.getTxnMethod(), BY_REQUEST, WRITE, kv::txn)
+        .add(KVGrpc.getCompactMethod(), BY_REQUEST, WRITE, kv::compact)
+        .build();
+  }
+
+  private ServerServiceDefinition watch() {
+    EtcdWatchStream.Setup setup =
+        new EtcdWatchStream.Setup(context, runtime, headers, limiter, progressInterval);
+    return service(WatchGrpc.getServiceDescriptor())
+        .addStream(
+            WatchGrpc.getWatchMethod(),
+            BY_REQUEST,
+            responses -> new EtcdWatchStream(setup, responses))
+        .build();
+  }
+
+  private ServerServiceDefinition lease() {
+    return service(LeaseGrpc.getServiceDescriptor())
+        .add(LeaseGrpc.getLeaseGrantMethod(), BY_REQUEST, WRITE, leases::grant)
+        .add(LeaseGrpc.getLeaseRevokeMethod(), BY_REQUEST, WRITE, leases::revoke)
+        .addStream(LeaseGrpc.getLeaseKeepAliveMethod(), BY_REQUEST, keepAlives)
+        .add(LeaseGrpc.getLeaseTimeToLiveMethod(), BY_REQUEST, READ, leases::timeToLive)
+        .add(LeaseGrpc.getLeaseLeasesMethod(), BY_REQUEST, READ, leases::leases)
+        .build();
+  }
+
+  private ServerServiceDefinition lock(EtcdElections elections) {
+    return service(LockGrpc.getServiceDescriptor())
+        .addStream(LockGrpc.getLockMethod(), BY_REQUEST, elections::lock)
+        .add(LockGrpc.getUnlockMethod(), BY_REQUEST, WRITE, elections::unlock)
+        .build();
+  }
+
+  private ServerServiceDefinition election(EtcdElections elections) {
+    return service(ElectionGrpc.getServiceDescriptor())
+        .addStream(ElectionGrpc.getCampaignMethod(), BY_REQUEST, elections::campaign)
+        .add(ElectionGrpc.getProclaimMethod(), BY_REQUEST, WRITE, elections::proclaim)
+        .add(ElectionGrpc.getLeaderMethod(), BY_REQUEST, READ, elections::leader)
+        .addStream(ElectionGrpc.getObserveMethod(), BY_REQUEST, elections::observe)
+        .add(ElectionGrpc.getResignMethod(), BY_REQUEST, WRITE, elections::resign)
+        .build();
+  }
+
+  private ServerServiceDefinition auth() {
+    EtcdAuth auth = new EtcdAuth(requests, runtime, headers);
+    return service(AuthGrpc.getServiceDescriptor())
+        .addStream(AuthGrpc.getAuthenticateMethod(), ANYBODY, auth::authenticate)
+        .add(AuthGrpc.getAuthStatusMethod(), KNOWN, READ, auth::status)
+        .build();
+  }
+
+  private ServerServiceDefinition maintenance() {
+    return service(MaintenanceGrpc.getServiceDescriptor())
+        .add(MaintenanceGrpc.getStatusMethod(), KNOWN, READ, maintenance::status)
+        .add(MaintenanceGrpc.getAlarmMethod(), KNOWN, READ, maintenance::alarm)
+        .add(MaintenanceGrpc.getHashKVMethod(), CLUSTER_READER, READ, maintenance::hash)
+        .add(MaintenanceGrpc.getDefragmentMethod(), CLUSTER_WRITER, READ, maintenance::defragment)
+        .add(MaintenanceGrpc.getMoveLeaderMethod(), CLUSTER_WRITER, WRITE, maintenance::moveLeader)
+        .build();
+  }
+
+  /** Older releases of Patroni list the members before they authenticate. */
+  private ServerServiceDefinition cluster() {
+    return service(ClusterGrpc.getServiceDescriptor())
+        .add(ClusterGrpc.getMemberListMethod(), ANYBODY, READ, members::list)
+        .build();
+  }
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import com.google.protobuf.BytesValue;
+import dev.stele.proto.etcd.CompactionRequest;
+import dev.stele.proto.etcd.ResponseHeader;
+import dev.stele.proto.etcd.TxnRequest;
+import dev.stele.server.core.command.Command;
+import dev.stele.server.core.command.EtcdCompact;
+import dev.stele.server.core.command.EtcdOutcome;
+import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Result;
+import dev.stele.server.core.model.MalformedException;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.request.WriteRouter;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+
+/**
+ * Has the leader decide etcd's transactions and compactions. Like etcd, a node responds only once
+ * it has applied the write itself, so the client's next local read or watch there sees it.
+ */
+final class EtcdWrites {
+  private final ServerContext context;
+  private final WriteRouter writes;
+  private final EtcdLeader.Operation<TxnRequest, BytesValue> txns;
+  private final EtcdLeader.Operation<CompactionRequest, ResponseHeader> compactions;
+
+  EtcdWrites(RequestLayer requests, EtcdLeader leader) {
+    context = requests.context();
+    writes = requests.writes();
+    txns =
+        leader.operation(
+            "Txn", TxnRequest.getDefaultInstance(), BytesValue.getDefaultInstance(), this::decide);
+    compactions =
+        leader.operation(
+            "Compact",
+            CompactionRequest.getDefaultInstance(),
+            ResponseHeader.getDefaultInstance(),
+            this::decide);
+  }
+
+  private CompletableFuture<CallResult<BytesValue>> decide(Call call, TxnRequest request) {
+    return write(
+        call,
+        EtcdRequests.parse(request),
+        result -> BytesValue.of(KeyValues.wire(((EtcdOutcome) result).encode())));
+  }
+
+  private CompletableFuture<CallResult<ResponseHeader>> decide(
+      Call call, CompactionRequest request) {
+    return write(
+        call,
+        new EtcdCompact(request.getRevision()),
+        result ->
+            ResponseHeader.newBuilder()
+                .setRevision(((EtcdCompact.Marked) result).revision())
+                .build());
+  }
+
+  private <R> CompletableFuture<CallResult<R>> write(
+      Call call, Command command, Function<Result, R> response) {
+    return writes.write(
+        call,
+        command,
+        result ->
+            result instanceof Refusal refusal
+                ? new CallResult.Failed<>(EtcdErrors.failure(refusal))
+                : new CallResult.Given<>(response.apply(result)));
+  }
+
+  /**
+   * Runs a transaction through the log. If this node cannot apply it before the deadline, the
+   * outcome is still returned.
+   */
+  CompletableFuture<CallResult<EtcdOutcome>> txn(Call call, TxnRequest request) {
+    return EtcdLeader.then(
+        txns.call(call, request),
+        encoded -> {
+          EtcdOutcome outcome = decode(encoded);
+          return outcome.revision() <= context.store().meta().revision()
+              ? CallResult.now(outcome)
+              : context
+                  .readIndex()
+                  .atLeast(outcome.revision(), call.deadlineNanos())
+                  .thenApply(applied -> new CallResult.Given<>(outcome));
+        });
+  }
+
+  private static EtcdOutcome decode(BytesValue encoded) {
+    try {
+      return EtcdOutcome.decode(KeyValues.bytes(encoded.getValue()));
+    } catch (MalformedException e) {
+      throw new IllegalStateException("the leader sent a malformed outcome", e);
+    }
+  }
+
+  /** Returns the store's revision. */
+  CompletableFuture<CallResult<Long>> compact(Call call, CompactionRequest request) {
+    // A compaction creates no revision to wait for.
+    return EtcdLeader.then(
+        compactions.call(call, request),
+        header ->
+            context
+                .readIndex()
+                .linearizable(call.deadlineNanos())
+                .thenApply(applied -> new CallResult.Given<>(header.getRevision())));
+  }
+}

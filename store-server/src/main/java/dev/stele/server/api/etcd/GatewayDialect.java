@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.StreamReadConstraints;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.protobuf.Message;
+import com.google.protobuf.util.JsonFormat;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.transport.http.JsonDialect;
+import dev.stele.server.transport.http.Reply;
+import dev.stele.server.transport.http.RequestHead;
+import dev.stele.tls.AccessToken;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponseStatus;
+import java.io.BufferedWriter;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.OutputStreamWriter;
+import java.io.Writer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedSet;
+
+/** The JSON of etcd's gateway: Protobuf's standard mapping, with the field names of the files. */
+final class GatewayDialect implements JsonDialect {
+  /** {@link JsonFormat} builds a tree of the whole request, which takes memory for each token. */
+  static final int TOKENS_MAX = 50_000;
+
+  static final int DEPTH_MAX = 200;
+
+  private static final JsonFactory SYNTAX =
+      JsonFactory.builder()
+          .streamReadConstraints(
+              StreamReadConstraints.builder()
+                  .maxTokenCount(TOKENS_MAX)
+                  .maxNestingDepth(DEPTH_MAX)
+                  .build())
+          .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
+          .build();
+  private static final JsonFormat.Parser PARSER = JsonFormat.parser().ignoringUnknownFields();
+  private static final JsonFormat.Printer PRINTER =
+      JsonFormat.printer().preservingProtoFieldNames().omittingInsignificantWhitespace();
+  private static final Metadata.Key<String> AUTHORIZATION = key(AccessToken.HEADER);
+  private static final Metadata.Key<String> TRACEPARENT = key("traceparent");
+  private static final Metadata.Key<String> HAS_LEADER = key("hasleader");
+  private static final String BEARER = "Bearer ";
+
+  private static Metadata.Key<String> key(String name) {
+    return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
+  }
+
+  /** Browsers send Origin with every POST, and only a POST reaches the store. */
+  @Override
+  public Optional<Reply> check(RequestHead head) {
+    return head.header("origin")
+        .map(
+            origin ->
+                error(
+                    Status.PERMISSION_DENIED.withDescription(
+                        "stele: web pages may not call etcd.listen: remove the Origin header"),
+                    new Metadata()));
+  }
+
+  @Override
+  public Map<String, String> responseHeaders(RequestHead head) {
+    return Map.of("x-content-type-options", "nosniff");
+  }
+
+  @Override
+  public Reply noRoute(RequestHead head, SortedSet<String> allowed) {
+    if (allowed.isEmpty()) {
+      return error(Status.NOT_FOUND.withDescription("Not Found"), new Metadata());
+    }
+    return error(405, Status.UNIMPLEMENTED.withDescription("Method Not Allowed"))
+        .with("allow", String.join(", ", allowed));
+  }
+
+  @Override
+  public Status unimplemented(String method) {
+    return EtcdErrors.unimplemented(method);
+  }
+
+  /** etcd's clients send their token as {@code token}, or without the scheme. */
+  @Override
+  public Metadata metadata(RequestHead head) {
+    Metadata metadata = new Metadata();
+    String token = passed(head, "token");
+    if (token.isEmpty()) {
+      token = passed(head, AccessToken.HEADER);
+    }
+    if (!token.isEmpty()) {
+      boolean hasScheme = token.regionMatches(true, 0, BEARER, 0, BEARER.length());
+      metadata.put(AUTHORIZATION, hasScheme ? token : BEARER + token);
+    }
+    for (Metadata.Key<String> key : List.of(HAS_LEADER, TRACEPARENT)) {
+      String value = passed(head, key.name());
+      if (!value.isEmpty()) {
+        metadata.put(key, value);
+      }
+    }
+    return metadata;
+  }
+
+  /** The gateway also takes metadata from headers with a prefix. Empty if there is none. */
+  private static String passed(RequestHead head, String name) {
+    String value = head.headers().get(name);
+    return value != null ? value : head.headers().getOrDefault("grpc-metadata-" + name, "");
+  }
+
+  @Override
+  public Optional<Duration> timeout(RequestHead head) {
+    return head.grpcTimeout();
+  }
+
+  @Override
+  public Message decode(Message prototype, RequestHead head, byte[] json) {
+    try {
+      String text = new String(json, StandardCharsets.UTF_8);
+      if (text.isBlank()) {
+        return prototype;
+      }
+      checkSyntax(text);
+      Message.Builder request = prototype.newBuilderForType();
+      PARSER.merge(text, request);
+      return request.build();
+    } catch (IOException e) {
+      throw new RefusedException(
+          Reason.INVALID_FIELD,
+          "request",
+          "the body is not a valid "
+              + prototype.getDescriptorForType().getName()
+              + ": "
+              + (e instanceof JsonProcessingException bad
+                  ? bad.getOriginalMessage()
+                  : e.getMessage()));
+    }
+  }
+
+  /** {@link JsonFormat} itself is lenient, and ignores what follows the first value. */
+  private static void checkSyntax(String text) throws IOException {
+    try (JsonParser parser = SYNTAX.createParser(text)) {
+      parser.nextToken();
+      parser.skipChildren();
+      if (parser.nextToken() != null) {
+        throw new IOException("more text follows the JSON object");
+      }
+    }
+  }
+
+  @Override
+  public void encode(Message response, OutputStream out) throws IOException {
+    write("", response, "", out);
+  }
+
+  @Override
+  public void encodeLine(Message response, OutputStream out) throws IOException {
+    write("{\"result\":", response, "}\n", out);
+  }
+
+  private static void write(String before, Message response, String after, OutputStream out)
+      throws IOException {
+    Writer text = new BufferedWriter(new OutputStreamWriter(out, StandardCharsets.UTF_8), 512);
+    PRINTER.appendTo(response, text.append(before));
+    text.append(after).flush();
+  }
+
+  @Override
+  public String streamContentType() {
+    return "application/json";
+  }
+
+  @Override
+  public Reply error(Status status, Metadata trailers) {
+    return error(Reply.statusOf(status.getCode()), status);
+  }
+
+  /** Older releases of Patroni read only {@code error}. */
+  private static Reply error(int httpStatus, Status status) {
+    String text = text(status);
+    ObjectNode body =
+        JsonNodeFactory.instance
+            .objectNode()
+            .put("error", text)
+            .put("code", status.getCode().value())
+            .put("message", text);
+    return Reply.json(httpStatus, Bytes.utf8(body.toString()));
+  }
+
+  @Override
+  public byte[] errorLine(Status status, Metadata trailers) {
+    int httpStatus = Reply.statusOf(status.getCode());
+    ObjectNode line = JsonNodeFactory.instance.objectNode();
+    line.putObject("error")
+        .put("grpc_code", status.getCode().value())
+        .put("http_code", httpStatus)
+        .put("message", text(status))
+        .put("http_status", HttpResponseStatus.valueOf(httpStatus).reasonPhrase());
+    return (line + "\n").getBytes(StandardCharsets.UTF_8);
+  }
+
+  private static String text(Status status) {
+    return Objects.requireNonNullElse(status.getDescription(), status.getCode().name());
+  }
+}

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.ReadConsistency;
+import dev.stele.server.request.ReadExecutor;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.CallLimits;
+import dev.stele.server.transport.call.Pieces;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
+
+/**
+ * Sends responses that do not fit into one piece. Each piece is read from a snapshot of its own
+ * when the client is ready for it, so a slow client holds history, but no snapshot. Thread-safe.
+ */
+final class LargeResponses {
+  /** The heap for all responses in flight, apart from their current pieces: mostly sorted keys. */
+  private static final long RETAINED_MAX_BYTES = 2 * KeySelection.SORT_MAX_BYTES;
+
+  /** Protobuf's limit for a message. */
+  private static final long RESPONSE_MAX_BYTES = Integer.MAX_VALUE;
+
+  private final ServerContext context;
+  private final ReadExecutor reads;
+  private final InFlightLimit retained = new InFlightLimit(Integer.MAX_VALUE, RETAINED_MAX_BYTES);
+
+  LargeResponses(RequestLayer requests) {
+    this.context = requests.context();
+    this.reads = requests.reads();
+  }
+
+  /**
+   * The result for {@code response}: its bytes if it is small, and otherwise its pieces.
+   *
+   * @param oldestRevision whose state the response reads
+   * @param reported turns the failure to read a piece into the failure of the call
+   */
+  <R> CallResult<R> result(
+      Call call,
+      Encoding response,
+      StateStore.Snapshot snapshot,
+      long oldestRevision,
+      UnaryOperator<Failure> reported) {
+    if (response.sizeBytes() <= Pieces.USUAL_BYTES) {
+      return new CallResult.Passed<>(response.read(snapshot));
+    }
+    if (response.sizeBytes() > RESPONSE_MAX_BYTES) {
+      throw new RefusedException(
+          Reason.REPLY_TOO_LARGE,
+          "limit",
+          "the response would have "
+              + response.sizeBytes()
+              + " bytes, but a gRPC message is limited to 2 GiB: set a limit and read in pages");
+    }
+    Runnable release = retain(response.retainedBytes(), oldestRevision);
+    return new Pieces.Answer<>(new Reader(call, response, reported, release));
+  }
+
+  /**
+   * Reserves heap and history for a response.
+   *
+   * @return releases both; run it once
+   */
+  Runnable retain(long bytes, long oldestRevision) {
+    if (!retained.tryTake(bytes)) {
+      throw new RefusedException(
+          Reason.OVERLOADED, "", "too many large responses are in flight: retry with backoff");
+    }
+    Runnable hold = context.watches().holdHistory(oldestRevision);
+    return () -> {
+      hold.run();
+      retained.giveBack(bytes);
+    };
+  }
+
+  /** The pieces of {@code message}, for which the caller retains what it needs. */
+  Pieces pieces(Call call, Encoding message) {
+    return new Reader(call, message, UnaryOperator.identity(), () -> {});
+  }
+
+  private final class Reader implements Pieces {
+    private final Call call;
+    private final UnaryOperator<Failure> reported;
+    private final Runnable release;
+    private final int totalBytes;
+    private final Deque<Encoding> pieces = new ArrayDeque<>();
+
+    Reader(Call call, Encoding message, UnaryOperator<Failure> reported, Runnable release) {
+      this.call = call;
+      this.reported = reported;
+      this.release = release;
+      totalBytes = Math.toIntExact(message.sizeBytes());
+      for (Encoding.Part part : message.parts()) {
+        // A piece ends only before keys, so that no piece is a mere header or count.
+        if (pieces.isEmpty() || (part instanceof KeyChunk && isFull(pieces.getLast()))) {
+          pieces.add(new Encoding());
+        }
+        pieces.getLast().add(part);
+      }
+    }
+
+    private static boolean isFull(Encoding piece) {
+      return piece.sizeBytes() >= USUAL_BYTES / 4;
+    }
+
+    @Override
+    public int totalBytes() {
+      return totalBytes;
+    }
+
+    @Override
+    public int nextBytes() {
+      return (int) pieces.element().sizeBytes();
+    }
+
+    @Override
+    public CompletableFuture<List<Bytes>> next() {
+      List<Encoding.Part> parts = pieces.remove().parts();
+      // The call's own deadline bounds only the wait for the response to begin.
+      long deadlineNanos = context.ticker().nanos() + CallLimits.REPLY_TIME.toNanos();
+      Call piece = new Call(call.source(), call.request(), deadlineNanos, context.ticker());
+      return reads
+          .read(
+              piece,
+              new ReadConsistency.Local(),
+              snapshot -> parts.stream().map(part -> part.read(snapshot)).toList())
+          .thenApply(this::bytes);
+    }
+
+    private List<Bytes> bytes(CallResult<List<Bytes>> result) {
+      if (result instanceof CallResult.Failed<List<Bytes>> failed) {
+        throw new RefusedException(reported.apply(failed.failure()));
+      }
+      return ((CallResult.Given<List<Bytes>>) result).message();
+    }
+
+    @Override
+    public void close() {
+      release.run();
+    }
+  }
+}

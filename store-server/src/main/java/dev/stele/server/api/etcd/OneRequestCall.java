@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import com.google.protobuf.Message;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.Source;
+import dev.stele.server.transport.CallLimits;
+import dev.stele.server.transport.call.CallRuntime;
+import dev.stele.server.transport.call.ResponseStream;
+import dev.stele.server.transport.call.StreamCall.RequestListener;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * A call with one request that is served as a stream, because it outlasts the deadline of a unary
+ * call or needs its connection. Used only on the event loop of that connection.
+ *
+ * @param <Q> the request
+ */
+abstract class OneRequestCall<Q extends Message> implements RequestListener<Q> {
+  final Source source = CallRuntime.SOURCE.get();
+  final boolean needsLeader = EtcdGate.NEEDS_LEADER.get();
+  final ResponseStream responses;
+  final CallRuntime runtime;
+  private boolean begun;
+  private boolean over;
+
+  OneRequestCall(ResponseStream responses, CallRuntime runtime) {
+    this.responses = responses;
+    this.runtime = runtime;
+    responses.expireAt(runtime.ticker().nanos() + CallLimits.REQUEST_TIME.toNanos());
+  }
+
+  /** Starts to serve the call. May throw {@link RefusedException}. */
+  abstract void begin(Q request);
+
+  /** The call has ended, for any reason. Runs once. */
+  void ended() {}
+
+  final boolean isOver() {
+    return over;
+  }
+
+  /** A call for one step, which is not cancelled with this one. */
+  final Call step() {
+    return EtcdStreams.step(source, runtime.ticker());
+  }
+
+  /**
+   * Runs {@code step}, and continues with its outcome on the event loop, even if the call is over.
+   */
+  final <T> void run(
+      Supplier<CompletableFuture<CallResult<T>>> step,
+      Consumer<T> given,
+      Consumer<Failure> failed) {
+    CompletableFuture<CallResult<T>> outcome;
+    try {
+      outcome = step.get();
+    } catch (RefusedException refused) {
+      outcome = CallResult.now(refused.failure());
+    }
+    CompletableFuture<Void> unused =
+        outcome
+            .exceptionally(thrown -> new CallResult.Failed<>(runtime.unexpected(thrown)))
+            .thenAccept(
+                result -> responses.connection().execute(() -> pass(result, given, failed)));
+  }
+
+  private static <T> void pass(CallResult<T> result, Consumer<T> given, Consumer<Failure> failed) {
+    if (result instanceof CallResult.Given<T> value) {
+      given.accept(value.message());
+    } else {
+      failed.accept(((CallResult.Failed<T>) result).failure());
+    }
+  }
+
+  /** Sends the only response. */
+  final void respond(Message response) {
+    responses.expireAt(runtime.ticker().nanos() + CallLimits.REPLY_TIME.toNanos());
+    responses.send(List.of(Bytes.wrap(response.toByteArray())));
+    responses.end();
+  }
+
+  final void fail(Failure failure) {
+    responses.fail(failure);
+    closed();
+  }
+
+  @Override
+  public final void request(Q request) {
+    begun = true;
+    responses.expireNever();
+    begin(request);
+  }
+
+  @Override
+  public void ready() {}
+
+  @Override
+  public final void finished() {
+    if (!begun) {
+      fail(Failure.of(Reason.INVALID_FIELD, "request", "no request"));
+    }
+  }
+
+  @Override
+  public final void expired() {
+    fail(EtcdStreams.EXPIRED);
+  }
+
+  @Override
+  public final void closed() {
+    if (!over) {
+      over = true;
+      ended();
+    }
+  }
+}

@@ -1,0 +1,375 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.grpc;
+
+import dev.stele.proto.peer.v1.WatchersResponse;
+import dev.stele.proto.v1.AwaitAppliedRequest;
+import dev.stele.proto.v1.AwaitAppliedResponse;
+import dev.stele.server.api.grpc.parse.AppliedParser;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.peer.WatcherReports.WatcherMessages;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.LeaderCall.Repeat;
+import dev.stele.server.request.ReadConsistency;
+import dev.stele.server.request.ReadExecutor;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.call.PeerClient;
+import dev.stele.server.watch.AppliedQuestion;
+import dev.stele.server.watch.AppliedVerdict;
+import dev.stele.server.watch.AppliedVerdict.Outcome;
+import dev.stele.server.watch.WatcherProgress;
+import java.lang.ref.WeakReference;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+
+/**
+ * Waits until enough watchers have applied a revision, and tells how far each of them is. The
+ * leader answers. It asks all nodes with a {@link ScatterGather}.
+ */
+public final class AwaitApplied {
+  /** Unanswered calls: each may leave a question at every node. */
+  static final int AWAIT_MAX_CALLS = 64;
+
+  /** The most that another node may answer, as it is sent: 10,000 watchers with long names. */
+  private static final int ANSWER_MAX_BYTES = 2 << 20;
+
+  /** An answer takes so many times more in memory than as it is sent. */
+  private static final int BYTES_IN_MEMORY = 3;
+
+  /** A response that finds no room is tried again after this time. */
+  private static final Duration RESPOND_EVERY = Duration.ofMillis(5);
+
+  /** About what a watcher takes in a response beside its texts. */
+  private static final int WATCHER_BYTES = 48;
+
+  final ServerContext context;
+  final PeerClient peers;
+  final Executor readers;
+  final ScheduledExecutorService timer;
+
+  /** Bounds the other nodes' answers that are kept, for all calls together. */
+  final InFlightLimit nodeAnswers;
+
+  private final RequestLayer requests;
+  private final ResponseHeaders headers;
+  private final ReadExecutor reads;
+  private final InFlightLimit replies;
+  private final InFlightLimit unanswered = new InFlightLimit(AWAIT_MAX_CALLS, Long.MAX_VALUE);
+  private final Map<ScatterGather.Scope, ScatterGather> gatherings = new ConcurrentHashMap<>();
+
+  /** What an answer of another node took lately; 0 before the first one. */
+  private volatile long recentAnswerBytes;
+
+  /**
+   * @param maxAnswerBytes bounds the other nodes' answers that are kept
+   */
+  public AwaitApplied(
+      RequestLayer requests,
+      ResponseHeaders headers,
+      PeerClient peers,
+      ScheduledExecutorService timer,
+      long maxAnswerBytes) {
+    this.headers = headers;
+    this.requests = requests;
+    this.context = requests.context();
+    this.peers = peers;
+    this.reads = requests.reads();
+    this.readers = requests.readers();
+    this.timer = timer;
+    this.replies = requests.replies();
+    this.nodeAnswers = new InFlightLimit(Integer.MAX_VALUE, maxAnswerBytes);
+  }
+
+  public CompletableFuture<CallResult<AwaitAppliedResponse>> awaitApplied(
+      Call call, AwaitAppliedRequest request) {
+    headers.checkRead(request.getHeader());
+    AppliedParser.Asked asked = AppliedParser.asked(request);
+    if (!unanswered.tryTake(0)) {
+      return CallResult.now(
+          Failure.of(
+                  Reason.OVERLOADED,
+                  AWAIT_MAX_CALLS
+                      + " calls are waiting for watchers, which is the limit: retry with backoff")
+              .retryAfter(unanswered.refuse(context.ticker().nanos())));
+    }
+    return requests
+        .atLeader(
+            call,
+            Repeat.READ,
+            () ->
+                reads.begin(
+                    call,
+                    new ReadConsistency.Linearizable(),
+                    snapshot -> {
+                      reads.rights().requireWatchers(snapshot, call, asked.question().expected());
+                      check(snapshot, request, asked);
+                      return gather(call, request, asked);
+                    }))
+        .whenComplete((answer, thrown) -> unanswered.giveBack(0));
+  }
+
+  /** Refuses kinds and revisions that do not exist. */
+  private static void check(
+      StateStore.Snapshot snapshot, AwaitAppliedRequest request, AppliedParser.Asked asked) {
+    AppliedParser.requireKnownKinds(request, snapshot);
+    long revision = snapshot.meta().revision();
+    if (asked.question().revision() > revision) {
+      throw new RefusedException(
+          Reason.INVALID_FIELD,
+          "revision",
+          "revision is "
+              + asked.question().revision()
+              + ", but the current revision is "
+              + revision);
+    }
+  }
+
+  private CompletableFuture<CallResult<AwaitAppliedResponse>> gather(
+      Call call, AwaitAppliedRequest request, AppliedParser.Asked asked) {
+    AppliedCall waiting = new AppliedCall(call, asked.question());
+    ScatterGather.Scope scope =
+        new ScatterGather.Scope(asked.filter(), request.getSelector(), context.nodes());
+    while (!gatherings
+        .computeIfAbsent(scope, fresh -> new ScatterGather(this, fresh))
+        .join(waiting)) {
+      // It has just ended, and is about to be removed.
+      Thread.onSpinWait();
+    }
+    return waiting.outcome();
+  }
+
+  void ended(ScatterGather.Scope scope, ScatterGather gathering) {
+    gatherings.remove(scope, gathering);
+  }
+
+  /** About what {@code answer} takes in memory. */
+  long bytes(WatchersResponse answer) {
+    long bytes = (long) BYTES_IN_MEMORY * answer.getSerializedSize();
+    recentAnswerBytes = Math.max(bytes, recentAnswerBytes / 2);
+    return bytes;
+  }
+
+  /** About what the answer of a node that has not answered yet may take in memory. */
+  long expectedBytes() {
+    long recent = recentAnswerBytes;
+    return recent > 0 ? recent : (long) BYTES_IN_MEMORY * ANSWER_MAX_BYTES;
+  }
+
+  Failure overloaded() {
+    return Failure.of(
+            Reason.OVERLOADED,
+            "the nodes' watcher reports exceed their memory limit: retry with backoff")
+        .retryAfter(nodeAnswers.refuse(context.ticker().nanos()));
+  }
+
+  /**
+   * Answers {@code waiting}. Many calls may get a verdict on 10,000 watchers at the same time, so a
+   * response is made only when there is room for it among those that callers have not taken. Runs
+   * on a reader's thread.
+   */
+  void respond(AppliedCall waiting, SharedVerdict verdict) {
+    if (!respondNow(waiting, verdict)) {
+      respondLater(waiting, verdict);
+    }
+  }
+
+  /** One at a time, so that no two use the same room. */
+  private synchronized boolean respondNow(AppliedCall waiting, SharedVerdict verdict) {
+    long most = responseBytes(verdict.verdict());
+    if (!replies.tryReserve(most)) {
+      return false;
+    }
+    AwaitAppliedResponse response;
+    try {
+      response = verdict.response(this::response);
+    } finally {
+      // From here on the response is counted where it is sent.
+      replies.unreserve(most);
+    }
+    waiting.outcome().complete(new CallResult.Given<>(response));
+    return true;
+  }
+
+  private static long responseBytes(AppliedVerdict verdict) {
+    long bytes = 0;
+    for (AppliedVerdict.Judged watcher : verdict.watchers()) {
+      WatcherProgress progress = watcher.standing();
+      bytes += WATCHER_BYTES + progress.name().length() + progress.refusal().length();
+      bytes += progress.lastRefusal().length();
+    }
+    return bytes;
+  }
+
+  private void respondLater(AppliedCall waiting, SharedVerdict verdict) {
+    if (waiting.call().remainingNanos() <= 0 || waiting.call().cancelled()) {
+      waiting.fail(
+          Failure.of(
+                  Reason.OVERLOADED,
+                  "too many responses are waiting for slow clients: retry with backoff")
+              .retryAfter(replies.refuse(context.ticker().nanos())));
+      return;
+    }
+    try {
+      ScheduledFuture<?> unused =
+          timer.schedule(
+              () -> respondOnReader(waiting, verdict),
+              RESPOND_EVERY.toNanos(),
+              TimeUnit.NANOSECONDS);
+    } catch (RejectedExecutionException e) {
+      waiting.fail(Failure.of(Reason.NO_QUORUM, "this node is stopping"));
+    }
+  }
+
+  private void respondOnReader(AppliedCall waiting, SharedVerdict verdict) {
+    try {
+      readers.execute(() -> respond(waiting, verdict));
+    } catch (RejectedExecutionException e) {
+      waiting.fail(Failure.of(Reason.OVERLOADED, "too many reads are queued"));
+    }
+  }
+
+  private AwaitAppliedResponse response(SharedVerdict verdict) {
+    AwaitAppliedResponse.Builder response =
+        AwaitAppliedResponse.newBuilder()
+            .setHeader(headers.current())
+            .setOutcome(message(verdict.verdict().outcome()))
+            .addAllUnheardNodes(verdict.unheard());
+    WatcherMessages messages = new WatcherMessages();
+    verdict
+        .verdict()
+        .watchers()
+        .forEach(watcher -> response.addWatchers(messages.message(watcher)));
+    return response.build();
+  }
+
+  private static AwaitAppliedResponse.Outcome message(Outcome outcome) {
+    return switch (outcome) {
+      case LAGGING -> AwaitAppliedResponse.Outcome.LAGGING;
+      case APPLIED -> AwaitAppliedResponse.Outcome.APPLIED;
+      case INCOMPLETE -> AwaitAppliedResponse.Outcome.INCOMPLETE;
+      case REFUSED -> AwaitAppliedResponse.Outcome.REFUSED;
+    };
+  }
+
+  /**
+   * A verdict for all calls that asked the same question. Its response is made once for the calls
+   * that are answered at the same time. For one thread at a time.
+   */
+  static final class SharedVerdict {
+    private final AppliedVerdict verdict;
+    private final List<String> unheard;
+    private WeakReference<AwaitAppliedResponse> made = new WeakReference<>(null);
+
+    /**
+     * @param unheard nodes that did not answer
+     */
+    SharedVerdict(AppliedVerdict verdict, List<String> unheard) {
+      this.verdict = verdict;
+      this.unheard = unheard;
+    }
+
+    AppliedVerdict verdict() {
+      return verdict;
+    }
+
+    List<String> unheard() {
+      return unheard;
+    }
+
+    AwaitAppliedResponse response(Function<SharedVerdict, AwaitAppliedResponse> maker) {
+      AwaitAppliedResponse known = made.get();
+      if (known == null) {
+        known = maker.apply(this);
+        made = new WeakReference<>(known);
+      }
+      return known;
+    }
+  }
+
+  /** One call that waits for a {@link ScatterGather}, which may have begun before the call. */
+  static final class AppliedCall {
+    /**
+     * Time that is kept for the last verdict and its response, but at most a tenth of the call's. A
+     * caller should hear who is late, and not only that its time is over.
+     */
+    private static final Duration RESPONSE_TIME = Duration.ofMillis(200);
+
+    /** So much more for each watcher: many calls may get a response with 10,000 of them. */
+    private static final Duration RESPONSE_TIME_PER_WATCHER = Duration.ofNanos(100_000);
+
+    private static final int RESPONSE_TIME_PART = 10;
+
+    private final Call call;
+    private final AppliedQuestion question;
+    private final CompletableFuture<CallResult<AwaitAppliedResponse>> outcome =
+        new CompletableFuture<>();
+
+    /**
+     * The first round that began after the call. Guarded by the gathering's lock, like the next.
+     */
+    private long firstRound;
+
+    private boolean timeOver;
+
+    AppliedCall(Call call, AppliedQuestion question) {
+      this.call = call;
+      this.question = question;
+    }
+
+    Call call() {
+      return call;
+    }
+
+    AppliedQuestion question() {
+      return question;
+    }
+
+    /** Completes by the call's deadline, and exceptionally only if there is a bug. */
+    CompletableFuture<CallResult<AwaitAppliedResponse>> outcome() {
+      return outcome;
+    }
+
+    void fail(Failure failure) {
+      outcome.complete(new CallResult.Failed<>(failure));
+    }
+
+    /** Time until the last verdict, if about {@code watchers} are known. */
+    long gatheringNanos(int watchers) {
+      long leftNanos = Math.max(0, call.remainingNanos());
+      long responseNanos =
+          RESPONSE_TIME.plus(RESPONSE_TIME_PER_WATCHER.multipliedBy(watchers)).toNanos();
+      return leftNanos - Math.min(leftNanos / RESPONSE_TIME_PART, responseNanos);
+    }
+
+    void beginsWith(long round) {
+      firstRound = round;
+    }
+
+    /** Whether everything that {@code round} brought was asked after the call. */
+    boolean isOlderThan(long round) {
+      return firstRound <= round;
+    }
+
+    void endTime() {
+      timeOver = true;
+    }
+
+    boolean isTimeOver() {
+      return timeOver;
+    }
+  }
+}

@@ -1,0 +1,436 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.grpc;
+
+import dev.stele.proto.peer.v1.NodeResponse;
+import dev.stele.proto.v1.AddNodeRequest;
+import dev.stele.proto.v1.ChangeResponse;
+import dev.stele.proto.v1.ClusterNode;
+import dev.stele.proto.v1.HashRequest;
+import dev.stele.proto.v1.HashResponse;
+import dev.stele.proto.v1.HelloRequest;
+import dev.stele.proto.v1.HelloResponse;
+import dev.stele.proto.v1.NodeHash;
+import dev.stele.proto.v1.NodeStatus;
+import dev.stele.proto.v1.PromoteNodeRequest;
+import dev.stele.proto.v1.RaiseLevelRequest;
+import dev.stele.proto.v1.RaiseLevelResponse;
+import dev.stele.proto.v1.RemoveNodeRequest;
+import dev.stele.proto.v1.RequestHeader;
+import dev.stele.proto.v1.ResponseHeader;
+import dev.stele.proto.v1.StatusRequest;
+import dev.stele.proto.v1.StatusResponse;
+import dev.stele.proto.v1.TransferLeadershipRequest;
+import dev.stele.server.api.grpc.parse.NodeParser;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.command.CallerCommand;
+import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
+import dev.stele.server.core.command.Expect;
+import dev.stele.server.core.command.FactCommands.Put;
+import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.peer.NodeStatusReader;
+import dev.stele.server.port.CommandLog.Proposal;
+import dev.stele.server.port.Membership;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.PeerQueries;
+import dev.stele.server.port.PeerStateHashes.NodeStateHash;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.AdminLog;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.LeaderCall.Repeat;
+import dev.stele.server.request.ProposalGate;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.request.WriteRouter;
+import dev.stele.server.transport.call.PeerClient.PeerAnswer;
+import dev.stele.tls.CertificateName;
+import dev.stele.tls.TlsContext;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+
+/**
+ * Serves operators: the status of the cluster and its nodes, and the changes to them. The status
+ * needs no majority: it says which nodes do not answer.
+ */
+public final class ClusterService {
+  /** Calls that ask all nodes and are not answered yet. */
+  static final int STATUS_MAX_CALLS = 64;
+
+  /** The most that is kept of a change's time to answer the caller, or a tenth of it. */
+  private static final Duration ANSWER_TIME_MAX = Duration.ofMillis(500);
+
+  private static final int ANSWER_TIME_PART = 10;
+
+  private final RequestLayer requests;
+  private final ServerContext context;
+  private final ResponseHeaders headers;
+  private final WriteRouter writes;
+  private final NodeStatusReader statuses;
+  private final InFlightLimit unanswered = new InFlightLimit(STATUS_MAX_CALLS, Long.MAX_VALUE);
+
+  public ClusterService(RequestLayer requests, ResponseHeaders headers, NodeStatusReader statuses) {
+    this.requests = requests;
+    this.context = requests.context();
+    this.headers = headers;
+    this.writes = requests.writes();
+    this.statuses = statuses;
+  }
+
+  /** The endpoints of the nodes, and the name of the caller. */
+  public CompletableFuture<CallResult<HelloResponse>> hello(Call call, HelloRequest request) {
+    headers.checkRead(request.getHeader());
+    HelloResponse.Builder hello =
+        HelloResponse.newBuilder().setHeader(headers.current()).setCaller(call.caller().name());
+    context.nodes().forEach(node -> hello.addEndpoints(node.api()));
+    context.tls().context().flatMap(TlsContext::cluster).ifPresent(hello::setClusterName);
+    return CallResult.now(hello.build());
+  }
+
+  /** The name of the caller, who may have no role: it learns nothing of the store. */
+  public CompletableFuture<CallResult<HelloResponse>> whoAmI(Call call, HelloRequest request) {
+    HelloResponse.Builder answer = HelloResponse.newBuilder().setCaller(call.caller().name());
+    answer
+        .getHeaderBuilder()
+        .setClusterId(request.getHeader().getClusterId())
+        .setEpoch(request.getHeader().getEpoch());
+    context.tls().context().flatMap(TlsContext::cluster).ifPresent(answer::setClusterName);
+    return CallResult.now(answer.build());
+  }
+
+  public CompletableFuture<CallResult<StatusResponse>> status(Call call, StatusRequest request) {
+    headers.checkIfFormed(request.getHeader());
+    if (!unanswered.tryTake(0)) {
+      return CallResult.now(
+          Failure.of(
+                  Reason.OVERLOADED,
+                  STATUS_MAX_CALLS + " status calls are in flight, which is the limit")
+              .retryAfter(unanswered.refuse(context.ticker().nanos())));
+    }
+    // The list may change while the nodes answer.
+    List<NodeAddress> nodes = context.nodes();
+    List<CompletableFuture<PeerAnswer<NodeResponse>>> asked =
+        nodes.stream().map(statuses::read).toList();
+    return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
+        .<CallResult<StatusResponse>>thenApply(
+            all ->
+                new CallResult.Given<>(
+                    response(nodes, asked.stream().map(CompletableFuture::join).toList())))
+        .whenComplete((answer, thrown) -> unanswered.giveBack(0));
+  }
+
+  private StatusResponse response(List<NodeAddress> nodes, List<PeerAnswer<NodeResponse>> answers) {
+    List<NodeResponse> responses =
+        answers.stream().flatMap(answer -> answer.response().stream()).toList();
+    long committed = committed(responses);
+    StoreMeta meta = context.store().meta();
+    StatusResponse.Builder response =
+        StatusResponse.newBuilder()
+            .setHeader(ofLatestTerm(headers.header(meta), responses))
+            .setFloor(meta.floor())
+            .setFeatureLevel(meta.featureLevel())
+            .setPermissions(meta.hasPermissions() && meta.usage().facts(KindNames.AUTH) > 0);
+    for (int i = 0; i < nodes.size(); i++) {
+      response.addNodes(status(nodes.get(i), answers.get(i), committed));
+    }
+    return response.build();
+  }
+
+  /**
+   * A node that was paused or cut off may still believe in the leader of an old term. If another
+   * node knows a later term, that one and its leader are the cluster's.
+   */
+  private ResponseHeader ofLatestTerm(ResponseHeader own, List<NodeResponse> responses) {
+    List<NodeStatus> nodes = responses.stream().map(NodeResponse::getStatus).toList();
+    long latest = nodes.stream().mapToLong(NodeStatus::getTerm).max().orElse(0);
+    if (latest <= own.getTerm()) {
+      return own;
+    }
+    ResponseHeader.Builder header =
+        own.toBuilder().setTerm(latest).clearLeader().clearLeaderEndpoint();
+    nodes.stream()
+        .filter(node -> node.getRole() == NodeStatus.Role.LEADER && node.getTerm() == latest)
+        .findFirst()
+        .flatMap(node -> context.node(node.getId()))
+        .ifPresent(node -> header.setLeader(node.id()).setLeaderEndpoint(node.api()));
+    return header.build();
+  }
+
+  /**
+   * The leader's commit index. For a moment two nodes may both believe that they lead; then the
+   * later term counts. Without a leader, it is the highest index that any node knows.
+   */
+  private static long committed(List<NodeResponse> responses) {
+    return responses.stream()
+        .filter(response -> response.getStatus().getRole() == NodeStatus.Role.LEADER)
+        .max(Comparator.comparingLong(response -> response.getStatus().getTerm()))
+        .map(NodeResponse::getCommitIndex)
+        .orElseGet(
+            () -> responses.stream().mapToLong(NodeResponse::getCommitIndex).max().orElse(0));
+  }
+
+  private static NodeStatus status(
+      NodeAddress node, PeerAnswer<NodeResponse> answer, long committed) {
+    NodeStatus.Builder status =
+        answer
+            .response()
+            .map(NodeResponse::getStatus)
+            .orElse(NodeStatus.getDefaultInstance())
+            .toBuilder()
+            .setId(node.id())
+            .setClient(node.api())
+            .setPeer(node.raft());
+    if (answer.response().isEmpty()) {
+      return status.setHealthy(false).setDetail(answer.whyNot()).build();
+    }
+    return status.setLagEntries(Math.max(0, committed - status.getApplied())).build();
+  }
+
+  /** Compares the states of all nodes, at the index that this one has applied. */
+  public CompletableFuture<CallResult<HashResponse>> hash(Call call, HashRequest request) {
+    headers.checkIfFormed(request.getHeader());
+    if (!unanswered.tryTake(0)) {
+      return CallResult.now(
+          Failure.of(
+              Reason.OVERLOADED,
+              STATUS_MAX_CALLS + " calls to all nodes are in flight, which is the limit"));
+    }
+    long index = Math.max(0, context.store().applied().index());
+    return statuses
+        .at(index, call.deadlineNanos())
+        .<CallResult<HashResponse>>thenApply(
+            answers ->
+                new CallResult.Given<>(
+                    response(index, answers.stream().map(each -> hash(index, each)).toList())))
+        .whenComplete((answer, thrown) -> unanswered.giveBack(0));
+  }
+
+  private static NodeHash hash(long index, NodeStateHash answer) {
+    NodeHash.Builder hash = NodeHash.newBuilder().setId(answer.node());
+    if (answer.answer() instanceof PeerQueries.StateHash known) {
+      return hash.setAppliedIndex(index)
+          .setRevision(known.revision())
+          .setHash(known.hash())
+          .build();
+    }
+    return hash.setDetail(((PeerQueries.HashUnknown) answer.answer()).why()).build();
+  }
+
+  private HashResponse response(long index, List<NodeHash> hashes) {
+    boolean equal =
+        hashes.stream().allMatch(NodeHash::hasHash)
+            && hashes.stream().mapToLong(NodeHash::getHash).distinct().count() == 1;
+    return HashResponse.newBuilder()
+        .setHeader(headers.current())
+        .setAppliedIndex(index)
+        .setEqual(equal)
+        .addAllNodes(hashes)
+        .build();
+  }
+
+  /**
+   * Raises the feature level. The leader proposes it only when every node has said that it knows
+   * the new rules. A node that does not answer prevents it, because it may run an older release.
+   *
+   * <p>A node of an older release that joins meanwhile is not asked. It stops by itself before it
+   * applies anything.
+   */
+  public CompletableFuture<CallResult<RaiseLevelResponse>> raiseLevel(
+      Call call, RaiseLevelRequest request) {
+    headers.checkRead(request.getHeader());
+    int to = request.getTo();
+    return writes.write(
+        call,
+        new RaiseFeatureLevel(to),
+        Optional.of(asking -> permitLevel(to)),
+        ResponseMessages.answer(
+            RaiseFeatureLevel.Raised.class,
+            (raised, duplicate) ->
+                RaiseLevelResponse.newBuilder()
+                    .setHeader(headers.current())
+                    .setFeatureLevel(raised.level())
+                    .build()));
+  }
+
+  private CompletableFuture<ProposalGate.Permit> permitLevel(int to) {
+    if (to != context.store().meta().featureLevel() + 1) {
+      // The core refuses it, or finds that it is reached already.
+      return CompletableFuture.completedFuture(new ProposalGate.Granted(() -> {}));
+    }
+    List<CompletableFuture<Optional<String>>> asked = new ArrayList<>();
+    for (NodeAddress node : context.nodes()) {
+      asked.add(statuses.read(node).thenApply(answer -> objection(node, answer, to)));
+    }
+    return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
+        .thenApply(all -> permitLevel(to, asked));
+  }
+
+  private static Optional<String> objection(
+      NodeAddress node, PeerAnswer<NodeResponse> answer, int wanted) {
+    if (answer.response().isEmpty()) {
+      return Optional.of("node " + node.id() + " " + answer.whyNot());
+    }
+    int known = answer.response().get().getStatus().getMaxFeatureLevel();
+    return known >= wanted
+        ? Optional.empty()
+        : Optional.of("node " + node.id() + " supports levels up to " + known);
+  }
+
+  private static ProposalGate.Permit permitLevel(
+      int to, List<CompletableFuture<Optional<String>>> asked) {
+    String objections =
+        asked.stream().flatMap(each -> each.join().stream()).collect(Collectors.joining("; "));
+    return objections.isEmpty()
+        ? new ProposalGate.Granted(() -> {})
+        : new ProposalGate.Denied(
+            Failure.of(
+                Reason.COMPARE_FAILED,
+                "to",
+                "feature level " + to + " must be supported by every node: " + objections));
+  }
+
+  public CompletableFuture<CallResult<ChangeResponse>> addNode(Call call, AddNodeRequest request) {
+    Membership.Change add = NodeParser.add(request);
+    Optional<String> denial = denial(add.id());
+    if (denial.isPresent()) {
+      return CallResult.now(
+          Failure.of(
+              Reason.UNSAFE_CHANGE,
+              "id",
+              denial.get() + ", so the other nodes would refuse it: give the new node another id"));
+    }
+    return change(call, request.getHeader(), add);
+  }
+
+  /** A restored cluster has forgotten which nodes were removed, but still denies their names. */
+  private Optional<String> denial(String id) {
+    Optional<CertificateName> name = context.tls().context().flatMap(tls -> tls.nameOfNode(id));
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      return name.flatMap(
+          own -> snapshot.permissions().denial(new Principal(own.uri(), Principal.Kind.NODE, "")));
+    }
+  }
+
+  public CompletableFuture<CallResult<ChangeResponse>> promoteNode(
+      Call call, PromoteNodeRequest request) {
+    return change(
+        call, request.getHeader(), new Membership.Promote(NodeParser.id(request.getId())));
+  }
+
+  /** To remove the leader, it first hands leadership over. The next leader then removes it. */
+  public CompletableFuture<CallResult<ChangeResponse>> removeNode(
+      Call call, RemoveNodeRequest request) {
+    return change(call, request.getHeader(), new Membership.Remove(NodeParser.id(request.getId())));
+  }
+
+  public CompletableFuture<CallResult<ChangeResponse>> transferLeadership(
+      Call call, TransferLeadershipRequest request) {
+    return change(
+        call, request.getHeader(), new Membership.Transfer(NodeParser.id(request.getId())));
+  }
+
+  /**
+   * Changes the cluster's nodes at the leader. A change may take minutes, so callers repeat the
+   * call until it is done; the repetition changes nothing more.
+   */
+  private CompletableFuture<CallResult<ChangeResponse>> change(
+      Call call, RequestHeader header, Membership.Change change) {
+
+    headers.checkRead(header);
+    return requests.atLeader(
+        call,
+        Repeat.IDEMPOTENT,
+        () ->
+            context
+                .membership()
+                .change(change, call.deadlineNanos() - answerNanos(call))
+                .thenCompose(outcome -> deny(change, outcome, call.deadlineNanos()))
+                .thenApply(
+                    outcome -> {
+                      if (outcome instanceof Membership.Done) {
+                        AdminLog.changed(call.caller().principal(), change);
+                      }
+                      return changeAnswer(outcome);
+                    }));
+  }
+
+  /**
+   * Denies the name of a node that was removed, because its certificate is still good. Nothing else
+   * gets the name: ids are never used again.
+   */
+  private CompletableFuture<Membership.Outcome> deny(
+      Membership.Change change, Membership.Outcome outcome, long deadlineNanos) {
+    StoreMeta meta = context.store().meta();
+    boolean removed = change instanceof Membership.Remove && outcome instanceof Membership.Done;
+    Optional<CertificateName> name =
+        removed && meta.hasPermissions()
+            ? context.tls().context().flatMap(tls -> tls.nameOfNode(change.id()))
+            : Optional.empty();
+    if (name.isEmpty()) {
+      return CompletableFuture.completedFuture(outcome);
+    }
+    Put denial =
+        new Put(
+            Key.of(KindNames.AUTH + "/deny/node-" + change.id()),
+            Bytes.utf8(name.get().uri()),
+            new Expect.Absent(),
+            Optional.empty(),
+            List.of());
+    return context
+        .log()
+        .propose(CallerCommand.of(Principal.STORE, denial, meta), deadlineNanos)
+        .thenApply(proposal -> denied(proposal, outcome));
+  }
+
+  private static Membership.Outcome denied(Proposal proposal, Membership.Outcome outcome) {
+    if (!(proposal instanceof Proposal.Decided decided)) {
+      return new Membership.Waiting("the removed node's name is not denied yet", 0);
+    }
+    return decided.result() instanceof Refusal refusal && refusal.reason() != Reason.ALREADY_EXISTS
+        ? new Membership.Refused(refusal.reason(), refusal.field(), refusal.displayMessage())
+        : outcome;
+  }
+
+  private static long answerNanos(Call call) {
+    return Math.min(
+        ANSWER_TIME_MAX.toNanos(), Math.max(0, call.remainingNanos()) / ANSWER_TIME_PART);
+  }
+
+  private CallResult<ChangeResponse> changeAnswer(Membership.Outcome outcome) {
+    if (outcome instanceof Membership.Refused refused) {
+      return new CallResult.Failed<>(
+          headers.withLeader(Failure.of(refused.reason(), refused.field(), refused.message())));
+    }
+    ChangeResponse.Builder response =
+        ChangeResponse.newBuilder()
+            .setHeader(headers.current())
+            .setDone(outcome instanceof Membership.Done);
+    if (outcome instanceof Membership.Waiting waiting) {
+      response.setWaitingFor(waiting.why()).setLagEntries(waiting.lagEntries());
+    }
+    Membership.Members members = context.membership().members();
+    members.voters().forEach(node -> response.addNodes(node(node, false)));
+    members.learners().forEach(node -> response.addNodes(node(node, true)));
+    return new CallResult.Given<>(response.build());
+  }
+
+  private static ClusterNode node(NodeAddress node, boolean learner) {
+    return ClusterNode.newBuilder()
+        .setId(node.id())
+        .setClient(node.api())
+        .setPeer(node.raft())
+        .setLearner(learner)
+        .build();
+  }
+}

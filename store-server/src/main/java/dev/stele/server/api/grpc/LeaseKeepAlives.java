@@ -1,0 +1,401 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.grpc;
+
+import dev.stele.proto.v1.KeepAliveRequest;
+import dev.stele.proto.v1.KeepAliveResponse;
+import dev.stele.server.api.grpc.parse.LeaseParser;
+import dev.stele.server.core.auth.Access;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.LeaseRef;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.lease.Renewal;
+import dev.stele.server.peer.RenewalRelay;
+import dev.stele.server.port.Leadership;
+import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.request.Source;
+import dev.stele.server.transport.call.CallRuntime;
+import dev.stele.server.transport.call.PeerClient;
+import dev.stele.server.transport.call.ResponseStream;
+import dev.stele.server.transport.call.StreamCall.RequestListener;
+import dev.stele.server.transport.call.StreamCall.StreamMethod;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The streams on which clients renew their leases. The leader renews them itself; any other node
+ * checks the caller's rights and passes them to the {@link RenewalRelay}. A node that cannot reach
+ * a leader ends its streams with NOT_LEADER, so that their callers try another node. Thread-safe.
+ */
+public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
+  /** Renewals of one stream that are unanswered, or whose answers the caller has not taken. */
+  public static final int STREAM_MAX_RENEWALS = 10_000;
+
+  /** The same for all streams of a node. */
+  public static final int NODE_MAX_RENEWALS = 100_000;
+
+  /** Bytes of their requests. */
+  public static final long NODE_MAX_BYTES = 32L << 20;
+
+  /** How long a renewal waits until a majority has confirmed the leader. */
+  private static final Duration RENEWAL_TIME = Duration.ofSeconds(3);
+
+  /**
+   * Answers wait so long for others to go with them. A holder is not harmed: it counts the lease's
+   * time from before it sent the renewal.
+   */
+  private static final Duration GATHER = Duration.ofMillis(2);
+
+  private final Set<KeepAliveStream> streams = ConcurrentHashMap.newKeySet();
+  private final ServerContext context;
+  private final ResponseHeaders headers;
+  private final ScheduledExecutorService timer;
+  private final RenewalRelay relay;
+  private final InFlightLimit unanswered = new InFlightLimit(NODE_MAX_RENEWALS, NODE_MAX_BYTES);
+
+  public LeaseKeepAlives(
+      ServerContext context,
+      ResponseHeaders headers,
+      PeerClient peers,
+      ScheduledExecutorService timer) {
+    this.context = context;
+    this.headers = headers;
+    this.timer = timer;
+    this.relay = new RenewalRelay(context, peers, timer);
+  }
+
+  @Override
+  public RequestListener<KeepAliveRequest> open(ResponseStream responses) {
+    responses.limit(STREAM_MAX_RENEWALS, LeaseParser.KEEP_ALIVE_MAX_LEASES);
+    KeepAliveStream stream = new KeepAliveStream(CallRuntime.SOURCE.get(), responses);
+    streams.add(stream);
+    return stream;
+  }
+
+  /** Ends the streams if this node knows no leader. To be called regularly. */
+  public void sweep() {
+    relay.sweep();
+    if (!streams.isEmpty() && !leads() && context.leadership().standing().leader().isEmpty()) {
+      end("this node does not know a leader");
+    }
+  }
+
+  /** Ends all streams: the node is stopping. */
+  public void close() {
+    end("this node is stopping");
+  }
+
+  private void end(String why) {
+    Failure failure = notLeader(why);
+    streams.forEach(stream -> stream.end(failure));
+  }
+
+  private boolean leads() {
+    return context.leadership().role() == Leadership.Role.LEADER;
+  }
+
+  private Failure notLeader(String why) {
+    return headers.withLeader(Failure.of(Reason.NOT_LEADER, why));
+  }
+
+  /**
+   * One stream of renewals. Each renewal is answered as soon as its outcome is known, so one that
+   * waits does not delay the others.
+   *
+   * <p>Nothing of gRPC is called under the lock.
+   */
+  private final class KeepAliveStream implements RequestListener<KeepAliveRequest> {
+    private static final long NOTHING_HELD = -1;
+
+    private final Principal caller;
+    private final ResponseStream responses;
+
+    /** Whether the caller is another node's relay. */
+    private final boolean relayed;
+
+    /** Batches with answers that were not sent. */
+    private final Deque<Batch> answered = new ArrayDeque<>();
+
+    // The next three are used only where requests arrive, one at a time.
+    private boolean headerChecked;
+
+    /** What the caller may do, by the permissions that stand since {@link #rightsSince}. */
+    private @Nullable Rights rights;
+
+    private long rightsSince;
+
+    private boolean sendScheduled;
+    private boolean closed;
+
+    KeepAliveStream(Source source, ResponseStream responses) {
+      this.caller = source.caller().principal();
+      this.relayed = source.peer().isPresent();
+      this.responses = responses;
+    }
+
+    /** The renewals of one request. */
+    private static final class Batch {
+      private final long number;
+
+      /** Whether this node led when the request arrived. */
+      private final boolean local;
+
+      private List<Answer> answers = new ArrayList<>();
+
+      Batch(long number, boolean local) {
+        this.number = number;
+        this.local = local;
+      }
+    }
+
+    /**
+     * @param heldBytes of the node's limit
+     */
+    private record Answer(dev.stele.proto.v1.Renewal message, long heldBytes) {}
+
+    /** Answers of one batch that are sent together. */
+    private record Response(long batch, List<Answer> answers) {}
+
+    @Override
+    public void request(KeepAliveRequest request) {
+      if (!headerChecked || request.hasHeader()) {
+        headers.checkRead(request.getHeader());
+        headerChecked = true;
+      }
+      List<LeaseRef> leases = LeaseParser.keepAlive(request);
+      boolean leads = leads();
+      if (relayed && !leads) {
+        // Two nodes that take each other for the leader would relay in a circle.
+        end(notLeader("this node is not the leader, and a renewal is relayed only once"));
+        return;
+      }
+      responses.begin(leases.size());
+      long deadlineNanos = context.ticker().nanos() + RENEWAL_TIME.toNanos();
+      Runnable renewAll =
+          () -> {
+            Batch batch = new Batch(request.getBatch(), leads);
+            for (int i = 0; i < leases.size(); i++) {
+              long bytes = request.getLeases(i).getSerializedSize();
+              renew(batch, leases.get(i), bytes, deadlineNanos);
+            }
+            responses.requestNext();
+          };
+      if (leads || context.store().meta().authRevision() == 0) {
+        renewAll.run();
+      } else {
+        whenCurrent(deadlineNanos, renewAll);
+      }
+    }
+
+    /**
+     * Runs {@code step} on the connection's thread once this node has applied everything that is
+     * committed. With older permissions, a follower would serve a caller whose right was revoked,
+     * or report a lease as lost whose holder has just been granted the right.
+     */
+    private void whenCurrent(long deadlineNanos, Runnable step) {
+      CompletableFuture<Void> unused =
+          context
+              .readIndex()
+              .linearizable(deadlineNanos)
+              .thenAccept(
+                  admission -> {
+                    if (admission instanceof ReadIndex.Denied denied) {
+                      end(notLeader("this node cannot check permissions: " + denied.message()));
+                    } else {
+                      responses.connection().execute(step);
+                    }
+                  });
+    }
+
+    /** Whether the caller may still renew {@code lease}, by all that this node has applied. */
+    private boolean mayRenew(LeaseRef lease) {
+      StoreMeta meta = context.store().meta();
+      if (!meta.hasPermissions()) {
+        return true;
+      }
+      if (rights == null || rightsSince != meta.authRevision()) {
+        try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+          rights = snapshot.rights(caller);
+          rightsSince = snapshot.meta().authRevision();
+        }
+      }
+      return !context
+          .accesses()
+          .refuses(rights.key(Access.WRITE, lease.key()), caller.name(), () -> mayNotRenew(lease));
+    }
+
+    private String mayNotRenew(LeaseRef lease) {
+      return caller.name() + " may not write " + lease.key();
+    }
+
+    private void renew(Batch batch, LeaseRef lease, long bytes, long deadlineNanos) {
+      if (!mayRenew(lease)) {
+        // The holder has to stop, as if somebody else had the lease.
+        answer(batch, lease, NOTHING_HELD, new Renewal.Lost(mayNotRenew(lease)));
+        return;
+      }
+      if (!unanswered.tryTake(bytes)) {
+        Renewal refused =
+            new Renewal.NotConfirmed(
+                Reason.OVERLOADED,
+                String.format(
+                    Locale.ROOT,
+                    "too many renewals are in flight (limit: %d renewals or %d bytes)",
+                    NODE_MAX_RENEWALS,
+                    NODE_MAX_BYTES));
+        answer(batch, lease, NOTHING_HELD, refused);
+        return;
+      }
+      CompletableFuture<Renewal> outcome =
+          batch.local ? context.leases().renew(lease, deadlineNanos) : relay.renew(lease);
+      CompletableFuture<Renewal> unused =
+          outcome.whenComplete((renewal, thrown) -> done(batch, lease, bytes, renewal, thrown));
+    }
+
+    private void done(
+        Batch batch,
+        LeaseRef lease,
+        long bytes,
+        @Nullable Renewal renewal,
+        @Nullable Throwable thrown) {
+      if (renewal instanceof Renewal.NotConfirmed not && isElsewhere(not)) {
+        unanswered.giveBack(bytes);
+        end(notLeader(not.message()));
+      } else if (renewal != null) {
+        answer(batch, lease, bytes, renewal);
+      } else {
+        unanswered.giveBack(bytes);
+        end(Failure.of(Reason.NO_QUORUM, "the renewal was interrupted: " + thrown));
+      }
+    }
+
+    /** A new leader that is not ready yet will be ready soon, so its callers stay. */
+    private boolean isElsewhere(Renewal.NotConfirmed not) {
+      return not.reason() == Reason.NOT_LEADER && !leads();
+    }
+
+    private void answer(Batch batch, LeaseRef lease, long heldBytes, Renewal renewal) {
+      Answer answer = new Answer(message(lease, renewal), heldBytes);
+      synchronized (this) {
+        if (closed) {
+          giveBack(answer);
+          return;
+        }
+        if (batch.answers.isEmpty()) {
+          answered.add(batch);
+        }
+        batch.answers.add(answer);
+        if (sendScheduled) {
+          return;
+        }
+        sendScheduled = true;
+      }
+      try {
+        ScheduledFuture<?> unused =
+            timer.schedule(this::send, GATHER.toNanos(), TimeUnit.NANOSECONDS);
+      } catch (RejectedExecutionException e) {
+        end(notLeader("this node is stopping"));
+      }
+    }
+
+    private static dev.stele.proto.v1.Renewal message(LeaseRef lease, Renewal renewal) {
+      dev.stele.proto.v1.Renewal.Builder message = dev.stele.proto.v1.Renewal.newBuilder();
+      message.getLeaseBuilder().setName(lease.name()).setToken(lease.token());
+      if (renewal instanceof Renewal.Renewed renewed) {
+        message.setRenewedTtlMillis(renewed.ttlMillis());
+      } else if (renewal instanceof Renewal.Lost lost) {
+        message.setLost(lost.message());
+      } else if (renewal instanceof Renewal.NotConfirmed not) {
+        message.setNotConfirmed(not.reason() + ": " + not.message());
+      }
+      return message.build();
+    }
+
+    /** Sends answers as long as the caller takes them. */
+    private void send() {
+      synchronized (this) {
+        sendScheduled = false;
+      }
+      while (responses.isReady()) {
+        Response response = next();
+        if (response == null) {
+          return;
+        }
+        responses.send(List.of(Bytes.wrap(message(response).toByteArray())));
+        response.answers().forEach(this::giveBack);
+        responses.answered(response.answers().size());
+      }
+    }
+
+    private synchronized @Nullable Response next() {
+      Batch batch = answered.poll();
+      if (batch == null) {
+        return null;
+      }
+      List<Answer> answers = batch.answers;
+      batch.answers = new ArrayList<>();
+      return new Response(batch.number, answers);
+    }
+
+    private KeepAliveResponse message(Response response) {
+      KeepAliveResponse.Builder message =
+          KeepAliveResponse.newBuilder()
+              .setHeader(headers.header(context.store().meta()))
+              .setBatch(response.batch());
+      response.answers().forEach(answer -> message.addRenewals(answer.message()));
+      return message.build();
+    }
+
+    private void giveBack(Answer answer) {
+      if (answer.heldBytes() != NOTHING_HELD) {
+        unanswered.giveBack(answer.heldBytes());
+      }
+    }
+
+    @Override
+    public void ready() {
+      send();
+    }
+
+    @Override
+    public void finished() {
+      responses.endWhenAnswered();
+    }
+
+    /** Ends the stream with {@code failure}. Renewals that are unanswered stay so. */
+    void end(Failure failure) {
+      responses.fail(failure);
+      closed();
+    }
+
+    @Override
+    public void closed() {
+      List<Answer> dropped = new ArrayList<>();
+      synchronized (this) {
+        closed = true;
+        answered.forEach(batch -> dropped.addAll(batch.answers));
+        answered.clear();
+      }
+      streams.remove(this);
+      dropped.forEach(this::giveBack);
+    }
+  }
+}

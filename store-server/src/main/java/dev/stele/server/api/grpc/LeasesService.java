@@ -1,0 +1,353 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.grpc;
+
+import dev.stele.proto.v1.AcquireLeaseRequest;
+import dev.stele.proto.v1.AcquireLeaseResponse;
+import dev.stele.proto.v1.GetLeaseRequest;
+import dev.stele.proto.v1.GetLeaseResponse;
+import dev.stele.proto.v1.HandOverLeaseRequest;
+import dev.stele.proto.v1.HandOverLeaseResponse;
+import dev.stele.proto.v1.Lease;
+import dev.stele.proto.v1.ListLeasesRequest;
+import dev.stele.proto.v1.ListLeasesResponse;
+import dev.stele.proto.v1.ReleaseLeaseRequest;
+import dev.stele.proto.v1.ReleaseLeaseResponse;
+import dev.stele.proto.v1.RenewLeaseRequest;
+import dev.stele.proto.v1.RenewLeaseResponse;
+import dev.stele.server.api.grpc.parse.LeaseParser;
+import dev.stele.server.api.grpc.parse.SessionParser;
+import dev.stele.server.common.RetryDelay;
+import dev.stele.server.core.command.LeaseCommands.AcquireLease;
+import dev.stele.server.core.command.LeaseCommands.HandOverLease;
+import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
+import dev.stele.server.core.kind.LeaseRecord;
+import dev.stele.server.core.kind.LeaseState;
+import dev.stele.server.core.kind.Leases;
+import dev.stele.server.core.kind.SessionId;
+import dev.stele.server.core.kind.SessionTag;
+import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.LeaseRef;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.view.FactPage;
+import dev.stele.server.core.view.View;
+import dev.stele.server.lease.LeaseRequests;
+import dev.stele.server.lease.Renewal;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.port.Ticker;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.LeaderCall.Repeat;
+import dev.stele.server.request.ProposalGate;
+import dev.stele.server.request.ReadConsistency;
+import dev.stele.server.request.ReadExecutor;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.WriteRouter;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.LongAdder;
+
+/** Serves the leases. The leader answers all calls: it alone knows what is left of a lease. */
+public final class LeasesService {
+  private final RequestLayer requests;
+  private final ResponseHeaders headers;
+  private final WriteRouter writes;
+
+  private final ReadExecutor reads;
+  private final LeaseRequests leases;
+
+  /** For acquisitions that wait: they must not take the room of other writes. */
+  private final WriteRouter patientWrites;
+
+  private final LeaseWaits waits;
+
+  public LeasesService(RequestLayer requests, ResponseHeaders headers) {
+    this.requests = requests;
+    this.headers = headers;
+    this.writes = requests.writes();
+    this.reads = requests.reads();
+    this.leases = requests.context().leases();
+    this.patientWrites = requests.patientWrites();
+    waits = new LeaseWaits(leases, requests.context().ticker());
+  }
+
+  /** Acquires a lease, or waits for it if the request allows it. */
+  public CompletableFuture<CallResult<AcquireLeaseResponse>> acquire(
+      Call call, AcquireLeaseRequest request) {
+    headers.check(request.getHeader());
+    LeaseParser.Acquire acquire = LeaseParser.acquire(request);
+    AcquireLease command = acquire.command();
+    WriteRouter router = acquire.waitNanos() == 0 ? writes : patientWrites;
+    return router.write(
+        call,
+        SessionParser.once(request.getHeader(), command),
+        waits.of(acquire),
+        ResponseMessages.answer(
+            AcquireLease.Acquired.class,
+            (acquired, duplicate) ->
+                AcquireLeaseResponse.newBuilder()
+                    .setHeader(headers.current())
+                    .setName(command.name())
+                    .setToken(acquired.token())
+                    .setTtlMillis(command.ttlMillis())
+                    .setDuplicate(duplicate)
+                    .build()));
+  }
+
+  public CompletableFuture<CallResult<ReleaseLeaseResponse>> release(
+      Call call, ReleaseLeaseRequest request) {
+    headers.check(request.getHeader());
+    return writes.write(
+        call,
+        SessionParser.once(request.getHeader(), LeaseParser.release(request)),
+        ResponseMessages.answer(
+            LeaseEnded.class,
+            (ended, duplicate) ->
+                ReleaseLeaseResponse.newBuilder()
+                    .setHeader(headers.current())
+                    .setRevision(ended.revision())
+                    .setDuplicate(duplicate)
+                    .build()));
+  }
+
+  public CompletableFuture<CallResult<HandOverLeaseResponse>> handOver(
+      Call call, HandOverLeaseRequest request) {
+    headers.check(request.getHeader());
+    return writes.write(
+        call,
+        SessionParser.once(request.getHeader(), LeaseParser.handOver(request)),
+        ResponseMessages.answer(
+            HandOverLease.HandedOver.class,
+            (handedOver, duplicate) ->
+                HandOverLeaseResponse.newBuilder()
+                    .setHeader(headers.current())
+                    .setToken(handedOver.token())
+                    .setDuplicate(duplicate)
+                    .build()));
+  }
+
+  public CompletableFuture<CallResult<RenewLeaseResponse>> renew(
+      Call call, RenewLeaseRequest request) {
+    headers.checkRead(request.getHeader());
+    LeaseRef lease = LeaseParser.renew(request);
+    return requests.atLeader(call, Repeat.READ, () -> renew(call, lease));
+  }
+
+  private CompletableFuture<CallResult<RenewLeaseResponse>> renew(Call call, LeaseRef lease) {
+    ReadExecutor.SnapshotStep<RenewLeaseResponse> step =
+        snapshot -> {
+          reads.rights().requireRenewal(snapshot, call, lease);
+          return leases.renew(lease, call.deadlineNanos()).thenApply(this::renewalAnswer);
+        };
+    try (StateStore.Snapshot snapshot = requests.context().store().snapshot()) {
+      return step.begin(snapshot);
+    } catch (RefusedException forbidden) {
+      // A leader that is new, or was deposed, may not have applied the caller's right yet.
+      return reads.begin(call, new ReadConsistency.Linearizable(), step);
+    }
+  }
+
+  private CallResult<RenewLeaseResponse> renewalAnswer(Renewal renewal) {
+    if (renewal instanceof Renewal.Renewed renewed) {
+      return new CallResult.Given<>(
+          RenewLeaseResponse.newBuilder()
+              .setHeader(headers.current())
+              .setTtlMillis(renewed.ttlMillis())
+              .build());
+    }
+    if (renewal instanceof Renewal.Lost lost) {
+      return new CallResult.Failed<>(Failure.of(Reason.FENCED, "lease", lost.message()));
+    }
+    Renewal.NotConfirmed not = (Renewal.NotConfirmed) renewal;
+    return new CallResult.Failed<>(headers.withLeader(Failure.of(not.reason(), not.message())));
+  }
+
+  public CompletableFuture<CallResult<GetLeaseResponse>> get(Call call, GetLeaseRequest request) {
+    headers.checkRead(request.getHeader());
+    Key key = LeaseParser.get(request);
+    return requests.atLeader(
+        call,
+        Repeat.READ,
+        () ->
+            reads.read(
+                call,
+                new ReadConsistency.Linearizable(),
+                snapshot -> {
+                  reads.rights().requireRead(snapshot, call, key, "name");
+                  GetLeaseResponse.Builder response =
+                      GetLeaseResponse.newBuilder().setHeader(headers.header(snapshot.meta()));
+                  snapshot.fact(key).ifPresent(fact -> response.setLease(lease(snapshot, fact)));
+                  return response.build();
+                }));
+  }
+
+  public CompletableFuture<CallResult<ListLeasesResponse>> list(
+      Call call, ListLeasesRequest request) {
+    headers.checkRead(request.getHeader());
+    LeaseParser.Listing listing = LeaseParser.list(request);
+    return requests.atLeader(
+        call,
+        Repeat.READ,
+        () ->
+            reads.readPage(
+                call,
+                new ReadConsistency.Linearizable(),
+                snapshot -> {
+                  reads.rights().requireRead(snapshot, call, listing.range());
+                  FactPage page = FactPage.read(snapshot, listing.range(), listing.limit(), false);
+                  ListLeasesResponse.Builder response =
+                      ListLeasesResponse.newBuilder()
+                          .setHeader(headers.header(snapshot.meta()))
+                          .setMore(page.more());
+                  page.facts().forEach(fact -> response.addLeases(lease(snapshot, fact)));
+                  return response.build();
+                }));
+  }
+
+  private Lease lease(View view, Fact fact) {
+    String name = fact.key().name();
+    LeaseRecord record = Leases.record(fact);
+    LeaseState leaseState = view.leaseState(name);
+    long token = fact.modRevision();
+    // A lease that the lease manager does not count yet was acquired just now, or counts from its
+    // checkpoint.
+    long remainingMillis =
+        leases
+            .remainingMillis(new LeaseRef(name, token))
+            .orElse(leaseState.checkpointMillis().orElse(record.ttlMillis()));
+    return Lease.newBuilder()
+        .setName(name)
+        .setHolder(record.holder())
+        .setToken(token)
+        .setTtlMillis(record.ttlMillis())
+        .setRemainingMillis(remainingMillis)
+        .setMetadata(ResponseMessages.bytes(record.metadata()))
+        .setBoundFacts(leaseState.boundFacts())
+        .setWaiters(leases.waiters(name))
+        .build();
+  }
+
+  /**
+   * Acquisitions that wait for their lease, in the queue that the leader keeps. None is proposed
+   * before its turn, because the session would store the refusal as its answer.
+   *
+   * <p>An acquisition whose wait is over is proposed all the same, so that the log decides it. Then
+   * it is certain that the lease was refused. An earlier attempt that is still on its way to this
+   * node can't acquire a lease of which the caller knows nothing. Thread-safe.
+   */
+  static final class LeaseWaits {
+    /**
+     * The most that is kept of a call's time for the log's decision at the end, or a tenth of it.
+     */
+    static final Duration DECISION_TIME_MAX = Duration.ofMillis(250);
+
+    private static final int DECISION_TIME_PART = 10;
+
+    private final LeaseRequests leases;
+    private final Ticker ticker;
+    private final LongAdder served = new LongAdder();
+    private final RetryDelay retryDelay = new RetryDelay(served);
+
+    /** Writes that have their turn and are being decided. */
+    private final Set<Attempt> deciding = ConcurrentHashMap.newKeySet();
+
+    LeaseWaits(LeaseRequests leases, Ticker ticker) {
+      this.leases = leases;
+      this.ticker = ticker;
+    }
+
+    /** A write of a session. Its retries are equal to it. */
+    private record Attempt(SessionId session, long sequence) {
+      static Optional<Attempt> of(Optional<SessionTag> tag) {
+        return tag.map(it -> new Attempt(it.id(), it.sequence()));
+      }
+    }
+
+    /** The gate that {@code acquire} waits at; empty if it does not wait. */
+    Optional<ProposalGate> of(LeaseParser.Acquire acquire) {
+      return acquire.waitNanos() == 0
+          ? Optional.empty()
+          : Optional.of(new Wait(acquire, ticker.nanos()));
+    }
+
+    private final class Wait implements ProposalGate {
+      private final LeaseParser.Acquire acquire;
+      private final Optional<Attempt> attempt;
+      private final long beganNanos;
+
+      Wait(LeaseParser.Acquire acquire, long beganNanos) {
+        this.acquire = acquire;
+        this.attempt = Attempt.of(acquire.tag());
+        this.beganNanos = beganNanos;
+      }
+
+      @Override
+      public CompletableFuture<Permit> permit(Call call) {
+        if (attempt.filter(deciding::contains).isPresent()) {
+          // A retry of it. The log gives both the same answer.
+          return CompletableFuture.completedFuture(new Granted(() -> {}));
+        }
+        CompletableFuture<LeaseRequests.Turn> turn =
+            leases.awaitTurn(
+                acquire.command().name(),
+                acquire.tag(),
+                acquire.waitedNanos() + ticker.nanos() - beganNanos,
+                endNanos(call));
+        call.onCancel(() -> turn.cancel(false));
+        CompletableFuture<Permit> permit = new CompletableFuture<>();
+        CompletableFuture<LeaseRequests.Turn> unused =
+            turn.whenComplete(
+                (given, left) -> {
+                  if (given == null) {
+                    permit.cancel(false);
+                  } else {
+                    permit.complete(permit(given));
+                  }
+                });
+        return permit;
+      }
+
+      private long endNanos(Call call) {
+        long callNanos = call.remainingNanos();
+        long decisionNanos = Math.min(callNanos / DECISION_TIME_PART, DECISION_TIME_MAX.toNanos());
+        long ownNanos = acquire.waitNanos() - (ticker.nanos() - beganNanos);
+        return ticker.nanos() + Math.min(ownNanos, callNanos - decisionNanos);
+      }
+
+      private Permit permit(LeaseRequests.Turn turn) {
+        if (turn instanceof LeaseRequests.Turn.Yours yours) {
+          attempt.ifPresent(deciding::add);
+          return new Granted(() -> decided(yours.done()));
+        }
+        if (turn instanceof LeaseRequests.Turn.Full) {
+          return new Denied(
+              Failure.of(
+                      Reason.OVERLOADED,
+                      LeaseRequests.MAX_WAITERS
+                          + " callers are waiting for this lease, which is the limit")
+                  .retryAfter(retryDelay.refuse(ticker.nanos(), 1)));
+        }
+        if (turn instanceof LeaseRequests.Turn.Replaced) {
+          return new Denied(
+              Failure.of(
+                  Reason.OUTCOME_UNKNOWN,
+                  "a retry with the same session and sequence number has replaced this call"));
+        }
+        return turn instanceof LeaseRequests.Turn.Elsewhere
+            ? new Elsewhere("this node is no longer the leader, or is not ready yet")
+            : new Granted(() -> {});
+      }
+
+      private void decided(Runnable done) {
+        attempt.ifPresent(deciding::remove);
+        served.add(1);
+        done.run();
+      }
+    }
+  }
+}

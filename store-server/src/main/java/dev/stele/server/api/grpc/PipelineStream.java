@@ -1,0 +1,469 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.grpc;
+
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.WireFormat;
+import dev.stele.proto.v1.AnswerBatch;
+import dev.stele.proto.v1.CallBatch;
+import dev.stele.proto.v1.PipelineAnswer;
+import dev.stele.proto.v1.PipelineCall;
+import dev.stele.proto.v1.RequestHeader;
+import dev.stele.proto.v1.ResponseHeader;
+import dev.stele.server.api.grpc.PipelinedCall.CallOutcome;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.ReadExecutor.ReadBatch;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.Source;
+import dev.stele.server.transport.CallLimits;
+import dev.stele.server.transport.Connection;
+import dev.stele.server.transport.call.CallRuntime;
+import dev.stele.server.transport.call.CallTimes;
+import dev.stele.server.transport.call.Deadlines;
+import dev.stele.server.transport.call.ResponseStream;
+import dev.stele.server.transport.call.StreamCall.RequestListener;
+import dev.stele.server.transport.call.StreamQuota;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One stream of calls. Each call is served as it arrives. Answers that are ready while the event
+ * loop is busy are sent together. A call counts as unanswered until its answer is sent: a caller
+ * that takes no answers is asked for no more calls.
+ *
+ * <p>Threads that answer a call push it on a stack and take no lock. The one that pushes the first
+ * call has the event loop send the answers. Nothing of gRPC is called under the lock.
+ */
+public final class PipelineStream implements RequestListener<CallBatch> {
+  /**
+   * Calls of one stream that are unanswered, or whose answers the caller has not taken. Beyond this
+   * number no message is read, so there are never more than these and those of one message.
+   */
+  public static final int STREAM_MAX_CALLS = 1_024;
+
+  /** The most calls of one message. */
+  public static final int BATCH_MAX_CALLS = 1_024;
+
+  private final PipelineService service;
+  private final Source source;
+  private final ResponseStream responses;
+  private final Connection connection;
+  private final StreamQuota quota;
+  private final Runnable sendAnswers = this::sendAnswers;
+
+  /** The call that was answered last, which links to the one before it. */
+  private final AtomicReference<@Nullable PipelinedCall> answered = new AtomicReference<>();
+
+  /** By id. */
+  private final Map<Long, PipelinedCall> unanswered = new HashMap<>();
+
+  /** Calls whose answers are ready and were not sent, in order. */
+  private final Deque<PipelinedCall> unsent = new ArrayDeque<>();
+
+  /** Answers that were sent and may still wait in the connection. */
+  private int untaken;
+
+  private long untakenBytes;
+  private boolean stalled;
+  private boolean closed;
+
+  PipelineStream(PipelineService service, Source source, ResponseStream responses) {
+    this.service = service;
+    this.source = source;
+    this.responses = responses;
+    this.connection = responses.connection();
+    this.quota = responses.quota();
+    responses.limit(STREAM_MAX_CALLS, 1);
+  }
+
+  Source source() {
+    return source;
+  }
+
+  CallRuntime runtime() {
+    return service.runtime();
+  }
+
+  CallTimes times() {
+    return service.times();
+  }
+
+  Connection connection() {
+    return connection;
+  }
+
+  @Override
+  public void request(CallBatch batch) {
+    // From here on each call counts for itself.
+    responses.releaseRequest();
+    List<PipelinedCall> calls = register(batch);
+    responses.begin(calls.size());
+    connection.stats().called(calls.size());
+    for (int i = 0; i < batch.getCancelledCount(); i++) {
+      cancel(batch.getCancelled(i));
+    }
+    ReadBatch reads = service.newReadBatch();
+    for (PipelinedCall call : calls) {
+      serve(call, reads);
+    }
+    reads.start();
+    responses.requestNext();
+  }
+
+  @Override
+  public boolean refusesEachRequest() {
+    return true;
+  }
+
+  /** Registers all calls of {@code batch} before any of them is served. */
+  private synchronized List<PipelinedCall> register(CallBatch batch) {
+    int count = batch.getCallsCount();
+    if (count > BATCH_MAX_CALLS) {
+      throw new RefusedException(
+          Reason.INVALID_FIELD,
+          "calls",
+          "has " + count + " calls, at most " + BATCH_MAX_CALLS + " are allowed");
+    }
+    if (closed) {
+      return List.of();
+    }
+    List<PipelinedCall> calls = new ArrayList<>(count);
+    long now = runtime().ticker().nanos();
+    for (int i = 0; i < count; i++) {
+      PipelineCall message = batch.getCalls(i);
+      PipelinedCall call = call(message, batch.getHeader(), now);
+      if (message.getId() == 0) {
+        throw wrongId(i, "must not be 0");
+      }
+      if (unanswered.putIfAbsent(message.getId(), call) != null) {
+        throw wrongId(i, "is already used by a call in flight");
+      }
+      call.setCounted(quota.take(call.bytes()));
+      calls.add(call);
+    }
+    return calls;
+  }
+
+  private PipelinedCall call(PipelineCall message, RequestHeader shared, long now) {
+    long millis = Integer.toUnsignedLong(message.getTimeoutMillis());
+    OptionalLong timeout =
+        millis == 0 ? OptionalLong.empty() : OptionalLong.of(TimeUnit.MILLISECONDS.toNanos(millis));
+    return new PipelinedCall(this, message, shared, now, Deadlines.endNanos(now, timeout));
+  }
+
+  private static RefusedException wrongId(int index, String why) {
+    String field = "calls[" + index + "].id";
+    return new RefusedException(Reason.INVALID_FIELD, field, field + " " + why);
+  }
+
+  private void cancel(long id) {
+    PipelinedCall call;
+    synchronized (this) {
+      call = unanswered.get(id);
+    }
+    if (call != null) {
+      call.cancel();
+    }
+  }
+
+  private void serve(PipelinedCall call, ReadBatch reads) {
+    if (call.isAnswered()) {
+      return;
+    }
+    Optional<Failure> withdrawn = source.credential().refusal();
+    if (withdrawn.isPresent()) {
+      call.refuse(withdrawn.get());
+      return;
+    }
+    if (!call.isCounted()) {
+      call.refuse(
+          Failure.of(
+                  Reason.OVERLOADED, "this node has too many calls in flight: retry with backoff")
+              .retryAfter(quota.refuse(runtime().ticker().nanos())));
+      return;
+    }
+    service.serve(call, reads);
+  }
+
+  /** {@code call} has its answer. Any thread. */
+  void answered(PipelinedCall call) {
+    PipelinedCall before;
+    do {
+      before = answered.get();
+      call.link(before);
+    } while (!answered.compareAndSet(before, call));
+    if (before == null) {
+      connection.execute(sendAnswers);
+    }
+  }
+
+  /** Sends the answers that are ready, as long as the caller takes them. */
+  private void sendAnswers() {
+    collectAnswered();
+    int sent = 0;
+    while (responses.isReady()) {
+      releaseTaken();
+      List<PipelinedCall> leaving = new ArrayList<>();
+      AnswerBatchEncoder message = next(leaving);
+      if (leaving.isEmpty()) {
+        break;
+      }
+      responses.send(List.of(message.encoded()));
+      countSent(leaving);
+      sent += leaving.size();
+    }
+    limitStall(sent > 0);
+    responses.answered(sent);
+  }
+
+  private synchronized void collectAnswered() {
+    List<PipelinedCall> newestFirst = new ArrayList<>();
+    for (PipelinedCall call = answered.getAndSet(null); call != null; call = call.next()) {
+      newestFirst.add(call);
+    }
+    for (int i = newestFirst.size() - 1; i >= 0; i--) {
+      unsent.add(newestFirst.get(i));
+    }
+    if (closed) {
+      releaseReplies(unsent);
+      unsent.clear();
+    }
+  }
+
+  /** Moves calls to {@code leaving} whose answers fit into one message. */
+  private synchronized AnswerBatchEncoder next(List<PipelinedCall> leaving) {
+    AnswerBatchEncoder message = new AnswerBatchEncoder();
+    for (PipelinedCall call = unsent.peek(); call != null; call = unsent.peek()) {
+      if (!message.add(call)) {
+        break;
+      }
+      leaving.add(unsent.remove());
+      unanswered.remove(call.id());
+    }
+    return message;
+  }
+
+  private void countSent(List<PipelinedCall> calls) {
+    releaseQuota(calls);
+    synchronized (this) {
+      for (PipelinedCall call : calls) {
+        if (call.heldBytes() != PipelinedCall.NOTHING) {
+          untaken++;
+          untakenBytes += call.heldBytes();
+        }
+      }
+    }
+  }
+
+  /**
+   * Cuts the stream off if the caller takes no answers for too long.
+   *
+   * @param progress whether the caller took enough for more to be sent
+   */
+  private void limitStall(boolean progress) {
+    if (responses.isReady()) {
+      releaseTaken();
+      responses.expireNever();
+      stalled = false;
+    } else if (progress || !stalled) {
+      stalled = true;
+      responses.expireAt(runtime().ticker().nanos() + CallLimits.REPLY_TIME.toNanos());
+    }
+  }
+
+  /** The connection has passed on what was sent before: it no longer counts. */
+  private void releaseTaken() {
+    int count;
+    long bytes;
+    synchronized (this) {
+      count = untaken;
+      bytes = untakenBytes;
+      untaken = 0;
+      untakenBytes = 0;
+    }
+    runtime().replies().giveBack(count, bytes);
+  }
+
+  private void releaseQuota(Collection<PipelinedCall> calls) {
+    int count = 0;
+    long bytes = 0;
+    for (PipelinedCall call : calls) {
+      if (call.isCounted()) {
+        count++;
+        bytes += call.bytes();
+      }
+    }
+    quota.giveBack(count, bytes);
+  }
+
+  private void releaseReplies(Collection<PipelinedCall> calls) {
+    int count = 0;
+    long bytes = 0;
+    for (PipelinedCall call : calls) {
+      if (call.heldBytes() != PipelinedCall.NOTHING) {
+        count++;
+        bytes += call.heldBytes();
+      }
+    }
+    runtime().replies().giveBack(count, bytes);
+  }
+
+  @Override
+  public void ready() {
+    sendAnswers();
+  }
+
+  @Override
+  public void finished() {
+    responses.endWhenAnswered();
+  }
+
+  /** Ends the stream when its calls are answered: the node is stopping. Any thread. */
+  void close() {
+    connection.execute(responses::endWhenAnswered);
+  }
+
+  @Override
+  public void closed() {
+    List<PipelinedCall> left;
+    synchronized (this) {
+      if (closed) {
+        return;
+      }
+      closed = true;
+      left = new ArrayList<>(unanswered.values());
+      unanswered.clear();
+    }
+    service.streams().ended(this);
+    for (PipelinedCall call : left) {
+      call.abandon();
+    }
+    releaseQuota(left);
+    releaseTaken();
+    collectAnswered();
+  }
+
+  /**
+   * Encodes one {@link AnswerBatch}. Its answers share one header.
+   *
+   * <p>A read needs its exact header, because a client may start a watch at the header's revision
+   * and must miss nothing. So a read goes only with reads of the same header. A write may also have
+   * a later header. The answer of another node has its own header, so it goes into a message
+   * without a shared one: otherwise the client would fill the empty fields of its header from the
+   * shared one.
+   */
+  static final class AnswerBatchEncoder {
+    /** The most answers of one message. */
+    static final int MAX_ANSWERS = 1_024;
+
+    /** The most bytes of one message. A single answer may be longer. */
+    static final int MAX_BYTES = 1 << 20;
+
+    private final List<Answered> answers = new ArrayList<>();
+    private @Nullable ResponseHeader header;
+    private boolean exact;
+    private boolean hasPassed;
+    private int bytes;
+
+    /** A call and its answer. */
+    interface Answered {
+      long id();
+
+      CallOutcome outcome();
+    }
+
+    /** Adds {@code answer}. Returns false if it does not go with the others. */
+    boolean add(Answered answer) {
+      CallOutcome outcome = answer.outcome();
+      int more = answerBytes(answer.id(), outcome);
+      int framed = more + framing(AnswerBatch.ANSWERS_FIELD_NUMBER, more);
+      boolean full = answers.size() >= MAX_ANSWERS || bytes + framed > MAX_BYTES;
+      if ((full && !answers.isEmpty()) || !agrees(outcome)) {
+        return false;
+      }
+      bytes += framed;
+      answers.add(answer);
+      return true;
+    }
+
+    /** Whether {@code outcome} can share a header with the others. If so, updates the header. */
+    private boolean agrees(CallOutcome outcome) {
+      if (outcome instanceof CallOutcome.Passed) {
+        hasPassed |= header == null;
+        return header == null;
+      }
+      if (!(outcome instanceof CallOutcome.Own given)) {
+        return true;
+      }
+      if (hasPassed) {
+        return false;
+      }
+      boolean isTold = header != null && header.equals(given.header());
+      boolean isLater =
+          header == null || (!exact && given.header().getRevision() >= header.getRevision());
+      if (!isTold && isLater) {
+        header = given.header();
+      } else if (!isTold
+          && (given.exact() || given.header().getRevision() > header.getRevision())) {
+        return false;
+      }
+      exact |= given.exact();
+      return true;
+    }
+
+    Bytes encoded() {
+      int size = bytes;
+      if (header != null) {
+        size += CodedOutputStream.computeMessageSize(AnswerBatch.HEADER_FIELD_NUMBER, header);
+      }
+      byte[] message = new byte[size];
+      CodedOutputStream output = CodedOutputStream.newInstance(message);
+      try {
+        if (header != null) {
+          output.writeMessage(AnswerBatch.HEADER_FIELD_NUMBER, header);
+        }
+        for (Answered answer : answers) {
+          write(output, answer.id(), answer.outcome());
+        }
+        output.checkNoSpaceLeft();
+      } catch (IOException e) {
+        throw new IllegalStateException("an array does not fail", e);
+      }
+      return Bytes.wrap(message);
+    }
+
+    private static void write(CodedOutputStream output, long id, CallOutcome outcome)
+        throws IOException {
+      output.writeTag(AnswerBatch.ANSWERS_FIELD_NUMBER, WireFormat.WIRETYPE_LENGTH_DELIMITED);
+      output.writeUInt32NoTag(answerBytes(id, outcome));
+      output.writeUInt64(PipelineAnswer.ID_FIELD_NUMBER, id);
+      output.writeTag(outcome.field(), WireFormat.WIRETYPE_LENGTH_DELIMITED);
+      outcome.writeTo(output);
+    }
+
+    /** Encoded length of a {@link PipelineAnswer}. */
+    private static int answerBytes(long id, CallOutcome outcome) {
+      int inner = outcome.bytes();
+      return CodedOutputStream.computeUInt64Size(PipelineAnswer.ID_FIELD_NUMBER, id)
+          + framing(outcome.field(), inner)
+          + inner;
+    }
+
+    private static int framing(int field, int length) {
+      return CodedOutputStream.computeTagSize(field)
+          + CodedOutputStream.computeUInt32SizeNoTag(length);
+    }
+  }
+}

@@ -1,0 +1,385 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.grpc;
+
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.Message;
+import dev.stele.proto.v1.PipelineAnswer;
+import dev.stele.proto.v1.PipelineCall;
+import dev.stele.proto.v1.RequestHeader;
+import dev.stele.proto.v1.ResponseHeader;
+import dev.stele.server.api.grpc.PipelineStream.AnswerBatchEncoder;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.CallTiming;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.Forwarded;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.Request;
+import dev.stele.server.transport.call.CallTimes;
+import dev.stele.server.transport.call.PeerFailure;
+import dev.stele.server.transport.call.RequestKeys;
+import dev.stele.server.transport.call.StatusMapping;
+import dev.stele.server.transport.call.UnaryCall.Access;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One call of a stream, from its arrival until its answer is sent. It is answered once: by its
+ * handler, or by its cancellation. Thread-safe.
+ */
+final class PipelinedCall
+    implements Request,
+        CallTiming.Subject,
+        AnswerBatchEncoder.Answered,
+        BiConsumer<@Nullable CallResult<? extends Message>, @Nullable Throwable> {
+  /** The answer is not counted. */
+  static final long NOTHING = -1;
+
+  private final PipelineStream stream;
+  private final PipelineCall message;
+  private final PipelineMethod method;
+  private final RequestHeader shared;
+  private final long beganNanos;
+  private final Call call;
+  private final AtomicBoolean answered = new AtomicBoolean();
+
+  /** Guarded by the stream's lock. */
+  private boolean counted;
+
+  /** Set before the call is given to the stream as answered. */
+  private @Nullable CallOutcome outcome;
+
+  private long heldBytes = NOTHING;
+
+  /** The call that was answered before this one, on the stream's stack. */
+  private @Nullable PipelinedCall next;
+
+  /**
+   * @param shared header of its message, which has many calls
+   * @param beganNanos time of its arrival
+   */
+  PipelinedCall(
+      PipelineStream stream,
+      PipelineCall message,
+      RequestHeader shared,
+      long beganNanos,
+      long deadlineNanos) {
+    this.stream = stream;
+    this.message = message;
+    this.method = PipelineMethod.of(message);
+    this.shared = shared;
+    this.beganNanos = beganNanos;
+    this.call = new Call(stream.source(), this, deadlineNanos, stream.runtime().ticker());
+    CallTiming timing = stream.runtime().timing();
+    timing.began(call, beganNanos);
+    if (timing.traces()) {
+      String own = method.requestHeader(message).getTraceparent();
+      timing.trace(call, methodName(), own.isEmpty() ? shared.getTraceparent() : own, beganNanos);
+    }
+  }
+
+  @Override
+  public String methodName() {
+    return method.fullName();
+  }
+
+  @Override
+  public Bytes key() {
+    return RequestKeys.first(message);
+  }
+
+  @Override
+  public long id() {
+    return message.getId();
+  }
+
+  PipelineMethod method() {
+    return method;
+  }
+
+  PipelineCall message() {
+    return message;
+  }
+
+  Call call() {
+    return call;
+  }
+
+  boolean isAnswered() {
+    return answered.get();
+  }
+
+  /** Sends the request as a unary call. */
+  @Override
+  public <R> CompletableFuture<Forwarded<R>> forward(Call call, NodeAddress node) {
+    byte[] request =
+        method.withHeader(message, header(method.requestHeader(message))).toByteArray();
+    return stream.runtime().peers().forward(call, method.descriptor(), request, node);
+  }
+
+  @Override
+  public long bytes() {
+    return message.getSerializedSize();
+  }
+
+  /** Merges the header of the batch with {@code own}, the header of the request. */
+  RequestHeader header(RequestHeader own) {
+    if (shared.equals(RequestHeader.getDefaultInstance())) {
+      return own;
+    }
+    return own.equals(RequestHeader.getDefaultInstance())
+        ? shared
+        : shared.toBuilder().mergeFrom(own).build();
+  }
+
+  /** The handler has answered, or failed. */
+  @Override
+  public void accept(@Nullable CallResult<? extends Message> answer, @Nullable Throwable thrown) {
+    if (!answered.compareAndSet(false, true)) {
+      return;
+    }
+    if (answer instanceof CallResult.Given<? extends Message> given) {
+      given(given.message());
+    } else if (answer instanceof CallResult.Passed<?> passed) {
+      hold(passed.message().length());
+      end(new CallOutcome.Passed(method.answerField(), passed.message()), Status.Code.OK.name());
+    } else if (answer instanceof CallResult.Failed<?> failed) {
+      refused(failed.failure());
+    } else if (answer instanceof PeerFailure<?> passed) {
+      passed(passed.status(), passed.trailers());
+    } else if (thrown != null) {
+      refused(stream.runtime().unexpected(thrown));
+    }
+  }
+
+  private void given(Message response) {
+    Message bare = method.bare(response);
+    boolean isRead = method.access() == Access.READ;
+    if (isRead && !tryHold(bare.getSerializedSize())) {
+      InFlightLimit replies = stream.runtime().replies();
+      refused(
+          Failure.of(
+                  Reason.OVERLOADED,
+                  "too many responses are waiting for slow clients: retry with backoff")
+              .retryAfter(replies.refuse(stream.runtime().ticker().nanos())));
+      return;
+    }
+    if (!isRead) {
+      hold(bare.getSerializedSize());
+    }
+    end(
+        CallOutcome.Own.of(method.answerField(), bare, method.responseHeader(response), isRead),
+        Status.Code.OK.name());
+  }
+
+  private boolean tryHold(long size) {
+    if (!stream.runtime().replies().tryTake(size)) {
+      return false;
+    }
+    heldBytes = size;
+    return true;
+  }
+
+  /** For a write, which may have changed something: the caller must get its answer. */
+  private void hold(long size) {
+    stream.runtime().replies().take(size);
+    heldBytes = size;
+  }
+
+  /** Refuses the call unless it was answered. */
+  void refuse(Failure failure) {
+    if (answered.compareAndSet(false, true)) {
+      refused(failure);
+    }
+  }
+
+  private void refused(Failure failure) {
+    refused(StatusMapping.details(failure), StatusMapping.code(failure), failure.reason().name());
+  }
+
+  /** Passes on the refusal of another node. */
+  private void passed(Status status, Metadata trailers) {
+    com.google.rpc.Status details = trailers.get(StatusMapping.DETAILS);
+    String reason = trailers.get(StatusMapping.REASON);
+    refused(
+        details == null ? bare(status) : details,
+        status.getCode(),
+        reason == null ? status.getCode().name() : reason);
+  }
+
+  private void refused(com.google.rpc.Status details, Status.Code code, String reason) {
+    stream.times().refused(reason);
+    if (CallTimes.isRefusal(code)) {
+      stream.connection().refused(stream.runtime().ticker().nanos());
+    }
+    end(new CallOutcome.Refused(details), reason);
+  }
+
+  private static com.google.rpc.Status bare(Status status) {
+    String description = status.getDescription();
+    return com.google.rpc.Status.newBuilder()
+        .setCode(status.getCode().value())
+        .setMessage(description == null ? "" : description)
+        .build();
+  }
+
+  /** The caller no longer waits for it. */
+  void cancel() {
+    if (answered.compareAndSet(false, true)) {
+      call.cancel();
+      end(
+          new CallOutcome.Refused(
+              bare(Status.CANCELLED.withDescription("cancelled by its caller"))),
+          Status.Code.CANCELLED.name());
+    }
+  }
+
+  /** The stream is over, so the call can't be answered. */
+  void abandon() {
+    if (answered.compareAndSet(false, true)) {
+      call.cancel();
+      time(Status.Code.CANCELLED.name());
+    }
+  }
+
+  private void end(CallOutcome told, String name) {
+    outcome = told;
+    time(name);
+    stream.answered(this);
+  }
+
+  private void time(String name) {
+    long nowNanos = stream.runtime().ticker().nanos();
+    stream.times().ended(method.fullName(), name, nowNanos - beganNanos);
+    stream.runtime().timing().ended(call, this, name, Math.max(0, heldBytes), nowNanos);
+  }
+
+  /** The answer. The call must be answered. */
+  @Override
+  public CallOutcome outcome() {
+    if (outcome == null) {
+      throw new IllegalStateException("call " + id() + " is not answered");
+    }
+    return outcome;
+  }
+
+  /** Bytes of the answer that are counted, or {@link #NOTHING}. */
+  long heldBytes() {
+    return heldBytes;
+  }
+
+  void setCounted(boolean isCounted) {
+    counted = isCounted;
+  }
+
+  /** Whether it counts among its connection's calls; if not, there was no room for it. */
+  boolean isCounted() {
+    return counted;
+  }
+
+  void link(@Nullable PipelinedCall before) {
+    next = before;
+  }
+
+  @Nullable PipelinedCall next() {
+    return next;
+  }
+
+  /** The answer to a call, ready to be written into a message with others. */
+  sealed interface CallOutcome {
+    /** Encoded length, without tag and length. */
+    int bytes();
+
+    /** Writes its length and its bytes. */
+    void writeTo(CodedOutputStream output) throws IOException;
+
+    /** Number of its field in {@link PipelineAnswer}. */
+    int field();
+
+    /** A response of this node, without its header. */
+    sealed interface Own extends CallOutcome {
+      ResponseHeader header();
+
+      /** Whether the answer needs this very header, or may have a later one. */
+      boolean exact();
+
+      /**
+       * Makes the answer from a response without its header. A long response is encoded at once,
+       * because as an object it may take many times more memory while it waits.
+       */
+      static Own of(int field, Message bare, ResponseHeader header, boolean exact) {
+        return bare.getSerializedSize() > LONG_BYTES
+            ? new Encoded(field, Bytes.wrap(bare.toByteArray()), header, exact)
+            : new Given(field, bare, header, exact);
+      }
+    }
+
+    /** A longer response is encoded at once. */
+    int LONG_BYTES = 64 << 10;
+
+    /** A short response. */
+    record Given(int field, Message bare, ResponseHeader header, boolean exact) implements Own {
+      @Override
+      public int bytes() {
+        return bare.getSerializedSize();
+      }
+
+      @Override
+      public void writeTo(CodedOutputStream output) throws IOException {
+        output.writeMessageNoTag(bare);
+      }
+    }
+
+    /** A long response, encoded. */
+    record Encoded(int field, Bytes bare, ResponseHeader header, boolean exact) implements Own {
+      @Override
+      public int bytes() {
+        return bare.length();
+      }
+
+      @Override
+      public void writeTo(CodedOutputStream output) throws IOException {
+        output.writeByteArrayNoTag(bare.unsafeArray());
+      }
+    }
+
+    /** A response of another node, which still has its own header. */
+    record Passed(int field, Bytes response) implements CallOutcome {
+      @Override
+      public int bytes() {
+        return response.length();
+      }
+
+      @Override
+      public void writeTo(CodedOutputStream output) throws IOException {
+        output.writeByteArrayNoTag(response.unsafeArray());
+      }
+    }
+
+    /** A refusal. It has no header. */
+    record Refused(com.google.rpc.Status status) implements CallOutcome {
+      @Override
+      public int field() {
+        return PipelineAnswer.REFUSED_FIELD_NUMBER;
+      }
+
+      @Override
+      public int bytes() {
+        return status.getSerializedSize();
+      }
+
+      @Override
+      public void writeTo(CodedOutputStream output) throws IOException {
+        output.writeMessageNoTag(status);
+      }
+    }
+  }
+}

@@ -1,0 +1,549 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.grpc;
+
+import com.google.protobuf.ByteString;
+import dev.stele.proto.peer.v1.WatchersRequest;
+import dev.stele.proto.peer.v1.WatchersResponse;
+import dev.stele.proto.v1.WatchSelector;
+import dev.stele.server.api.grpc.AwaitApplied.AppliedCall;
+import dev.stele.server.api.grpc.AwaitApplied.SharedVerdict;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.peer.WatcherFilter;
+import dev.stele.server.peer.WatcherReports;
+import dev.stele.server.peer.WatcherReports.WatcherMessages;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.request.Failure;
+import dev.stele.server.transport.call.PeerClient.PeerAnswer;
+import dev.stele.server.watch.AppliedDecision;
+import dev.stele.server.watch.AppliedQuestion;
+import dev.stele.server.watch.AppliedVerdict;
+import dev.stele.server.watch.WatcherName;
+import dev.stele.server.watch.WatcherProgress;
+import dev.stele.server.watch.WatcherRegistry;
+import dev.stele.server.watch.WatcherRegistry.Subscription;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Asks all nodes for the progress of their named watchers, until all calls that wait for it are
+ * answered. Calls that ask for watchers of the same selector share it.
+ *
+ * <p>It works in rounds. In a round it asks every other node anew, and joins the answers with what
+ * this node knows. If that settles no call, it leaves a question at each node, which the node
+ * answers when it has news. A node that did not answer is asked again. When the news seem to settle
+ * a call, the next round begins. So a verdict rests on answers of all nodes that were asked after
+ * the call arrived, and after the last report that the verdict needs. While a node can't be asked,
+ * no call is told that its revision is applied.
+ *
+ * <p>Events arrive on any thread. One thread at a time looks at all of them.
+ */
+final class ScatterGather {
+  /** Pause before a node that did not answer is asked again. */
+  private static final Duration ASK_AGAIN = Duration.ofMillis(100);
+
+  private final AwaitApplied service;
+  private final WatcherRegistry registry;
+  private final Scope scope;
+  private final List<NodeQuery> others = new ArrayList<>();
+  private final Set<AppliedCall> waiting = new LinkedHashSet<>();
+  private boolean begun;
+  private boolean over;
+
+  /** Bytes that this has reserved of {@link AwaitApplied#nodeAnswers}. */
+  private long reservedBytes;
+
+  private boolean hasReserved;
+
+  /** Number of the last round. */
+  private long lastRound;
+
+  private boolean inRound;
+  private boolean looking;
+  private boolean lookAgain;
+  private @Nullable Subscription ownNews;
+
+  /**
+   * What is asked for.
+   *
+   * @param filter the watchers that count
+   * @param message its selector as a message for the other nodes
+   * @param nodes the cluster's nodes at that time. Nodes that join later are not asked
+   */
+  record Scope(WatcherFilter filter, WatchSelector message, List<NodeAddress> nodes) {}
+
+  ScatterGather(AwaitApplied service, Scope scope) {
+    this.service = service;
+    this.registry = service.context.namedWatchers();
+    this.scope = scope;
+    for (NodeAddress node : scope.nodes()) {
+      if (!node.id().equals(service.context.selfId())) {
+        others.add(new NodeQuery(service, node, scope, this::nodeAnswered));
+      }
+    }
+  }
+
+  /** Answers {@code call} in time. If this is over already, does nothing and returns false. */
+  boolean join(AppliedCall call) {
+    synchronized (this) {
+      if (over) {
+        return false;
+      }
+      waiting.add(call);
+      call.beginsWith(lastRound + 1);
+    }
+    long gatheringNanos = call.gatheringNanos(registry.count() * scope.nodes().size());
+    try {
+      ScheduledFuture<?> end =
+          service.timer.schedule(() -> timeIsOver(call), gatheringNanos, TimeUnit.NANOSECONDS);
+      CompletableFuture<?> unused =
+          call.outcome()
+              .whenComplete(
+                  (answer, thrown) -> {
+                    end.cancel(false);
+                    leave(call);
+                  });
+    } catch (RejectedExecutionException e) {
+      call.fail(Failure.of(Reason.NO_QUORUM, "this node is stopping"));
+      leave(call);
+      return true;
+    }
+    call.call()
+        .onCancel(() -> call.fail(Failure.of(Reason.NO_QUORUM, "the client cancelled the call")));
+    begin();
+    return true;
+  }
+
+  private void begin() {
+    boolean hasRoom = true;
+    synchronized (this) {
+      if (over) {
+        return;
+      }
+      boolean isFirst = !begun;
+      if (isFirst) {
+        begun = true;
+        reservedBytes = service.expectedBytes() * others.size();
+        hasRoom = service.nodeAnswers.tryReserve(reservedBytes);
+        hasReserved = hasRoom;
+      }
+      if (hasRoom && isFirst) {
+        beginRound();
+      } else if (hasRoom) {
+        // What is known may already show that the call has to wait.
+        lookSoon();
+      }
+    }
+    if (!hasRoom) {
+      failAll(service.overloaded());
+    }
+  }
+
+  private void beginRound() {
+    inRound = true;
+    lastRound++;
+    others.forEach(NodeQuery::askAnew);
+    if (others.isEmpty()) {
+      lookSoon();
+    }
+  }
+
+  /** A node has answered, or is known not to. */
+  private void nodeAnswered() {
+    boolean hasRoom;
+    synchronized (this) {
+      boolean all = others.stream().noneMatch(NodeQuery::isAsked);
+      hasRoom = reserve(all);
+      if (hasRoom && (!inRound || all)) {
+        lookSoon();
+      }
+    }
+    if (!hasRoom) {
+      failAll(service.overloaded());
+    }
+  }
+
+  /**
+   * Reserves as much room as the answers take; false if there is not so much.
+   *
+   * @param all whether all nodes have answered
+   */
+  private boolean reserve(boolean all) {
+    long bytes = others.stream().mapToLong(NodeQuery::answerBytes).sum();
+    if (!hasReserved || (!all && bytes <= reservedBytes)) {
+      return true;
+    }
+    if (!service.nodeAnswers.tryResize(reservedBytes, bytes)) {
+      return false;
+    }
+    reservedBytes = bytes;
+    return true;
+  }
+
+  private synchronized void timeIsOver(AppliedCall call) {
+    call.endTime();
+    lookSoon();
+  }
+
+  private synchronized void lookSoon() {
+    if (looking) {
+      lookAgain = true;
+      return;
+    }
+    looking = true;
+    try {
+      service.readers.execute(this::look);
+    } catch (RejectedExecutionException e) {
+      looking = false;
+      failAll(Failure.of(Reason.OVERLOADED, "too many reads are queued"));
+    }
+  }
+
+  // Whatever is thrown goes to UnaryCall, which tells a fault of the store from other errors.
+  private void look() {
+    try {
+      lookNow();
+    } catch (RuntimeException | Error e) {
+      waiting().forEach(call -> call.outcome().completeExceptionally(e));
+    }
+    synchronized (this) {
+      looking = false;
+      if (lookAgain) {
+        lookAgain = false;
+        lookSoon();
+      }
+    }
+  }
+
+  private void lookNow() {
+    boolean asking;
+    boolean roundDone;
+    long round;
+    List<AppliedCall> calls;
+    List<String> unheard = new ArrayList<>();
+    NodeReplies replies = NodeReplies.none();
+    synchronized (this) {
+      asking = inRound && others.stream().anyMatch(NodeQuery::isAsked);
+      roundDone = inRound && !asking;
+      round = lastRound;
+      calls = waiting.stream().filter(each -> !asking || each.isTimeOver()).toList();
+      if (calls.isEmpty()) {
+        inRound = asking;
+        return;
+      }
+      for (NodeQuery other : others) {
+        other.answer().ifPresent(replies::add);
+        if (other.answer().isEmpty() || (inRound && other.isAsked())) {
+          unheard.add(other.node().id());
+        }
+      }
+    }
+    // This node is read last, so that its state is no older than the others' answers.
+    WatcherRegistry.Snapshot own = registry.snapshot();
+    own.watchers().forEach(known -> replies.add(known, scope.filter()));
+    boolean seemsSettled = false;
+    Verdicts verdicts = new Verdicts(replies.newest(), unheard, new HashMap<>());
+    for (AppliedCall call : calls) {
+      seemsSettled |= judge(call, verdicts, roundDone && call.isOlderThan(round));
+    }
+    if (!asking) {
+      goOn(seemsSettled, own.version());
+    }
+  }
+
+  /** The verdicts of one look. Many calls ask the same question. */
+  private record Verdicts(
+      SortedMap<String, WatcherProgress> newest,
+      List<String> unheard,
+      Map<AppliedQuestion, SharedVerdict> decided) {
+    SharedVerdict on(AppliedQuestion question) {
+      return decided.computeIfAbsent(
+          question,
+          each ->
+              new SharedVerdict(AppliedDecision.decide(each, newest, unheard.isEmpty()), unheard));
+    }
+  }
+
+  /**
+   * Answers {@code call} if it can be answered now. Returns true if it seems settled, but has to be
+   * confirmed by another round.
+   *
+   * @param confirmed whether all nodes were asked after the call arrived
+   */
+  private boolean judge(AppliedCall call, Verdicts verdicts, boolean confirmed) {
+    AppliedQuestion question = call.question();
+    if (question.expected().isEmpty() && verdicts.newest().size() > AppliedQuestion.EXPECTED_MAX) {
+      call.fail(tooMany());
+      return false;
+    }
+    SharedVerdict shared = verdicts.on(question);
+    AppliedVerdict verdict = shared.verdict();
+    if (verdict.settled() ? confirmed : call.isTimeOver()) {
+      respond(call, shared);
+      return false;
+    }
+    if (call.isTimeOver()) {
+      // It seems settled, but no time is left for the round that would confirm it.
+      List<String> all = others.stream().map(other -> other.node().id()).toList();
+      respond(
+          call, new SharedVerdict(AppliedDecision.decide(question, verdicts.newest(), false), all));
+      return false;
+    }
+    return verdict.settled();
+  }
+
+  private void respond(AppliedCall call, SharedVerdict verdict) {
+    synchronized (this) {
+      // The response may have to wait for room. Meanwhile the call must not be judged again.
+      waiting.remove(call);
+    }
+    service.respond(call, verdict);
+  }
+
+  private static Failure tooMany() {
+    return Failure.of(
+        Reason.LIMIT_REACHED,
+        String.format(
+            Locale.ROOT,
+            "there are more than %d watchers: use a selector, or list the expected ones",
+            AppliedQuestion.EXPECTED_MAX));
+  }
+
+  private synchronized void goOn(boolean seemsSettled, long ownVersion) {
+    inRound = false;
+    if (waiting.isEmpty() || over) {
+      return;
+    }
+    if (seemsSettled) {
+      beginRound();
+      return;
+    }
+    others.forEach(NodeQuery::awaitNews);
+    if (ownNews == null) {
+      ownNews = registry.whenChanged(ownVersion, this::ownWatcherReported);
+    }
+  }
+
+  /** Runs on the thread of the watcher that reported, and does not block it. */
+  private void ownWatcherReported() {
+    try {
+      ScheduledFuture<?> unused =
+          service.timer.schedule(
+              this::lookAtOwnNews, WatcherReports.GATHER.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (RejectedExecutionException e) {
+      failAll(Failure.of(Reason.NO_QUORUM, "this node is stopping"));
+    }
+  }
+
+  private synchronized void lookAtOwnNews() {
+    ownNews = null;
+    if (!inRound) {
+      lookSoon();
+    }
+  }
+
+  private synchronized List<AppliedCall> waiting() {
+    return List.copyOf(waiting);
+  }
+
+  private void failAll(Failure failure) {
+    waiting().forEach(call -> call.fail(failure));
+  }
+
+  /** {@code call} is answered. After the last call, this is over. */
+  private void leave(AppliedCall call) {
+    synchronized (this) {
+      waiting.remove(call);
+      if (!waiting.isEmpty() || over) {
+        return;
+      }
+      over = true;
+      others.forEach(NodeQuery::stop);
+      if (hasReserved) {
+        service.nodeAnswers.unreserve(reservedBytes);
+        hasReserved = false;
+      }
+      if (ownNews != null) {
+        ownNews.close();
+        ownNews = null;
+      }
+    }
+    service.ended(scope, this);
+  }
+
+  /** Asks one other node for its named watchers. Thread-safe. */
+  private static final class NodeQuery {
+    private final AwaitApplied service;
+    private final NodeAddress node;
+    private final Runnable onAnswer;
+    private final WatchersRequest anew;
+    private Optional<WatchersResponse> answer = Optional.empty();
+    private long answerBytes;
+
+    /** Number of the last question. Answers to earlier ones are ignored. */
+    private long question;
+
+    private boolean asked;
+    private boolean askScheduled;
+    private boolean stopped;
+
+    /**
+     * @param onAnswer runs when the node has answered, or is known not to
+     */
+    NodeQuery(AwaitApplied service, NodeAddress node, Scope scope, Runnable onAnswer) {
+      this.service = service;
+      this.node = node;
+      this.onAnswer = onAnswer;
+      WatchersRequest.Builder request =
+          WatchersRequest.newBuilder().setGroupId(service.context.peerQueries().groupId());
+      if (scope.filter().selector().isPresent()) {
+        request.setSelector(scope.message());
+      }
+      scope
+          .filter()
+          .key()
+          .ifPresent(key -> request.setKey(ByteString.copyFrom(key.bytes().unsafeArray())));
+      this.anew = request.build();
+    }
+
+    NodeAddress node() {
+      return node;
+    }
+
+    /** The last answer; empty if the last question that has ended got none. */
+    synchronized Optional<WatchersResponse> answer() {
+      return answer;
+    }
+
+    /** About what the answer takes in memory. */
+    synchronized long answerBytes() {
+      return answerBytes;
+    }
+
+    /** Whether a question has not ended yet. */
+    synchronized boolean isAsked() {
+      return asked;
+    }
+
+    /** Asks for what the node knows now, and ignores the answer to an earlier question. */
+    void askAnew() {
+      ask(anew);
+    }
+
+    /** Asks for news. If the node did not answer, asks it again after a pause. */
+    void awaitNews() {
+      WatchersRequest news;
+      synchronized (this) {
+        if (asked || askScheduled || stopped) {
+          return;
+        }
+        if (answer.isEmpty()) {
+          scheduleAsk();
+          return;
+        }
+        news =
+            anew.toBuilder()
+                .setSeenVersion(answer.get().getVersion())
+                .setSeenStart(answer.get().getStart())
+                .build();
+      }
+      ask(news);
+    }
+
+    private void scheduleAsk() {
+      try {
+        ScheduledFuture<?> unused =
+            service.timer.schedule(this::askAgain, ASK_AGAIN.toNanos(), TimeUnit.NANOSECONDS);
+        askScheduled = true;
+      } catch (RejectedExecutionException e) {
+        // This node is stopping, and ends the calls that wait for the answer.
+        stopped = true;
+      }
+    }
+
+    private void askAgain() {
+      synchronized (this) {
+        askScheduled = false;
+        if (asked) {
+          return;
+        }
+      }
+      askAnew();
+    }
+
+    private void ask(WatchersRequest request) {
+      long number;
+      synchronized (this) {
+        if (stopped) {
+          return;
+        }
+        question++;
+        number = question;
+        asked = true;
+      }
+      CompletableFuture<Void> unused =
+          service
+              .peers
+              .<WatchersResponse>ask(node, (stub, observer) -> stub.watchers(request, observer))
+              .thenAccept(given -> answered(number, given));
+    }
+
+    private void answered(long number, PeerAnswer<WatchersResponse> given) {
+      synchronized (this) {
+        if (number != question || stopped) {
+          return;
+        }
+        asked = false;
+        answer = given.response();
+        answerBytes = answer.map(service::bytes).orElse(0L);
+      }
+      onAnswer.run();
+    }
+
+    synchronized void stop() {
+      stopped = true;
+    }
+  }
+
+  /**
+   * What the nodes answered.
+   *
+   * @param watchers that the selector selects
+   * @param others the names of the rest: a newer stream of the same name may be among them
+   */
+  private record NodeReplies(List<WatcherProgress> watchers, List<WatcherName> others) {
+    static NodeReplies none() {
+      return new NodeReplies(new ArrayList<>(), new ArrayList<>());
+    }
+
+    void add(WatchersResponse answer) {
+      answer.getWatchersList().forEach(each -> watchers.add(WatcherMessages.progress(each)));
+      answer.getOthersList().forEach(each -> others.add(WatcherMessages.name(each)));
+    }
+
+    void add(WatcherRegistry.Known known, WatcherFilter filter) {
+      if (filter.includes(known.selector())) {
+        watchers.add(known.standing());
+      } else {
+        others.add(new WatcherName(known.standing().name(), known.standing().incarnation()));
+      }
+    }
+
+    /** The progress that counts for each name: that of its newest stream. */
+    SortedMap<String, WatcherProgress> newest() {
+      return AppliedDecision.newest(watchers, others);
+    }
+  }
+}

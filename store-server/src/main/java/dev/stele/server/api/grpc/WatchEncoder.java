@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.grpc;
+
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.Message;
+import dev.stele.proto.v1.Fact;
+import dev.stele.proto.v1.WatchEvent;
+import dev.stele.proto.v1.WatchEvents;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Change;
+import dev.stele.server.trace.RecentTraces;
+import dev.stele.server.watch.EventEncoder;
+import java.io.IOException;
+import java.util.Optional;
+
+/**
+ * Encodes each event as a field of {@link WatchEvents}. So a message with many events is made by
+ * joining the events' bytes.
+ */
+public final class WatchEncoder implements EventEncoder {
+  private final RecentTraces traces;
+
+  public WatchEncoder(RecentTraces traces) {
+    this.traces = traces;
+  }
+
+  @Override
+  public Bytes event(Change change) {
+    return field(WatchEvents.EVENTS_FIELD_NUMBER, message(change).build());
+  }
+
+  @Override
+  public Bytes event(Change change, Optional<dev.stele.server.core.model.Fact> previous) {
+    WatchEvent.Builder event = message(change);
+    previous.ifPresent(fact -> event.setPrevious(ResponseMessages.fact(fact)));
+    return field(WatchEvents.EVENTS_FIELD_NUMBER, event.build());
+  }
+
+  private WatchEvent.Builder message(Change change) {
+    WatchEvent.Builder event =
+        WatchEvent.newBuilder()
+            .setBy(change.by())
+            .setTraceparent(traces.traceparent(change.at().revision()));
+    if (change instanceof Change.Put put) {
+      return event.setType(WatchEvent.Type.PUT).setFact(ResponseMessages.fact(put.fact()));
+    }
+    return event
+        .setType(WatchEvent.Type.DELETE)
+        .setFact(
+            Fact.newBuilder()
+                .setKey(ResponseMessages.bytes(change.key().bytes()))
+                .setModRevision(change.at().revision()));
+  }
+
+  /** Encodes {@code message} as the field {@code number} of another message. */
+  static Bytes field(int number, Message message) {
+    byte[] bytes = new byte[CodedOutputStream.computeMessageSize(number, message)];
+    CodedOutputStream output = CodedOutputStream.newInstance(bytes);
+    try {
+      output.writeMessage(number, message);
+      output.checkNoSpaceLeft();
+    } catch (IOException e) {
+      throw new IllegalStateException("an array does not fail", e);
+    }
+    return Bytes.wrap(bytes);
+  }
+}

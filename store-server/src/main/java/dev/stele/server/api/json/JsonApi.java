@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.json;
+
+import com.google.common.io.Resources;
+import dev.stele.server.api.console.ConsoleFiles;
+import dev.stele.server.api.grpc.WatchService;
+import dev.stele.server.core.kind.BodyType;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.transport.TrustedHosts;
+import dev.stele.server.transport.http.Reply;
+import dev.stele.server.transport.http.Route;
+import dev.stele.server.transport.http.Routes;
+import dev.stele.server.transport.http.Site;
+import io.grpc.Context;
+import io.grpc.Contexts;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import io.grpc.ServerServiceDefinition;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+
+/** Assembles what the listener {@code web.listen} serves. */
+public final class JsonApi {
+  static final String OPENAPI_PATH = "/v1/openapi.json";
+
+  private JsonApi() {}
+
+  /**
+   * @param services those of the API listener, so that both protocols run the same handlers
+   * @param hosts the setting {@code web.hosts}
+   * @param origins the setting {@code web.origins}
+   */
+  public static Site site(
+      List<ServerServiceDefinition> services,
+      RequestLayer requests,
+      List<String> hosts,
+      List<String> origins) {
+    MessageWriter writer =
+        new MessageWriter(
+            kind ->
+                requests.writes().admission().bodyType(kind).equals(Optional.of(BodyType.BYTES)));
+    TrustedHosts trusted = new TrustedHosts(hosts, requests.context().cluster());
+    return new Site(
+        services,
+        List.of(new LastingWatches()),
+        false,
+        routes(requests.readers()),
+        new SteleDialect(new BrowserGuard(trusted, origins), writer, head -> Optional.empty()));
+  }
+
+  /** The RPCs, their description, and the console. */
+  public static Routes routes(Executor readers) {
+    Routes routes = new Routes().get(OPENAPI_PATH, Route.Resource.of(openApi()));
+    for (JsonRoutes.Route route : JsonRoutes.ALL) {
+      Route rpc = new Route.Rpc(route.rpc());
+      routes.post(route.path(), rpc);
+      if (route.takesGet()) {
+        routes.get(route.path(), rpc);
+      }
+    }
+    return ConsoleFiles.addTo(routes, readers);
+  }
+
+  /** {@code OpenApiTest} generates the file. */
+  private static Reply openApi() {
+    try {
+      return Reply.json(
+          200,
+          Bytes.wrap(Resources.toByteArray(Resources.getResource(JsonApi.class, "openapi.json"))));
+    } catch (IOException e) {
+      throw new UncheckedIOException("cannot read openapi.json from the server's jar", e);
+    }
+  }
+
+  /** Most HTTP clients send their whole request before they read the response. */
+  private static final class LastingWatches implements ServerInterceptor {
+    @Override
+    public <Q, R> ServerCall.Listener<Q> interceptCall(
+        ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+      return Contexts.interceptCall(
+          Context.current().withValue(WatchService.OUTLIVES_REQUESTS, true), call, headers, next);
+    }
+  }
+}

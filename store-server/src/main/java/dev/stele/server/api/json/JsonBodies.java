@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.json;
+
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.JsonToken;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
+import com.google.protobuf.MessageOrBuilder;
+import com.google.protobuf.UnsafeByteOperations;
+import dev.stele.server.api.grpc.parse.BodyTypes;
+import dev.stele.server.api.json.Scalars.BadValue;
+import dev.stele.server.core.model.KindNames;
+import java.io.IOException;
+import java.nio.CharBuffer;
+import java.util.Optional;
+
+/**
+ * The forms of a body in JSON: a built-in kind's message, the text of a permission, or a JSON
+ * document as stored. {@code {"base64": "…"}} stands for raw bytes in every kind.
+ *
+ * <p>Reading never depends on a kind's policy. A follower may not have applied the policy yet, and
+ * would pass other bytes to the leader than the caller meant.
+ */
+final class JsonBodies {
+  static final String BASE64 = "base64";
+
+  private JsonBodies() {}
+
+  /** The kind of the key beside a body. */
+  static String kindOf(MessageOrBuilder message) {
+    FieldDescriptor key = message.getDescriptorForType().findFieldByName("key");
+    String text = ((ByteString) message.getField(key)).toStringUtf8();
+    return text.substring(0, Math.max(0, text.indexOf('/')));
+  }
+
+  /** The bytes that the JSON value {@code json} stands for, as a body of {@code kind}. */
+  static ByteString read(String kind, CharBuffer json, String path) throws IOException {
+    try {
+      Optional<ByteString> raw = unwrap(json);
+      if (raw.isPresent()) {
+        return raw.get();
+      }
+      if (kind.equals(KindNames.AUTH)) {
+        return ByteString.copyFromUtf8(string(json));
+      }
+    } catch (BadValue e) {
+      throw FieldPaths.invalid(path, e.getMessage());
+    }
+    Optional<Message> type = BodyTypes.prototype(kind);
+    return type.isPresent()
+        ? serialize(MessageReader.read(type.get().newBuilderForType(), json, path))
+        : ByteString.copyFromUtf8(json.toString());
+  }
+
+  /** The bytes in {@code {"base64": "…"}}; empty if {@code json} has another form. */
+  static Optional<ByteString> unwrap(CharBuffer json) throws IOException, BadValue {
+    try {
+      return wrapped(json).map(Scalars::base64);
+    } catch (IllegalArgumentException e) {
+      throw new BadValue("is not valid base64: " + e.getMessage());
+    }
+  }
+
+  private static Optional<String> wrapped(CharBuffer json) throws IOException {
+    try (JsonParser parser = JsonSyntax.parser(json)) {
+      if (parser.nextToken() != JsonToken.START_OBJECT || !BASE64.equals(parser.nextFieldName())) {
+        return Optional.empty();
+      }
+      String text = parser.nextTextValue();
+      return Optional.ofNullable(parser.nextToken() == JsonToken.END_OBJECT ? text : null);
+    }
+  }
+
+  private static String string(CharBuffer json) throws IOException, BadValue {
+    try (JsonParser parser = JsonSyntax.parser(json)) {
+      String text = parser.nextTextValue();
+      if (text == null) {
+        throw new BadValue("must be a string in kind " + KindNames.AUTH);
+      }
+      return Scalars.unicode(text);
+    }
+  }
+
+  /** Bodies are compared byte by byte, so equal maps must give equal bytes. */
+  private static ByteString serialize(Message message) throws IOException {
+    byte[] bytes = new byte[message.getSerializedSize()];
+    CodedOutputStream out = CodedOutputStream.newInstance(bytes);
+    out.useDeterministicSerialization();
+    message.writeTo(out);
+    return UnsafeByteOperations.unsafeWrap(bytes);
+  }
+
+  /** Empty unless all of {@code body} is a message of this type: JSON must lose nothing of it. */
+  static Optional<Message> asMessage(Message prototype, ByteString body) {
+    try {
+      return Optional.<Message>of(prototype.getParserForType().parseFrom(body))
+          .filter(JsonBodies::isKnown);
+    } catch (InvalidProtocolBufferException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static boolean isKnown(Message message) {
+    for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
+      if (field.getType() == FieldDescriptor.Type.MESSAGE
+          && !field.isRepeated()
+          && message.hasField(field)
+          && !isKnown((Message) message.getField(field))) {
+        return false;
+      }
+    }
+    return message.getUnknownFields().isEmpty();
+  }
+
+  /** The document on one line; empty if {@code body} is not JSON, or would be read as base64. */
+  static Optional<String> asDocument(ByteString body) throws IOException {
+    Optional<CharBuffer> text = JsonSyntax.decode(body.asReadOnlyByteBuffer());
+    if (text.isEmpty() || !isOneValue(text.get()) || wrapped(text.get()).isPresent()) {
+      return Optional.empty();
+    }
+    // Valid JSON has line breaks only between its tokens.
+    return Optional.of(text.get().toString().trim().replace('\n', ' ').replace('\r', ' '));
+  }
+
+  private static boolean isOneValue(CharBuffer text) throws IOException {
+    try (JsonParser parser = JsonSyntax.parser(text)) {
+      return parser.nextToken() != null && parser.skipChildren().nextToken() == null;
+    } catch (JsonProcessingException e) {
+      return false;
+    }
+  }
+}

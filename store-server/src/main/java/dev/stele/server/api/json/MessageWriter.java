@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.json;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.EnumValueDescriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
+import dev.stele.proto.v1.Fact;
+import dev.stele.proto.v1.JsonForm;
+import dev.stele.proto.v1.ListResponse;
+import dev.stele.proto.v1.OperationResult;
+import dev.stele.proto.v1.WatchProblem;
+import dev.stele.server.api.grpc.parse.BodyTypes;
+import dev.stele.server.core.model.KindNames;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * Writes a message as one line of JSON, by its descriptor. Zeros and empty lists are written too,
+ * so callers need not know the defaults; only a field that can be unset is ever missing.
+ */
+public final class MessageWriter {
+  private final Predicate<String> hasRawBodies;
+
+  /**
+   * @param hasRawBodies whether a kind's body type is BYTES. Its bodies must not look like JSON
+   *     just because they happen to be valid JSON
+   */
+  public MessageWriter(Predicate<String> hasRawBodies) {
+    this.hasRawBodies = hasRawBodies;
+  }
+
+  /** Writes the JSON of {@code message} in UTF-8, and a line feed. */
+  public void writeLine(Message message, OutputStream bytes) throws IOException {
+    try (JsonGenerator out = JsonSyntax.generator(bytes)) {
+      message(message, false, out);
+      out.writeRaw('\n');
+    }
+  }
+
+  /** The same as text, without the line feed. */
+  public String text(Message message) {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try {
+      writeLine(message, bytes);
+    } catch (IOException e) {
+      throw new UncheckedIOException("cannot write JSON to memory", e);
+    }
+    return bytes.toString(StandardCharsets.UTF_8).stripTrailing();
+  }
+
+  private void message(Message given, boolean keysOnly, JsonGenerator out) throws IOException {
+    Message message = given instanceof WatchProblem problem ? withJsonNames(problem) : given;
+    boolean listsKeys =
+        (message instanceof ListResponse page && page.getKeysOnly())
+            || (message instanceof OperationResult.List step && step.getKeysOnly());
+    out.writeStartObject();
+    for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
+      if (field.hasPresence() && !message.hasField(field)) {
+        continue;
+      }
+      Object value = message.getField(field);
+      if (value instanceof ByteString body && Scalars.form(field) == JsonForm.JSON_FORM_BODY) {
+        if (!lacksBody(message, keysOnly)) {
+          out.writeFieldName(field.getJsonName());
+          body(JsonBodies.kindOf(message), body, out);
+        }
+      } else {
+        out.writeFieldName(field.getJsonName());
+        field(field, value, listsKeys, out);
+      }
+    }
+    out.writeEndObject();
+  }
+
+  private static WatchProblem withJsonNames(WatchProblem problem) {
+    return problem.toBuilder()
+        .setField(FieldPaths.inJson(problem.getField()))
+        .setMessage(FieldPaths.inJson(problem.getMessage(), problem.getField()))
+        .build();
+  }
+
+  /**
+   * A deleted fact and one in a list of keys have no body. An empty body would be shown as a
+   * message of zeros, such as a desired state without replicas.
+   */
+  private static boolean lacksBody(Message message, boolean keysOnly) {
+    return message instanceof Fact fact
+        && fact.getBody().isEmpty()
+        && (keysOnly || fact.getVersion() == 0);
+  }
+
+  private void field(FieldDescriptor field, Object value, boolean keysOnly, JsonGenerator out)
+      throws IOException {
+    if (field.isMapField()) {
+      FieldDescriptor key = field.getMessageType().findFieldByName("key");
+      FieldDescriptor mapped = field.getMessageType().findFieldByName("value");
+      out.writeStartObject();
+      for (Object entry : (List<?>) value) {
+        out.writeFieldName((String) ((Message) entry).getField(key));
+        value(mapped, ((Message) entry).getField(mapped), keysOnly, out);
+      }
+      out.writeEndObject();
+    } else if (field.isRepeated()) {
+      out.writeStartArray();
+      for (Object element : (List<?>) value) {
+        value(field, element, keysOnly, out);
+      }
+      out.writeEndArray();
+    } else {
+      value(field, value, keysOnly, out);
+    }
+  }
+
+  private void value(FieldDescriptor field, Object value, boolean keysOnly, JsonGenerator out)
+      throws IOException {
+    switch (field.getType()) {
+      case MESSAGE -> message((Message) value, keysOnly, out);
+      case STRING -> out.writeString((String) value);
+      case BYTES -> bytes(field, (ByteString) value, out);
+      case BOOL -> out.writeBoolean((Boolean) value);
+      case ENUM -> constant((EnumValueDescriptor) value, out);
+      case INT32 -> out.writeNumber((Integer) value);
+      case UINT32 -> out.writeNumber(Integer.toUnsignedLong((Integer) value));
+      case UINT64 -> out.writeNumber(Long.toUnsignedString((Long) value));
+      // Hashes, which use all of their bits. JavaScript would round them as numbers.
+      case FIXED32 -> out.writeString(HexFormat.of().toHexDigits((Integer) value));
+      case FIXED64 -> out.writeString(HexFormat.of().toHexDigits((Long) value));
+      default -> throw new UnsupportedOperationException("no JSON form for " + field);
+    }
+  }
+
+  private static void constant(EnumValueDescriptor constant, JsonGenerator out) throws IOException {
+    if (constant.getIndex() < 0) {
+      out.writeNumber(constant.getNumber());
+    } else {
+      out.writeString(constant.getName());
+    }
+  }
+
+  private static void bytes(FieldDescriptor field, ByteString bytes, JsonGenerator out)
+      throws IOException {
+    if (Scalars.form(field) == JsonForm.JSON_FORM_TEXT) {
+      utf8(bytes, out);
+    } else {
+      out.writeBinary(bytes.toByteArray());
+    }
+  }
+
+  private static void utf8(ByteString text, JsonGenerator out) throws IOException {
+    if (text.isValidUtf8()) {
+      out.writeString(text.toStringUtf8());
+    } else {
+      wrapped(text, out);
+    }
+  }
+
+  private void body(String kind, ByteString body, JsonGenerator out) throws IOException {
+    if (kind.equals(KindNames.AUTH)) {
+      utf8(body, out);
+      return;
+    }
+    Optional<Message> type = BodyTypes.prototype(kind);
+    Optional<Message> message = type.flatMap(known -> JsonBodies.asMessage(known, body));
+    Optional<String> document =
+        type.isPresent() || hasRawBodies.test(kind)
+            ? Optional.empty()
+            : JsonBodies.asDocument(body);
+    if (message.isPresent()) {
+      message(message.get(), false, out);
+    } else if (document.isPresent()) {
+      out.writeRawValue(document.get());
+    } else {
+      wrapped(body, out);
+    }
+  }
+
+  private static void wrapped(ByteString bytes, JsonGenerator out) throws IOException {
+    out.writeStartObject();
+    out.writeBinaryField(JsonBodies.BASE64, bytes.toByteArray());
+    out.writeEndObject();
+  }
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.json;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.EnumDescriptor;
+import com.google.protobuf.Descriptors.EnumValueDescriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.UnsafeByteOperations;
+import dev.stele.proto.v1.JsonForm;
+import dev.stele.proto.v1.JsonOptions;
+import java.util.Base64;
+import java.util.HexFormat;
+import java.util.stream.Collectors;
+
+/** Parses the value of a field that is not a message, from a JSON token or a query parameter. */
+final class Scalars {
+  private Scalars() {}
+
+  /** A value that its field cannot have. The message follows the field's path. */
+  static final class BadValue extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    BadValue(String message) {
+      super(message, null, false, false);
+    }
+  }
+
+  static JsonForm form(FieldDescriptor field) {
+    return field.getOptions().getExtension(JsonOptions.jsonForm);
+  }
+
+  /** The value for {@code Message.Builder.setField}. */
+  static Object parse(FieldDescriptor field, String text) throws BadValue {
+    try {
+      return switch (field.getType()) {
+        case STRING -> unicode(text);
+        case BYTES ->
+            form(field) == JsonForm.JSON_FORM_TEXT
+                ? ByteString.copyFromUtf8(unicode(text))
+                : base64(text);
+        case BOOL -> bool(field, text);
+        case ENUM -> constant(field, text);
+        case INT32 -> Integer.parseInt(ascii(text));
+        case UINT32 -> Integer.parseUnsignedInt(ascii(text));
+        case UINT64 -> Long.parseUnsignedLong(ascii(text));
+        case FIXED32 -> HexFormat.fromHexDigits(text);
+        case FIXED64 -> HexFormat.fromHexDigitsToLong(text);
+        default -> throw new UnsupportedOperationException("no JSON form for " + field);
+      };
+    } catch (IllegalArgumentException e) {
+      throw mismatch(field, quoted(text));
+    }
+  }
+
+  /** Says what {@code field} expects, and that it got {@code actual}. */
+  static BadValue mismatch(FieldDescriptor field, String actual) {
+    String expected =
+        switch (field.getType()) {
+          case STRING -> "a string";
+          case BYTES -> form(field) == JsonForm.JSON_FORM_TEXT ? "a string" : "a base64 string";
+          case BOOL -> "true or false";
+          case ENUM -> "one of " + names(field.getEnumType());
+          case UINT32 -> "an integer from 0 to 2^32-1";
+          case UINT64 -> "an integer from 0 to 2^64-1";
+          case FIXED32, FIXED64 -> "a hexadecimal string";
+          case MESSAGE -> "an object";
+          default -> "an integer";
+        };
+    return new BadValue("must be " + expected + ", but is " + actual);
+  }
+
+  /** Accepts the standard and the URL-safe alphabet, with or without padding and line breaks. */
+  static ByteString base64(String text) {
+    String standard = text.replace('-', '+').replace('_', '/').replace("\r", "").replace("\n", "");
+    return UnsafeByteOperations.unsafeWrap(Base64.getDecoder().decode(standard));
+  }
+
+  /** JSON can name half of a surrogate pair, which UTF-8 would turn into a question mark. */
+  static String unicode(String text) throws BadValue {
+    for (int i = 0; i < text.length(); ) {
+      int point = text.codePointAt(i);
+      if (point >= Character.MIN_SURROGATE && point <= Character.MAX_SURROGATE) {
+        throw new BadValue("has an unpaired surrogate, which is not valid Unicode");
+      }
+      i += Character.charCount(point);
+    }
+    return text;
+  }
+
+  static String quoted(String text) {
+    return "\"" + FieldPaths.shortened(text) + "\"";
+  }
+
+  /** Java would also parse the digits of other scripts. */
+  private static String ascii(String number) {
+    for (int i = 0; i < number.length(); i++) {
+      if (number.charAt(i) > '9') {
+        throw new NumberFormatException();
+      }
+    }
+    return number;
+  }
+
+  private static boolean bool(FieldDescriptor field, String text) throws BadValue {
+    return switch (text) {
+      case "true" -> true;
+      case "false" -> false;
+      default -> throw mismatch(field, quoted(text));
+    };
+  }
+
+  /** A number stands for a constant of a newer release; the service decides about it. */
+  private static EnumValueDescriptor constant(FieldDescriptor field, String text) {
+    EnumValueDescriptor named = field.getEnumType().findValueByName(text);
+    return named != null
+        ? named
+        : field.getEnumType().findValueByNumberCreatingIfUnknown(Integer.parseInt(ascii(text)));
+  }
+
+  private static String names(EnumDescriptor type) {
+    return type.getValues().stream()
+        .map(EnumValueDescriptor::getName)
+        .collect(Collectors.joining(", "));
+  }
+}

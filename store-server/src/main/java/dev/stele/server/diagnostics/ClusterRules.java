@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.diagnostics;
+
+import dev.stele.proto.v1.ClusterNode;
+import dev.stele.proto.v1.MissingNode;
+import dev.stele.proto.v1.NodeSetting;
+import dev.stele.proto.v1.NodeStatus;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/** The rules that compare nodes. */
+final class ClusterRules {
+  private static final int ELECTIONS_MAX = 3;
+  private static final int LAG_MAX_ENTRIES = 1_000;
+
+  /** Under load, a node can be many entries behind for a moment. */
+  private static final long LAG_MAX_MILLIS = 5_000;
+
+  private static final long SKEW_MAX_MILLIS = 1_000;
+  private static final Duration BACKUP_MAX_AGE = Duration.ofHours(26);
+
+  private final List<Inspection> nodes;
+  private final List<ClusterNode> members;
+  private final Observations found;
+
+  ClusterRules(List<Inspection> nodes, List<ClusterNode> members, Observations found) {
+    this.nodes = nodes;
+    this.members = members;
+    this.found = found;
+  }
+
+  void check(Map<String, String> failures) {
+    members.forEach(
+        member -> reachability(member, failures.getOrDefault(member.getId(), "did not answer")));
+    List<ClusterNode> voters = members.stream().filter(member -> !member.getLearner()).toList();
+    leadership(voters);
+    nodes.forEach(this::lag);
+    clocks();
+    backups();
+    settings();
+    difference(nodes, node -> node.status().getVersion())
+        .ifPresent(text -> found.add(Problem.VERSIONS_DIFFER, text));
+    if (!voters.isEmpty() && voters.size() % 2 == 0) {
+      found.add(
+          Problem.EVEN_VOTERS,
+          voters.size() + " voters tolerate no more failures than " + (voters.size() - 1));
+    }
+  }
+
+  private boolean isInspected(ClusterNode member) {
+    return nodes.stream().anyMatch(node -> node.id().equals(member.getId()));
+  }
+
+  private boolean isRunning(ClusterNode member) {
+    return isInspected(member) || nodes.stream().anyMatch(node -> node.reaches(member.getId()));
+  }
+
+  private void reachability(ClusterNode member, String failure) {
+    String id = member.getId();
+    if (!isRunning(member)) {
+      found.add(Problem.NODE_DOWN, id + ": " + failure + ", and no responding node reaches it", id);
+      return;
+    }
+    if (!isInspected(member)) {
+      found.add(Problem.NOT_INSPECTED, id + ": " + failure, id);
+    }
+    for (Inspection node : nodes) {
+      for (MissingNode missing : node.response().getUnreachableList()) {
+        if (missing.getId().equals(id)) {
+          found.add(
+              Problem.LINK_DOWN,
+              "%s called %s at %s, which %s"
+                  .formatted(node.id(), id, member.getClient(), missing.getDetail()),
+              node.id(),
+              id);
+        }
+      }
+    }
+  }
+
+  private void leadership(List<ClusterNode> voters) {
+    // A ready follower is in contact with a leader, even if that one could not be inspected.
+    boolean hasLeader =
+        nodes.stream()
+            .map(Inspection::status)
+            .anyMatch(status -> status.getHealthy() || status.getRole() == NodeStatus.Role.LEADER);
+    if (!hasLeader) {
+      long running = voters.stream().filter(this::isRunning).count();
+      found.add(
+          Problem.NO_LEADER,
+          "%s of %s voters respond, and a quorum is %s"
+              .formatted(running, voters.size(), voters.size() / 2 + 1));
+    }
+    for (Inspection node : nodes) {
+      boolean explained =
+          node.status().getAlarmsList().stream()
+              .anyMatch(alarm -> List.of("CORRUPT", "DISPUTED").contains(alarm.getName()));
+      if (!node.status().getHealthy() && !explained) {
+        found.at(
+            node, hasLeader ? Problem.NOT_READY : Problem.NO_LEADER, node.status().getDetail());
+      }
+    }
+    long elections =
+        nodes.stream()
+            .mapToLong(node -> node.value(Measure.ELECTIONS_IN_TEN_MINUTES))
+            .max()
+            .orElse(0);
+    if (elections > ELECTIONS_MAX) {
+      found.add(Problem.FREQUENT_ELECTIONS, elections + " elections in the last 10 minutes");
+    }
+  }
+
+  private void lag(Inspection node) {
+    long entries =
+        nodes.stream()
+            .mapToLong(leader -> leader.byLabel(Measure.PEER_LAG).getOrDefault(node.id(), 0L))
+            .max()
+            .orElse(0);
+    if (entries > LAG_MAX_ENTRIES
+        && node.response().getHeader().getLeaderContactAgeMillis() > LAG_MAX_MILLIS) {
+      found.at(node, Problem.REPLICATION_LAG, entries + " log entries behind the leader");
+    }
+  }
+
+  private void clocks() {
+    Inspection ahead =
+        Collections.max(nodes, Comparator.comparingLong(Inspection::minClockOffsetMillis));
+    Inspection behind =
+        Collections.min(nodes, Comparator.comparingLong(Inspection::maxClockOffsetMillis));
+    long skew = ahead.minClockOffsetMillis() - behind.maxClockOffsetMillis();
+    if (skew > SKEW_MAX_MILLIS) {
+      found.add(
+          Problem.CLOCK_SKEW,
+          ahead.id() + " is at least " + skew + " ms ahead of " + behind.id(),
+          ahead.id(),
+          behind.id());
+    }
+  }
+
+  /** A cluster that never had a backup may not need one. */
+  private void backups() {
+    nodes.stream()
+        .flatMap(node -> node.byLabel(Measure.BACKUP_AGE_SECONDS).values().stream())
+        .map(Duration::ofSeconds)
+        .min(Comparator.naturalOrder())
+        .filter(age -> age.compareTo(BACKUP_MAX_AGE) > 0)
+        .ifPresent(
+            age ->
+                found.add(
+                    Problem.BACKUP_OLD,
+                    "the last full backup was " + age.toHours() + " hours ago"));
+  }
+
+  private void settings() {
+    Set<String> keys = new TreeSet<>();
+    nodes.forEach(
+        node -> node.response().getSettingsList().forEach(each -> keys.add(each.getKey())));
+    for (String key : keys) {
+      difference(nodes, node -> setting(node, key))
+          .ifPresent(text -> found.add(Problem.SETTINGS_DIFFER, key + " is " + text));
+    }
+  }
+
+  private static String setting(Inspection node, String key) {
+    return node.response().getSettingsList().stream()
+        .filter(each -> each.getKey().equals(key))
+        .map(NodeSetting::getValue)
+        .findAny()
+        .orElse("");
+  }
+
+  /** Says which nodes have which value, unless they agree. An empty value is unknown. */
+  static Optional<String> difference(List<Inspection> nodes, Function<Inspection, String> value) {
+    Map<String, String> ids = new LinkedHashMap<>();
+    nodes.forEach(
+        node -> ids.merge(value.apply(node), node.id(), (some, next) -> some + ", " + next));
+    ids.remove("");
+    return ids.size() < 2
+        ? Optional.empty()
+        : Optional.of(
+            ids.entrySet().stream()
+                .map(each -> each.getKey() + " on " + each.getValue())
+                .collect(Collectors.joining(" but ")));
+  }
+}

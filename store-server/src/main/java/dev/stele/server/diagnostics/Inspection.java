@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.diagnostics;
+
+import dev.stele.proto.v1.InspectResponse;
+import dev.stele.proto.v1.NodeStatus;
+import dev.stele.proto.v1.Reading;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * One node's response to Inspect.
+ *
+ * @param askedMillis the observer's wall clock before the request
+ * @param answeredMillis the same clock after the response
+ */
+public record Inspection(InspectResponse response, long askedMillis, long answeredMillis) {
+  public String id() {
+    return status().getId();
+  }
+
+  public NodeStatus status() {
+    return response.getStatus();
+  }
+
+  /** A reading without a label; 0 if the node has none. */
+  long value(Measure measure) {
+    return byLabel(measure).getOrDefault("", 0L);
+  }
+
+  SortedMap<String, Long> byLabel(Measure measure) {
+    String key = measure.key();
+    SortedMap<String, Long> values = new TreeMap<>();
+    for (Reading reading : response.getReadingsList()) {
+      if (reading.getName().equals(key)) {
+        values.put(reading.getLabel(), reading.getValue());
+      }
+    }
+    return values;
+  }
+
+  /** The period that the counts cover, to end a sentence with. */
+  String window() {
+    return " in the last " + Math.max(1, response.getWindowMillis() / 1_000) + " s";
+  }
+
+  /** Whether this node probed {@code other}, and got a response. */
+  boolean reaches(String other) {
+    return response.getNodesList().stream().anyMatch(node -> node.getId().equals(other))
+        && response.getUnreachableList().stream().noneMatch(node -> node.getId().equals(other));
+  }
+
+  /** The node's clock is at least this far ahead of the observer's, whatever the delays were. */
+  long minClockOffsetMillis() {
+    return response.getTimeMillis() - answeredMillis;
+  }
+
+  long maxClockOffsetMillis() {
+    return response.getTimeMillis() - response.getTookMillis() - askedMillis;
+  }
+}

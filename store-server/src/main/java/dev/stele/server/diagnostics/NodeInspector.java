@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.diagnostics;
+
+import dev.stele.proto.peer.v1.ConfirmTermRequest;
+import dev.stele.proto.peer.v1.ConfirmTermResponse;
+import dev.stele.proto.v1.DiagnosticsGrpc;
+import dev.stele.proto.v1.Finding;
+import dev.stele.proto.v1.InspectRequest;
+import dev.stele.proto.v1.InspectResponse;
+import dev.stele.proto.v1.MissingNode;
+import dev.stele.server.api.grpc.ResponseHeaders;
+import dev.stele.server.peer.NodeStatusReader;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.request.RequestLayer;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.call.PeerClient;
+import dev.stele.server.transport.call.PeerClient.PeerAnswer;
+import io.grpc.stub.StreamObserver;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+/** Gathers the input of the {@link Doctor} from this node, and from the others. Thread-safe. */
+final class NodeInspector {
+  /** Long enough that a busy node does not look like a cut link. */
+  static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
+
+  /** Includes the other node's probes, and is within the default deadline of a call. */
+  private static final Duration INSPECT_TIMEOUT = Duration.ofSeconds(4);
+
+  /** Where these differ, the cluster's behavior depends on which node leads or is called. */
+  private static final List<String> SHARED_SETTINGS =
+      List.of("raft.election-timeout-", "compaction.", "members.", "auth.", "tls.mode");
+
+  private final ServerContext context;
+  private final Executor readers;
+  private final ResponseHeaders headers;
+  private final PeerClient peers;
+  private final NodeStatusReader statuses;
+  private final Readings readings;
+  private final Map<String, String> settings;
+  private final SingleFlight<InspectResponse> own = new SingleFlight<>(this::probeAndRead);
+
+  NodeInspector(
+      RequestLayer requests, PeerClient peers, NodeStatusReader statuses, Readings readings) {
+    this.context = requests.context();
+    this.readers = requests.readers();
+    this.headers = new ResponseHeaders(context);
+    this.peers = peers;
+    this.statuses = statuses;
+    this.readings = readings;
+    this.settings = requests.support().settings();
+  }
+
+  /** Inspects this node. */
+  CompletableFuture<InspectResponse> inspect() {
+    long beganNanos = context.ticker().nanos();
+    return own.get()
+        .thenApply(
+            response ->
+                response.toBuilder()
+                    .setTookMillis(
+                        TimeUnit.NANOSECONDS.toMillis(context.ticker().nanos() - beganNanos))
+                    .setTimeMillis(System.currentTimeMillis())
+                    .build());
+  }
+
+  private CompletableFuture<InspectResponse> probeAndRead() {
+    return all(others().stream().map(this::probe).toList())
+        .thenApplyAsync(
+            probes -> read(probes.stream().flatMap(Optional::stream).toList()), readers);
+  }
+
+  /** Every release answers this question, and needs neither a thread nor the disk for it. */
+  private CompletableFuture<Optional<MissingNode>> probe(NodeAddress node) {
+    ConfirmTermRequest request =
+        ConfirmTermRequest.newBuilder()
+            .setGroupId(context.peerQueries().groupId())
+            .setFrom(context.selfId())
+            .setTo(node.id())
+            .build();
+    return peers
+        .<ConfirmTermResponse>ask(
+            node, PROBE_TIMEOUT, (stub, observer) -> stub.confirmTerm(request, observer))
+        .thenApply(
+            answer ->
+                answer.response().isPresent()
+                    ? Optional.empty()
+                    : Optional.of(missing(node, answer)));
+  }
+
+  private InspectResponse read(List<MissingNode> unreachable) {
+    InspectResponse.Builder response =
+        InspectResponse.newBuilder()
+            .setHeader(headers.current())
+            .setStatus(statuses.own().getStatus())
+            .addAllUnreachable(unreachable)
+            .setFeatureLevel(context.store().meta().featureLevel());
+    List<NodeAddress> learners = context.membership().members().learners();
+    for (NodeAddress node : context.nodes()) {
+      response
+          .addNodesBuilder()
+          .setId(node.id())
+          .setClient(node.api())
+          .setPeer(node.raft())
+          .setLearner(learners.contains(node));
+    }
+    settings.forEach(
+        (key, value) -> {
+          if (SHARED_SETTINGS.stream().anyMatch(key::startsWith)) {
+            response.addSettingsBuilder().setKey(key).setValue(value);
+          }
+        });
+    readings.addTo(response);
+    return response.build();
+  }
+
+  /** Inspects all nodes, and applies the rules. */
+  CompletableFuture<List<Finding>> findings() {
+    long askedMillis = System.currentTimeMillis();
+    Queue<Inspection> inspections = new ConcurrentLinkedQueue<>();
+    Map<String, String> failures = new ConcurrentHashMap<>();
+    Consumer<InspectResponse> add =
+        response ->
+            inspections.add(new Inspection(response, askedMillis, System.currentTimeMillis()));
+    InspectRequest request = InspectRequest.getDefaultInstance();
+    Map<String, CompletableFuture<Void>> asked = new HashMap<>();
+    for (NodeAddress node : others()) {
+      CompletableFuture<PeerAnswer<InspectResponse>> answered =
+          ask(node, INSPECT_TIMEOUT, (stub, observer) -> stub.inspect(request, observer));
+      asked.put(
+          node.id(),
+          answered.thenAccept(
+              answer ->
+                  answer
+                      .response()
+                      .ifPresentOrElse(add, () -> failures.put(node.id(), answer.whyNot()))));
+    }
+    return inspect()
+        .thenCompose(
+            response -> {
+              add.accept(response);
+              // A node that failed the probe is not worth a longer wait.
+              for (MissingNode node : response.getUnreachableList()) {
+                asked.remove(node.getId());
+                failures.put(node.getId(), node.getDetail());
+              }
+              return all(List.copyOf(asked.values()));
+            })
+        .thenApplyAsync(done -> Doctor.findings(List.copyOf(inspections), failures), readers);
+  }
+
+  List<NodeAddress> others() {
+    return context.nodes().stream().filter(node -> !node.id().equals(context.selfId())).toList();
+  }
+
+  /** Calls the Diagnostics service of another node, under this node's identity. */
+  <R> CompletableFuture<PeerAnswer<R>> ask(
+      NodeAddress node,
+      Duration timeout,
+      BiConsumer<DiagnosticsGrpc.DiagnosticsStub, StreamObserver<R>> question) {
+    return peers.ask(
+        node,
+        timeout,
+        (peer, observer) ->
+            question.accept(
+                DiagnosticsGrpc.newStub(peer.getChannel())
+                    .withWaitForReady()
+                    .withDeadline(peer.getCallOptions().getDeadline()),
+                observer));
+  }
+
+  static MissingNode missing(NodeAddress node, PeerAnswer<?> answer) {
+    return MissingNode.newBuilder().setId(node.id()).setDetail(answer.whyNot()).build();
+  }
+
+  static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> futures) {
+    return CompletableFuture.allOf(futures.toArray(CompletableFuture[]::new))
+        .thenApply(done -> futures.stream().map(CompletableFuture::join).toList());
+  }
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.diagnostics;
+
+import dev.stele.proto.v1.Finding;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+
+/** Collects what the rules observe into one finding per problem. */
+final class Observations {
+  /** Further observations of one problem are only counted. */
+  static final int SHOWN_MAX = 12;
+
+  private final Map<Problem, List<String>> evidence = new EnumMap<>(Problem.class);
+  private final Map<Problem, Set<String>> affected = new EnumMap<>(Problem.class);
+
+  void add(Problem problem, String observation, String... nodes) {
+    evidence.computeIfAbsent(problem, first -> new ArrayList<>()).add(observation);
+    affected.computeIfAbsent(problem, first -> new TreeSet<>()).addAll(List.of(nodes));
+  }
+
+  /** Adds an observation about one node. */
+  void at(Inspection node, Problem problem, String observation) {
+    add(problem, node.id() + ": " + observation, node.id());
+  }
+
+  List<Finding> findings() {
+    List<Finding> findings = new ArrayList<>();
+    evidence.forEach(
+        (problem, all) -> {
+          int more = all.size() - SHOWN_MAX;
+          String shown = all.stream().limit(SHOWN_MAX).collect(Collectors.joining("; "));
+          findings.add(
+              problem.finding(
+                  affected.get(problem), more > 0 ? shown + "; and " + more + " more" : shown));
+        });
+    return findings;
+  }
+}

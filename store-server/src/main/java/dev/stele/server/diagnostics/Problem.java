@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.diagnostics;
+
+import static dev.stele.proto.v1.Finding.Severity.CRITICAL;
+import static dev.stele.proto.v1.Finding.Severity.WARNING;
+
+import dev.stele.proto.v1.Finding;
+import dev.stele.proto.v1.Finding.Severity;
+import java.util.Collection;
+import java.util.Locale;
+
+/** Everything that the doctor can find: the worst first, and causes before their symptoms. */
+enum Problem {
+  CLUSTERS_DIFFER(
+      CRITICAL,
+      "The endpoints belong to different clusters",
+      "Check the endpoints. After a restore, stop the nodes of the old cluster.",
+      "restore.md"),
+  DISPUTED(
+      CRITICAL,
+      "The nodes' states differ, and no majority agrees",
+      "Start any nodes that are down, then compare the states with 'stele hash'.",
+      "corruption.md#the-cluster-is-disputed"),
+  NO_LEADER(
+      CRITICAL,
+      "No responding node has a leader",
+      "Start the nodes that are down, then check the network between the nodes.",
+      "troubleshoot.md#no-leader"),
+  CORRUPT(
+      CRITICAL,
+      "The state is corrupt on %s",
+      "Keep the data directory, and replace the node with 'stele cluster replace'.",
+      "corruption.md#a-node-is-corrupt"),
+  NODE_DOWN(
+      CRITICAL,
+      "No response from %s",
+      "Check the node's process, network and last log line. Exit code 74 means a full or failed disk.",
+      "troubleshoot.md#node-down"),
+  DISK_LOW(
+      CRITICAL,
+      "Disk space is low on %s",
+      "Enlarge the disk or remove unrelated files. Never delete files in the data directory.",
+      "troubleshoot.md#low-disk-space"),
+  LINK_DOWN(
+      CRITICAL,
+      "Calls between running nodes fail: %s",
+      "Check firewalls and routes for the API and Raft ports, in both directions.",
+      "troubleshoot.md#cut-link"),
+  NOT_READY(
+      CRITICAL,
+      "The readiness check fails on %s",
+      "Wait if the node has just started. Otherwise check its log, disk and Raft port.",
+      "troubleshoot.md#replication-lag"),
+  CERTIFICATE(
+      WARNING,
+      "A certificate expires soon or cannot be loaded on %s",
+      "Renew the certificate. The node reloads it without a restart.",
+      "troubleshoot.md#certificate-expiry"),
+  SECRET(
+      WARNING,
+      "The cluster secret file cannot be loaded on %s",
+      "Repair the file that cluster.secret-file names.",
+      "rotate-credentials.md#cluster-secret"),
+  ALARM(
+      WARNING,
+      "An alarm of a newer release is raised on %s",
+      "Run 'stele doctor' from the node's release.",
+      "monitor.md#cluster-status"),
+  SLOW_DISK(
+      WARNING,
+      "The disk is slow on %s",
+      "Check the disk and what else writes to it. 'stele cluster slow' shows the affected requests.",
+      "troubleshoot.md#slow-commits"),
+  HEAP_FULL(
+      WARNING,
+      "The heap is nearly full on %s",
+      "Raise STELE_SERVER_HEAP, and restart the node.",
+      "troubleshoot.md#heap-full"),
+  FREQUENT_ELECTIONS(
+      WARNING,
+      "The leader changes frequently",
+      "Look for GC pauses, CPU starvation, a slow disk and packet loss.",
+      "troubleshoot.md#frequent-elections"),
+  SLOW_COMMITS(
+      WARNING,
+      "Commit latency is high on %s",
+      "Run 'stele cluster slow' to see which stage takes the time.",
+      "troubleshoot.md#slow-commits"),
+  REPLICATION_LAG(
+      WARNING,
+      "Replication lag is high on %s",
+      "Check the node's disk, CPU and network.",
+      "troubleshoot.md#replication-lag"),
+  STORE_FULL(
+      WARNING,
+      "The store is nearly full",
+      "Delete facts that you no longer need.",
+      "troubleshoot.md#store-or-kind-nearly-full"),
+  KIND_FULL(
+      WARNING,
+      "A kind is nearly full",
+      "Delete facts, or raise the quota with 'stele kind set KIND --max-facts N'.",
+      "troubleshoot.md#store-or-kind-nearly-full"),
+  OVERLOAD(
+      WARNING,
+      "Requests are queued or rejected by limits on %s",
+      "Find the busiest caller with 'stele cluster clients'.",
+      "troubleshoot.md#overload"),
+  RENEWALS_FAIL(
+      WARNING,
+      "Lease renewals fail their quorum check on %s",
+      "Check the network between the nodes.",
+      "troubleshoot.md#leases-expire"),
+  LEASES_EXPIRE(
+      WARNING,
+      "Many leases expire without being renewed",
+      "Look for holders that stall or crash with 'stele lease list'.",
+      "troubleshoot.md#leases-expire"),
+  LEASES_FULL(
+      WARNING,
+      "The number of leases is near its limit",
+      "Look for a program that never releases its leases with 'stele lease list'.",
+      "troubleshoot.md#leases-expire"),
+  SCRUB_FAILED(
+      WARNING,
+      "Disk scrubbing failed on %s",
+      "Find the cause in the node's log, and check the disk.",
+      "corruption.md#disk-scrubbing"),
+  BACKUP_OLD(
+      WARNING,
+      "Backups have stopped",
+      "Check the job that runs 'stele snapshot save' or 'stele snapshot publish'.",
+      "backup.md#monitor-backups"),
+  NOT_INSPECTED(
+      WARNING,
+      "Could not check %s, although peers get a response",
+      "Check that the node's API address is reachable from here, and that it runs this release.",
+      "doctor.md#limits"),
+  CLOCK_SKEW(
+      WARNING,
+      "The clocks of %s differ",
+      "Synchronize the clocks with NTP.",
+      "troubleshoot.md#nodes-differ"),
+  VERSIONS_DIFFER(
+      WARNING,
+      "The nodes run different versions",
+      "Finish the rolling upgrade, or roll it back.",
+      "upgrade.md"),
+  SETTINGS_DIFFER(
+      WARNING,
+      "Settings differ between the nodes",
+      "Use the same values on every node, and restart the changed nodes one at a time.",
+      "troubleshoot.md#nodes-differ"),
+  TRACES_LOST(
+      WARNING,
+      "Traces from %s do not reach the collector",
+      "Check the collector and trace.endpoint. The node's log has the cause.",
+      "tracing.md#collector-failures"),
+  EVEN_VOTERS(
+      WARNING,
+      "The cluster has an even number of voters",
+      "Add a voter with 'stele cluster add', or remove one.",
+      "change-the-cluster.md");
+
+  private final Severity severity;
+  private final String summary;
+  private final String nextStep;
+  private final String runbook;
+
+  Problem(Severity severity, String summary, String nextStep, String runbook) {
+    this.severity = severity;
+    this.summary = summary;
+    this.nextStep = nextStep;
+    this.runbook = runbook;
+  }
+
+  /** Scripts depend on it, so constants are never renamed. */
+  String rule() {
+    return name().toLowerCase(Locale.ROOT).replace('_', '-');
+  }
+
+  Finding finding(Collection<String> nodes, String evidence) {
+    return Finding.newBuilder()
+        .setRule(rule())
+        .setSeverity(severity)
+        .addAllNodes(nodes)
+        .setSummary(summary.replace("%s", String.join(", ", nodes)))
+        .setEvidence(evidence)
+        .setNextStep(nextStep)
+        .setRunbook("docs/operations/" + runbook)
+        .build();
+  }
+}

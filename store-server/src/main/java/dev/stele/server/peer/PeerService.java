@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.peer;
+
+import dev.stele.proto.peer.v1.BelongingRequest;
+import dev.stele.proto.peer.v1.BelongingResponse;
+import dev.stele.proto.peer.v1.ConfirmTermRequest;
+import dev.stele.proto.peer.v1.ConfirmTermResponse;
+import dev.stele.proto.peer.v1.ConfirmedIndexRequest;
+import dev.stele.proto.peer.v1.ConfirmedIndexResponse;
+import dev.stele.proto.peer.v1.NodeRequest;
+import dev.stele.proto.peer.v1.NodeResponse;
+import dev.stele.proto.peer.v1.StateHashRequest;
+import dev.stele.proto.peer.v1.StateHashResponse;
+import dev.stele.proto.peer.v1.WatchersRequest;
+import dev.stele.proto.peer.v1.WatchersResponse;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Alarm;
+import dev.stele.server.port.Membership;
+import dev.stele.server.port.PeerQueries;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.request.ServerContext;
+import java.util.concurrent.CompletableFuture;
+
+/** Answers the questions of the other nodes. Other callers are refused before. */
+public final class PeerService {
+  private final ServerContext context;
+  private final NodeStatusReader statuses;
+  private final WatcherReports watchers;
+
+  public PeerService(ServerContext context, NodeStatusReader statuses, WatcherReports watchers) {
+    this.context = context;
+    this.statuses = statuses;
+    this.watchers = watchers;
+  }
+
+  /** Tells this node's term. A leader asks, to know whether it still leads. */
+  public CompletableFuture<CallResult<ConfirmTermResponse>> confirmTerm(
+      Call call, ConfirmTermRequest request) {
+    checkGroup(request.getGroupId());
+    // The answer counts as the vote of the node that was meant.
+    if (!request.getTo().equals(context.selfId())) {
+      throw new RefusedException(
+          Reason.INVALID_FIELD, "to", "to is " + request.getTo() + ", this is " + context.selfId());
+    }
+    return CallResult.now(
+        ConfirmTermResponse.newBuilder()
+            .setGroupId(context.peerQueries().groupId())
+            .setMember(context.selfId())
+            .setTerm(context.peerQueries().currentTerm())
+            .build());
+  }
+
+  public CompletableFuture<CallResult<ConfirmedIndexResponse>> confirmedIndex(
+      Call call, ConfirmedIndexRequest request) {
+    checkGroup(request.getGroupId());
+    return context.peerQueries().confirmedIndex(call.deadlineNanos()).thenApply(this::answer);
+  }
+
+  private CallResult<ConfirmedIndexResponse> answer(PeerQueries.IndexAnswer answer) {
+    if (answer instanceof PeerQueries.NotConfirmed no) {
+      return new CallResult.Failed<>(Failure.of(no.reason(), no.message()));
+    }
+    PeerQueries.ConfirmedIndex confirmed = (PeerQueries.ConfirmedIndex) answer;
+    return new CallResult.Given<>(
+        ConfirmedIndexResponse.newBuilder()
+            .setMember(context.selfId())
+            .setTerm(confirmed.term())
+            .setIndex(confirmed.index())
+            .build());
+  }
+
+  public CompletableFuture<CallResult<NodeResponse>> node(Call call, NodeRequest request) {
+    checkGroup(request.getGroupId());
+    return statuses.readOwn();
+  }
+
+  /** Tells the state's hash at an index, once this node has applied it. */
+  public CompletableFuture<CallResult<StateHashResponse>> stateHash(
+      Call call, StateHashRequest request) {
+    checkGroup(request.getGroupId());
+    if (!hasSameHistory(request)) {
+      return CallResult.now(
+          StateHashResponse.newBuilder()
+              .setDetail("this node's state is of another cluster or epoch, or not formed yet")
+              .build());
+    }
+    boolean corrupt = context.alarms().isRaised(Alarm.CORRUPT);
+    return context
+        .peerQueries()
+        .stateHash(request.getIndex(), call.deadlineNanos())
+        .thenApply(
+            answer ->
+                new CallResult.Given<>(message(answer).toBuilder().setCorrupt(corrupt).build()));
+  }
+
+  private boolean hasSameHistory(StateHashRequest request) {
+    return context
+        .store()
+        .meta()
+        .identity()
+        .filter(own -> own.clusterId().equals(request.getClusterId()))
+        .filter(own -> own.epoch() == request.getEpoch())
+        .isPresent();
+  }
+
+  private static StateHashResponse message(PeerQueries.HashAnswer answer) {
+    if (answer instanceof PeerQueries.HashUnknown unknown) {
+      return StateHashResponse.newBuilder().setDetail(unknown.why()).build();
+    }
+    PeerQueries.StateHash known = (PeerQueries.StateHash) answer;
+    return StateHashResponse.newBuilder()
+        .setHash(known.hash())
+        .setRevision(known.revision())
+        .build();
+  }
+
+  /** Tells which cluster this node belongs to, and which nodes that cluster has. */
+  public CompletableFuture<CallResult<BelongingResponse>> belonging(
+      Call call, BelongingRequest request) {
+    boolean isOther = !request.getGroupId().equals(context.peerQueries().groupId());
+    if (isOther && context.membership().comesTo(request.getGroupId(), request.getCluster())) {
+      throw new RefusedException(Reason.NO_QUORUM, "", "goes over to that group: ask again");
+    }
+    checkGroup(request.getGroupId());
+    Membership.Members members = context.membership().members();
+    BelongingResponse.Builder response =
+        BelongingResponse.newBuilder()
+            .setMember(context.selfId())
+            .setJoins(context.membership().isNewcomer());
+    context.store().meta().identity().ifPresent(own -> response.setClusterId(own.clusterId()));
+    if (members.committed() && members.index() >= 0) {
+      response.setConfigurationIndex(members.index());
+      context.nodes().forEach(node -> response.addNodes(node.id()));
+    }
+    return CallResult.now(response.build());
+  }
+
+  /** Tells the progress of this node's named watchers, once there is news for the caller. */
+  public CompletableFuture<CallResult<WatchersResponse>> watchers(
+      Call call, WatchersRequest request) {
+    checkGroup(request.getGroupId());
+    return watchers.watchers(call, request);
+  }
+
+  private void checkGroup(String groupId) {
+    String own = context.peerQueries().groupId();
+    if (!groupId.equals(own)) {
+      throw new RefusedException(
+          Reason.INVALID_FIELD, "group_id", "group_id is " + groupId + ", this is " + own);
+    }
+  }
+}

@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.peer;
+
+import dev.stele.proto.v1.KeepAliveRequest;
+import dev.stele.proto.v1.KeepAliveResponse;
+import dev.stele.server.api.grpc.LeaseKeepAlives;
+import dev.stele.server.core.model.LeaseRef;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.lease.Renewal;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.call.PeerClient;
+import io.grpc.ClientCall;
+import io.grpc.Context;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.SynchronizationContext;
+import io.micrometer.core.instrument.Counter;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Merges the lease renewals of a follower's clients onto one stream to the leader. The stream is an
+ * ordinary {@code KeepAlive} call under this node's identity, which leaders of every release serve.
+ * The leader therefore does not check the clients' rights: {@link LeaseKeepAlives} does.
+ *
+ * <p>A renewal is answered only by the leader's answer to a batch that was sent after the renewal
+ * arrived here. So the leader counts the TTL from a later moment than the holder does, which is all
+ * that the proof in {@code Lessor} needs. The relay acknowledges nothing by itself, and never
+ * reuses an answer.
+ *
+ * <p>Thread-safe: all state is confined to {@link #serial}. The caller bounds the number of
+ * renewals in flight.
+ */
+public final class RenewalRelay {
+  /** Leases that one request of a stream may renew. */
+  public static final int MAX_LEASES_PER_REQUEST = 1_000;
+
+  /**
+   * The stream is replaced if a batch is unanswered for this long. The leader needs 3 s at most.
+   */
+  public static final Duration TIMEOUT = Duration.ofSeconds(4);
+
+  /** Renewals wait this long for others to share their batch. */
+  private static final Duration GATHER = Duration.ofMillis(1);
+
+  private static final Logger log = LoggerFactory.getLogger(RenewalRelay.class);
+
+  private final SynchronizationContext serial = new SynchronizationContext(this::fault);
+  private final ServerContext context;
+  private final PeerClient peers;
+  private final ScheduledExecutorService timer;
+  private final Counter relayed;
+
+  /** Renewals that were not sent yet. */
+  private List<Pending> queued = new ArrayList<>();
+
+  private @Nullable Upstream upstream;
+
+  private record Pending(LeaseRef lease, CompletableFuture<Renewal> outcome) {}
+
+  /** The unanswered renewals of one request. Several clients may renew the same lease. */
+  private record Batch(long sentNanos, Map<LeaseRef, List<Pending>> unanswered) {}
+
+  public RenewalRelay(ServerContext context, PeerClient peers, ScheduledExecutorService timer) {
+    this.context = context;
+    this.peers = peers;
+    this.timer = timer;
+    this.relayed =
+        Counter.builder("stele.lease.renewals.relayed")
+            .description("lease renewals that this node sent to the leader for its clients")
+            .register(context.meters());
+  }
+
+  /**
+   * Has the leader renew {@code lease}. The future always completes, and never exceptionally: with
+   * NOT_LEADER if no leader answers.
+   */
+  public CompletableFuture<Renewal> renew(LeaseRef lease) {
+    Pending pending = new Pending(lease, new CompletableFuture<>());
+    serial.execute(
+        () -> {
+          queued.add(pending);
+          if (queued.size() == 1) {
+            sendSoon();
+          }
+        });
+    return pending.outcome();
+  }
+
+  /** Closes the stream if the leader has changed or does not answer. To be called regularly. */
+  public void sweep() {
+    serial.execute(this::dropUnusableUpstream);
+  }
+
+  private void sendSoon() {
+    try {
+      ScheduledFuture<?> unused =
+          timer.schedule(() -> serial.execute(this::send), GATHER.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (RejectedExecutionException e) {
+      fail(takeQueued(), "this node is stopping");
+    }
+  }
+
+  private List<Pending> takeQueued() {
+    List<Pending> taken = queued;
+    queued = new ArrayList<>();
+    return taken;
+  }
+
+  private void send() {
+    dropUnusableUpstream();
+    if (upstream == null) {
+      upstream = leader().map(Upstream::new).orElse(null);
+    }
+    List<Pending> renewals = takeQueued();
+    if (upstream == null) {
+      fail(renewals, "this node does not know a leader");
+      return;
+    }
+    for (int from = 0; from < renewals.size(); from += MAX_LEASES_PER_REQUEST) {
+      int to = Math.min(renewals.size(), from + MAX_LEASES_PER_REQUEST);
+      upstream.send(renewals.subList(from, to));
+    }
+  }
+
+  private Optional<NodeAddress> leader() {
+    return context
+        .leadership()
+        .standing()
+        .leader()
+        .filter(id -> !id.equals(context.selfId()))
+        .flatMap(context::node);
+  }
+
+  private void dropUnusableUpstream() {
+    if (upstream == null) {
+      return;
+    }
+    if (!leader().equals(Optional.of(upstream.leader))) {
+      upstream.close("no longer leads");
+    } else if (upstream.isOverdue()) {
+      upstream.close("did not answer within " + TIMEOUT.toSeconds() + " s");
+    }
+  }
+
+  private static void fail(List<Pending> renewals, String why) {
+    Renewal outcome = new Renewal.NotConfirmed(Reason.NOT_LEADER, why);
+    renewals.forEach(pending -> pending.outcome().complete(outcome));
+  }
+
+  private void fault(Thread thread, Throwable failure) {
+    log.atError().setCause(failure).log("relaying lease renewals failed unexpectedly");
+    fail(takeQueued(), "this node could not relay the renewal: " + failure);
+    if (upstream != null) {
+      upstream.close("could not be asked: " + failure);
+    }
+  }
+
+  private static Renewal outcome(dev.stele.proto.v1.Renewal answer) {
+    return switch (answer.getOutcomeCase()) {
+      case RENEWED_TTL_MILLIS -> new Renewal.Renewed(answer.getRenewedTtlMillis());
+      case LOST -> new Renewal.Lost(answer.getLost());
+      case NOT_CONFIRMED, OUTCOME_NOT_SET ->
+          new Renewal.NotConfirmed(
+              answer.getNotConfirmed().startsWith(Reason.OVERLOADED.name())
+                  ? Reason.OVERLOADED
+                  : Reason.NO_QUORUM,
+              "the leader answered " + answer.getNotConfirmed());
+    };
+  }
+
+  /** One stream to one leader. */
+  private final class Upstream extends ClientCall.Listener<KeepAliveResponse> {
+    private final NodeAddress leader;
+    private final ClientCall<KeepAliveRequest, KeepAliveResponse> call;
+
+    /** By batch number, oldest first. */
+    private final Map<Long, Batch> batches = new LinkedHashMap<>();
+
+    private long lastBatch;
+
+    Upstream(NodeAddress leader) {
+      this.leader = leader;
+      // The stream serves all clients, so it must not be cancelled with the call of one of them.
+      Context callers = Context.ROOT.attach();
+      try {
+        call = peers.keepAlive(leader, this);
+      } finally {
+        Context.ROOT.detach(callers);
+      }
+      call.request(Integer.MAX_VALUE);
+    }
+
+    void send(List<Pending> renewals) {
+      KeepAliveRequest.Builder request = KeepAliveRequest.newBuilder().setBatch(++lastBatch);
+      // A leader of a restored cluster has other leases under the same names.
+      context
+          .store()
+          .meta()
+          .identity()
+          .ifPresent(
+              own ->
+                  request.getHeaderBuilder().setClusterId(own.clusterId()).setEpoch(own.epoch()));
+      Map<LeaseRef, List<Pending>> unanswered = new HashMap<>();
+      for (Pending pending : renewals) {
+        unanswered.computeIfAbsent(pending.lease(), lease -> new ArrayList<>(1)).add(pending);
+      }
+      unanswered
+          .keySet()
+          .forEach(
+              lease -> request.addLeasesBuilder().setName(lease.name()).setToken(lease.token()));
+      batches.put(lastBatch, new Batch(context.ticker().nanos(), unanswered));
+      relayed.increment(renewals.size());
+      call.sendMessage(request.build());
+    }
+
+    boolean isOverdue() {
+      return !batches.isEmpty()
+          && context.ticker().nanos() - batches.values().iterator().next().sentNanos()
+              >= TIMEOUT.toNanos();
+    }
+
+    @Override
+    public void onMessage(KeepAliveResponse response) {
+      serial.execute(() -> received(response));
+    }
+
+    private void received(KeepAliveResponse response) {
+      Batch batch = batches.get(response.getBatch());
+      if (batch == null) {
+        return;
+      }
+      for (dev.stele.proto.v1.Renewal answer : response.getRenewalsList()) {
+        LeaseRef lease = new LeaseRef(answer.getLease().getName(), answer.getLease().getToken());
+        List<Pending> answered = batch.unanswered().remove(lease);
+        if (answered != null) {
+          Renewal outcome = outcome(answer);
+          answered.forEach(pending -> pending.outcome().complete(outcome));
+        }
+      }
+      if (batch.unanswered().isEmpty()) {
+        batches.remove(response.getBatch());
+      }
+    }
+
+    @Override
+    public void onClose(Status status, Metadata trailers) {
+      serial.execute(() -> close("failed: " + PeerClient.describe(status)));
+    }
+
+    /** Fails what is unanswered. The next renewal opens a new stream. */
+    void close(String why) {
+      if (upstream != this) {
+        return;
+      }
+      upstream = null;
+      call.cancel(why, null);
+      String message = "this node relays renewals to " + leader.id() + ", which " + why;
+      batches
+          .values()
+          .forEach(batch -> batch.unanswered().values().forEach(same -> fail(same, message)));
+      batches.clear();
+    }
+  }
+}

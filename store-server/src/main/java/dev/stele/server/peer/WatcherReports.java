@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.peer;
+
+import dev.stele.proto.peer.v1.WatchersRequest;
+import dev.stele.proto.peer.v1.WatchersResponse;
+import dev.stele.proto.v1.WatcherStanding;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Ticker;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.watch.AppliedVerdict.Judged;
+import dev.stele.server.watch.AppliedVerdict.State;
+import dev.stele.server.watch.WatcherName;
+import dev.stele.server.watch.WatcherProgress;
+import dev.stele.server.watch.WatcherRegistry;
+import dev.stele.server.watch.WatcherRegistry.Subscription;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Tells the other nodes how far this node's named watchers are. A node that knows the latest
+ * already is answered when there is news, or when half of its time is over.
+ */
+public final class WatcherReports {
+  /** Questions that wait for news. */
+  static final int HELD_MAX_CALLS = 256;
+
+  /**
+   * News of this time are told together. So when a thousand watchers apply the same revision, that
+   * takes only a few answers.
+   */
+  public static final Duration GATHER = Duration.ofMillis(50);
+
+  private final WatcherRegistry registry;
+  private final Ticker ticker;
+  private final Executor readers;
+  private final ScheduledExecutorService timer;
+  private final InFlightLimit waiting = new InFlightLimit(HELD_MAX_CALLS, Long.MAX_VALUE);
+
+  /**
+   * @param readers threads that may look through all watchers
+   */
+  public WatcherReports(
+      WatcherRegistry registry, Ticker ticker, Executor readers, ScheduledExecutorService timer) {
+    this.registry = registry;
+    this.ticker = ticker;
+    this.readers = readers;
+    this.timer = timer;
+  }
+
+  /** Answers another node. */
+  public CompletableFuture<CallResult<WatchersResponse>> watchers(
+      Call call, WatchersRequest request) {
+    WatcherFilter filter =
+        WatcherFilter.parse(request.hasSelector(), request.getSelector(), request.getKey());
+    boolean wantsNews = request.getSeenStart() == registry.start() && request.getSeenVersion() != 0;
+    if (!wantsNews) {
+      return look(filter);
+    }
+    if (!waiting.tryTake(0)) {
+      return CallResult.now(
+          Failure.of(
+                  Reason.OVERLOADED,
+                  HELD_MAX_CALLS + " watcher queries are queued, which is the limit")
+              .retryAfter(waiting.refuse(ticker.nanos())));
+    }
+    return news(call, request.getSeenVersion())
+        .whenComplete((done, thrown) -> waiting.giveBack(0))
+        .thenCompose(done -> look(filter));
+  }
+
+  /**
+   * Completes when there is news, when half of the call's time is over, or when it is cancelled.
+   */
+  private CompletableFuture<Void> news(Call call, long seenVersion) {
+    CompletableFuture<Void> news = new CompletableFuture<>();
+    try {
+      ScheduledFuture<?> end =
+          timer.schedule(
+              () -> news.complete(null), call.remainingNanos() / 2, TimeUnit.NANOSECONDS);
+      Subscription subscription = registry.whenChanged(seenVersion, () -> completeSoon(news));
+      CompletableFuture<Void> unused =
+          news.whenComplete(
+              (done, thrown) -> {
+                end.cancel(false);
+                subscription.close();
+              });
+      call.onCancel(() -> news.complete(null));
+    } catch (RejectedExecutionException e) {
+      // This node is stopping, and answers with what it knows.
+      news.complete(null);
+    }
+    return news;
+  }
+
+  private void completeSoon(CompletableFuture<Void> news) {
+    try {
+      ScheduledFuture<?> unused =
+          timer.schedule(() -> news.complete(null), GATHER.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (RejectedExecutionException e) {
+      news.complete(null);
+    }
+  }
+
+  private CompletableFuture<CallResult<WatchersResponse>> look(WatcherFilter filter) {
+    CompletableFuture<CallResult<WatchersResponse>> answer = new CompletableFuture<>();
+    try {
+      readers.execute(
+          () ->
+              answer.complete(
+                  new CallResult.Given<>(
+                      WatcherMessages.response(registry.snapshot(), registry.start(), filter))));
+    } catch (RejectedExecutionException e) {
+      answer.complete(
+          new CallResult.Failed<>(Failure.of(Reason.OVERLOADED, "too many reads are queued")));
+    }
+    return answer;
+  }
+
+  /**
+   * Makes messages from the progress of watchers, for one response. The texts of refusals may take
+   * {@link #REFUSALS_MAX_BYTES} of it, so that 10,000 watchers fit into one message. Refusals
+   * beyond that are told without their text.
+   */
+  public static final class WatcherMessages {
+    /** Bytes of all refusals' texts in one response. */
+    static final int REFUSALS_MAX_BYTES = 1 << 20;
+
+    private int leftBytes = REFUSALS_MAX_BYTES;
+
+    static WatchersResponse response(
+        WatcherRegistry.Snapshot snapshot, long start, WatcherFilter filter) {
+      WatchersResponse.Builder response =
+          WatchersResponse.newBuilder().setVersion(snapshot.version()).setStart(start);
+      WatcherMessages messages = new WatcherMessages();
+      for (WatcherRegistry.Known known : snapshot.watchers()) {
+        WatcherProgress progress = known.standing();
+        if (filter.includes(known.selector())) {
+          response.addWatchers(messages.message(progress));
+        } else {
+          response.addOthers(
+              dev.stele.proto.v1.WatcherName.newBuilder()
+                  .setName(progress.name())
+                  .setIncarnation(progress.incarnation()));
+        }
+      }
+      return response.build();
+    }
+
+    /** One watcher, as callers of {@code AwaitApplied} are told of it. */
+    public WatcherStanding.Builder message(Judged judged) {
+      return message(judged.standing()).setState(state(judged.state()));
+    }
+
+    private WatcherStanding.Builder message(WatcherProgress progress) {
+      return WatcherStanding.newBuilder()
+          .setName(progress.name())
+          .setNode(progress.node())
+          .setIncarnation(progress.incarnation())
+          .setApplied(progress.applied())
+          .setRefused(progress.refused())
+          .setRefusal(ifRoom(progress.refusal()))
+          .setConnected(progress.connected())
+          .setLastRefused(progress.lastRefused())
+          .setLastRefusal(ifRoom(progress.lastRefusal()));
+    }
+
+    private String ifRoom(String text) {
+      int bytes = text.getBytes(StandardCharsets.UTF_8).length;
+      if (bytes > leftBytes) {
+        return "";
+      }
+      leftBytes -= bytes;
+      return text;
+    }
+
+    public static WatcherProgress progress(WatcherStanding message) {
+      return new WatcherProgress(
+          message.getName(),
+          message.getNode(),
+          message.getIncarnation(),
+          message.getApplied(),
+          message.getRefused(),
+          message.getRefusal(),
+          message.getConnected(),
+          message.getLastRefused(),
+          message.getLastRefusal());
+    }
+
+    public static WatcherName name(dev.stele.proto.v1.WatcherName message) {
+      return new WatcherName(message.getName(), message.getIncarnation());
+    }
+
+    private static WatcherStanding.State state(State state) {
+      return switch (state) {
+        case LAGGING -> WatcherStanding.State.LAGGING;
+        case APPLIED -> WatcherStanding.State.APPLIED;
+        case REFUSED -> WatcherStanding.State.REFUSED;
+        case AWAY -> WatcherStanding.State.AWAY;
+      };
+    }
+  }
+}

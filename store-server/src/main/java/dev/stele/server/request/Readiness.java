@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.request;
+
+import dev.stele.server.port.Alarm;
+import dev.stele.server.port.Leadership;
+import dev.stele.server.port.ReadIndex;
+import dev.stele.tls.TlsContext;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tells whether this node is ready to serve. After a start it is ready once it has applied
+ * everything that was acknowledged before. Then it stays ready while it hears from a leader and
+ * applies committed entries within a second. The lag is measured in time and not in entries,
+ * because an entry has from one to hundreds of commands. A node whose state may be wrong is not
+ * ready.
+ *
+ * <p>Thread-safe; never blocks.
+ */
+public final class Readiness {
+  /** A node that has not heard from a leader for this time is not ready. */
+  static final Duration MAX_CONTACT_AGE = Duration.ofSeconds(2);
+
+  /** How long a committed entry may stay unapplied. */
+  public static final Duration MAX_UNAPPLIED = Duration.ofSeconds(1);
+
+  /** Deadline of the read that tells whether the node has caught up after its start. */
+  private static final Duration ASK = Duration.ofSeconds(2);
+
+  private final ServerContext context;
+  private @Nullable CompletableFuture<ReadIndex.Admission> catchUpRead;
+  private boolean caughtUp;
+  private volatile boolean stopping;
+
+  /** The commit index at {@link #markNanos}. It must be applied a second later. */
+  private long markIndex;
+
+  private long markNanos;
+
+  public Readiness(ServerContext context) {
+    this.context = context;
+  }
+
+  /** The node is stopping. Load balancers should know it before their calls are refused. */
+  public void stop() {
+    stopping = true;
+  }
+
+  /** Why this node is not ready, for people; empty if it is. */
+  public synchronized Optional<String> obstacle() {
+    if (stopping) {
+      return Optional.of("is stopping");
+    }
+    Map<Alarm, String> alarms = context.alarms().raised();
+    for (Alarm alarm : new Alarm[] {Alarm.CORRUPT, Alarm.DISPUTED}) {
+      if (alarms.containsKey(alarm)) {
+        return Optional.of(alarm + ", " + alarms.get(alarm));
+      }
+    }
+    Optional<String> expired = context.tls().context().flatMap(TlsContext::expired);
+    if (expired.isPresent()) {
+      return expired;
+    }
+    Leadership.Standing standing = context.leadership().standing();
+    if (standing.leader().isEmpty()) {
+      return Optional.of("no leader is known");
+    }
+    if (standing.contactAgeMillis() > MAX_CONTACT_AGE.toMillis()) {
+      return Optional.of(noContact(standing.contactAgeMillis()));
+    }
+    if (standing.role() == Leadership.Role.LEADER && !standing.ready()) {
+      return Optional.of("is the leader, but has not applied an entry of its own term yet");
+    }
+    long now = context.ticker().nanos();
+    if (!hasCaughtUp(now)) {
+      return Optional.of(
+          "has not caught up with the writes that were acknowledged before it started"
+              + behind(standing.commitIndex(), context.store().applied().index()));
+    }
+    if (lags(standing.commitIndex(), now)) {
+      return Optional.of(
+          String.format(
+              Locale.ROOT,
+              "has lagged behind the commit index for %d ms%s",
+              Duration.ofNanos(now - markNanos).toMillis(),
+              behind(standing.commitIndex(), context.store().applied().index())));
+    }
+    if (context.store().meta().identity().isEmpty()) {
+      return Optional.of("the cluster is still being formed");
+    }
+    return Optional.empty();
+  }
+
+  /**
+   * Whether the node has caught up after its start. A linearizable read is admitted only then. If
+   * it is denied, the next one is tried.
+   */
+  private boolean hasCaughtUp(long nowNanos) {
+    if (caughtUp) {
+      return true;
+    }
+    if (catchUpRead == null) {
+      catchUpRead = context.readIndex().linearizable(nowNanos + ASK.toNanos());
+    }
+    if (catchUpRead.isDone()) {
+      boolean isAdmitted = catchUpRead.join() instanceof ReadIndex.Admitted;
+      catchUpRead = null;
+      if (isAdmitted) {
+        caughtUp(nowNanos);
+      }
+    }
+    return caughtUp;
+  }
+
+  /** Another linearizable read was admitted here, so the node has caught up. */
+  public synchronized void admitted() {
+    if (!caughtUp) {
+      caughtUp(context.ticker().nanos());
+    }
+  }
+
+  private void caughtUp(long nowNanos) {
+    caughtUp = true;
+    markIndex = 0;
+    markNanos = nowNanos;
+  }
+
+  private boolean lags(long commitIndex, long nowNanos) {
+    if (context.store().applied().index() >= markIndex) {
+      markIndex = commitIndex;
+      markNanos = nowNanos;
+    }
+    return nowNanos - markNanos > MAX_UNAPPLIED.toNanos();
+  }
+
+  private static String behind(long commitIndex, long appliedIndex) {
+    return commitIndex > appliedIndex ? ": " + (commitIndex - appliedIndex) + " entries" : "";
+  }
+
+  private static String noContact(long millis) {
+    return millis == Long.MAX_VALUE
+        ? "no contact with a leader yet"
+        : "no contact with the leader for " + millis + " ms";
+  }
+}

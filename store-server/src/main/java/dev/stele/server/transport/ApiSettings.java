@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport;
+
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * Settings of the API listener, and of the listeners that share its threads and limits.
+ *
+ * @param host address to listen at
+ * @param port 0 lets the system choose
+ * @param eventLoops threads that read and write the connections, at least 1. More of them are not
+ *     faster on few processors
+ * @param readers threads that read the store, at least 1
+ * @param maxCallsPerConnection unanswered calls of one connection, at least 1
+ * @param maxMetadataBytes of the headers of one call
+ * @param closeGrace time that unanswered calls get to end when the listener closes
+ * @param etcd empty if the etcd listener is off
+ * @param web empty if the JSON listener is off
+ */
+public record ApiSettings(
+    String host,
+    int port,
+    int eventLoops,
+    int readers,
+    int maxCallsPerConnection,
+    int maxMetadataBytes,
+    RequestLimits limits,
+    Duration closeGrace,
+    Optional<EtcdSettings> etcd,
+    Optional<WebSettings> web) {
+  /** Greatest request, in bytes. */
+  public static final int REQUEST_MAX_BYTES = 4 << 20;
+
+  public ApiSettings {
+    atLeastOne("eventLoops", eventLoops);
+    atLeastOne("readers", readers);
+    atLeastOne("maxCallsPerConnection", maxCallsPerConnection);
+    atLeastOne("maxMetadataBytes", maxMetadataBytes);
+    if (port < 0 || port > 65_535) {
+      throw new IllegalArgumentException("port: " + port + ", 0 to 65535 are allowed");
+    }
+    if (closeGrace.isNegative()) {
+      throw new IllegalArgumentException("closeGrace: " + closeGrace + ", negative");
+    }
+  }
+
+  /** The defaults, at {@code host} and {@code port}. */
+  public static ApiSettings at(String host, int port) {
+    int cores = Runtime.getRuntime().availableProcessors();
+    return new ApiSettings(
+        host,
+        port,
+        Math.max(1, cores / 4),
+        Math.min(4, Math.max(2, cores)),
+        8_192,
+        16 * 1024,
+        RequestLimits.forHeap(Runtime.getRuntime().maxMemory()),
+        Duration.ofSeconds(2),
+        Optional.empty(),
+        Optional.empty());
+  }
+
+  private static void atLeastOne(String name, int value) {
+    if (value < 1) {
+      throw new IllegalArgumentException(name + ": " + value + ", at least 1 is needed");
+    }
+  }
+}

@@ -1,0 +1,321 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport;
+
+import dev.stele.server.port.Caller;
+import dev.stele.server.port.Caller.Kind;
+import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.server.port.Ticker;
+import dev.stele.server.request.Source;
+import dev.stele.server.transport.ConnectionLimiter.RefusalThrottle;
+import io.grpc.Attributes;
+import io.grpc.Grpc;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.util.AttributeKey;
+import java.net.SocketAddress;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
+
+/** One connection to the listener. Thread-safe. */
+public final class Connection {
+  /** In the attributes of every call. */
+  public static final Attributes.Key<Connection> KEY = Attributes.Key.create("stele-connection");
+
+  /** On the channels of the HTTP listeners. */
+  static final AttributeKey<Connection> OF_CHANNEL = AttributeKey.valueOf("stele-connection");
+
+  private final ConnectionLimiter all;
+  private final RequestQuota.Share share = new RequestQuota.Share();
+  private final @Nullable Channel channel;
+  private final RefusalThrottle refusals = new RefusalThrottle();
+  private final ClientStats stats = new ClientStats(Ticker.SYSTEM.nanos());
+  private volatile Source client;
+  private volatile Optional<String> node = Optional.empty();
+  private volatile long expiresAtMillis = Long.MAX_VALUE;
+  private volatile boolean plaintext;
+  private volatile boolean lacksTls;
+  private volatile boolean onProbation;
+  private volatile boolean ofNode;
+
+  /** The caller that it counts for. Null before the first call, and after the last. */
+  private volatile @Nullable String caller;
+
+  /** Used only on the channel's event loop, like the next two fields. */
+  private boolean paused;
+
+  private boolean held;
+
+  private long owedNanos;
+
+  private final AtomicBoolean closing = new AtomicBoolean();
+
+  /**
+   * @param onProbation whether only a node may use it
+   */
+  public Connection(
+      Origin origin, @Nullable Channel channel, boolean onProbation, ConnectionLimiter all) {
+    this.all = all;
+    this.client = new Source(Optional.empty(), false, origin, Caller.ANONYMOUS);
+    this.channel = channel;
+    this.onProbation = onProbation;
+  }
+
+  /** The source of its calls, unless a node proves its identity. */
+  public Source client() {
+    return client;
+  }
+
+  public ClientStats stats() {
+    return stats;
+  }
+
+  /** Whether it is from another node of the cluster. */
+  boolean isOfNode() {
+    return ofNode;
+  }
+
+  /** The client's address, if it is known. */
+  public @Nullable SocketAddress remoteAddress() {
+    return channel == null ? null : channel.remoteAddress();
+  }
+
+  /** The caller has shown its certificate, and is the node {@code id} if there is one. */
+  public void identified(Caller caller, Optional<String> id, Instant expires) {
+    client = new Source(Optional.empty(), false, client.origin(), caller);
+    node = id;
+    // Nodes keep their streams: without them the cluster would stop at that moment.
+    expiresAtMillis = id.isEmpty() ? expires.toEpochMilli() : Long.MAX_VALUE;
+  }
+
+  /** When the client's certificate expires, since 1970; {@link Long#MAX_VALUE} for never. */
+  public long expiresAtMillis() {
+    return expiresAtMillis;
+  }
+
+  public @Nullable SocketAddress address() {
+    return channel == null ? null : channel.remoteAddress();
+  }
+
+  /**
+   * Sends GOAWAY, and cuts the connection if its calls last beyond {@link
+   * ConnectionLimiter#CLOSE_GRACE}.
+   */
+  public void close() {
+    if (channel == null || !closing.compareAndSet(false, true)) {
+      return;
+    }
+    ChannelFuture unused = channel.close();
+    ScheduledFuture<?> cut = schedule(() -> cut(channel), ConnectionLimiter.CLOSE_GRACE.toMillis());
+    if (cut != null) {
+      unused = channel.closeFuture().addListener(closed -> cut.cancel(false));
+    }
+  }
+
+  /** Bypasses gRPC's handler, which would wait for all streams. */
+  private static void cut(Channel own) {
+    own.unsafe().close(own.voidPromise());
+  }
+
+  /**
+   * Whether the caller may be the node {@code id}, as far as its certificate says. Without one it
+   * may, unless all connections need TLS.
+   */
+  public boolean mayBe(String id) {
+    boolean told = all.tls.required() || client.caller().kind() != Kind.ANONYMOUS;
+    return !told || node.equals(Optional.of(id));
+  }
+
+  /** The caller uses no TLS. */
+  void plaintext() {
+    lacksTls = all.tls.required();
+    plaintext = true;
+    all.plaintext.incrementAndGet();
+  }
+
+  /** Whether it counts for the caller {@code name}. */
+  public boolean isOf(String name) {
+    return name.equals(caller);
+  }
+
+  /**
+   * Counts it for the caller {@code name}, until it is closed or another one calls on it.
+   *
+   * @param objection is asked with the number of the caller's other connections. If it has one,
+   *     nothing changes
+   */
+  public Optional<String> claim(String name, IntFunction<Optional<String>> objection) {
+    synchronized (all.byCaller) {
+      Optional<String> why = objection.apply(all.byCaller.getOrDefault(name, 0));
+      if (why.isEmpty()) {
+        countFor(name);
+      }
+      return why;
+    }
+  }
+
+  private void countFor(@Nullable String next) {
+    synchronized (all.byCaller) {
+      if (caller != null) {
+        all.byCaller.computeIfPresent(caller, (name, has) -> has == 1 ? null : has - 1);
+      }
+      boolean isOpen = channel != null && channel.isOpen();
+      caller = isOpen ? next : null;
+      if (caller != null) {
+        all.byCaller.merge(caller, 1, Integer::sum);
+      }
+    }
+  }
+
+  void closed() {
+    countFor(null);
+    if (plaintext) {
+      all.plaintext.decrementAndGet();
+    }
+  }
+
+  public boolean isEncrypted() {
+    return !plaintext;
+  }
+
+  /** Whether it must not be used, because it is not encrypted. */
+  public boolean lacksTls() {
+    return lacksTls;
+  }
+
+  public RequestQuota.Share share() {
+    return share;
+  }
+
+  public boolean onProbation() {
+    return onProbation;
+  }
+
+  /** A node has proved its identity on it. */
+  public void proved() {
+    if (!ofNode) {
+      ofNode = true;
+    }
+    if (onProbation) {
+      onProbation = false;
+    }
+  }
+
+  /**
+   * Runs {@code task} on the event loop of the connection, or at once if that has stopped. The task
+   * must not block.
+   */
+  public void execute(Runnable task) {
+    if (channel == null || channel.eventLoop().isShuttingDown()) {
+      task.run();
+      return;
+    }
+    try {
+      channel.eventLoop().execute(task);
+    } catch (RejectedExecutionException e) {
+      // The event loop has just stopped.
+      task.run();
+    }
+  }
+
+  /** Runs {@code task} on the event loop later. Null if that has stopped. */
+  public @Nullable ScheduledFuture<?> schedule(Runnable task, long delayMillis) {
+    return channel == null || channel.eventLoop().isShuttingDown()
+        ? null
+        : channel.eventLoop().schedule(task, delayMillis, TimeUnit.MILLISECONDS);
+  }
+
+  /**
+   * Counts a refused call. If a client gets many refusals, its connection is not read for a moment,
+   * so that its calls wait at its own side.
+   */
+  public void refused(long nowNanos) {
+    if (ofNode || channel == null) {
+      return;
+    }
+    stats.rejected();
+    Duration pause = refusals.one(nowNanos);
+    if (!pause.isZero() && !channel.eventLoop().isShuttingDown()) {
+      channel.eventLoop().execute(() -> pause(channel, pause));
+    }
+  }
+
+  /** Runs on the event loop. Calls that were read before the pause may make it longer. */
+  private void pause(Channel own, Duration time) {
+    owedNanos = Math.max(owedNanos, time.toNanos());
+    if (!paused) {
+      paused = true;
+      readOrNot(own);
+      stayPaused(own);
+    }
+  }
+
+  private void stayPaused(Channel own) {
+    long nanos = owedNanos;
+    ScheduledFuture<?> unused =
+        own.eventLoop()
+            .schedule(
+                () -> {
+                  owedNanos -= nanos;
+                  if (owedNanos > 0) {
+                    stayPaused(own);
+                  } else {
+                    paused = false;
+                    readOrNot(own);
+                  }
+                },
+                nanos,
+                TimeUnit.NANOSECONDS);
+  }
+
+  /**
+   * Stops reading while the other side does not take what is written, because answers would pile up
+   * in memory. Runs on the event loop.
+   */
+  void readOrNot(Channel own) {
+    own.config().setAutoRead(own.isWritable() && !paused && !held);
+  }
+
+  /** Stops or resumes reading, for a protocol without flow control. Runs on the event loop. */
+  public void holdReads(boolean hold) {
+    if (channel != null && held != hold) {
+      held = hold;
+      readOrNot(channel);
+    }
+  }
+
+  /** The transport attributes of its calls, for a listener that is not gRPC's. */
+  public Attributes attributes() {
+    return Attributes.newBuilder()
+        .set(KEY, this)
+        .set(Grpc.TRANSPORT_ATTR_REMOTE_ADDR, address())
+        .build();
+  }
+
+  /** The connection of a channel that {@link ConnectionLimiter#forHttp} has accepted. */
+  public static Connection of(Channel accepted) {
+    return accepted.attr(OF_CHANNEL).get();
+  }
+
+  /** Closes it if no node has proved its identity on it. */
+  void closeIfOnProbation() {
+    if (onProbation && channel != null) {
+      ChannelFuture unused = channel.close();
+    }
+  }
+
+  /** The connection of the call with these attributes. */
+  public static Connection of(Attributes transport) {
+    Connection known = transport.get(KEY);
+    if (known == null) {
+      throw new IllegalStateException("the call's connection was not accepted here");
+    }
+    return known;
+  }
+}

@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport;
+
+import dev.stele.proto.v1.ConnectedClient;
+import dev.stele.server.common.NodeTls;
+import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.server.port.Ticker;
+import dev.stele.tls.ServerTls;
+import io.grpc.Attributes;
+import io.grpc.Grpc;
+import io.grpc.ServerTransportFilter;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelDuplexHandler;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandler;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+
+/**
+ * Limits the number of connections, and closes others before they cost anything. Beyond the limit,
+ * {@link #PEER_RESERVE} connections are kept for other nodes. Such a connection is closed if no
+ * node proves its identity on it within {@link #PROBATION}.
+ */
+@ChannelHandler.Sharable
+public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
+  /** Connections beyond the limit, for other nodes only. */
+  public static final int PEER_RESERVE = 64;
+
+  /** Time that a connection beyond the limit has until a node must have called on it. */
+  public static final Duration PROBATION = Duration.ofSeconds(2);
+
+  /** Time for the calls of a connection to end before it is cut. */
+  static final Duration CLOSE_GRACE = Duration.ofSeconds(5);
+
+  private final String nodeId;
+  private final int maxConnections;
+  private final ScheduledExecutorService timer;
+  final TlsAcceptor tls;
+  private final Counter refused;
+  private final AtomicInteger open = new AtomicInteger();
+  final AtomicInteger plaintext = new AtomicInteger();
+  private final AtomicLong numbers = new AtomicLong();
+
+  /** Those of the API listener. At another listener, another connection may have the same key. */
+  private final Map<SocketAddress, Connection> connections = new ConcurrentHashMap<>();
+
+  /** Those of all listeners. */
+  private final Set<Connection> everyOne = ConcurrentHashMap.newKeySet();
+
+  /** The number of connections of each caller, if there are permissions. */
+  final Map<String, Integer> byCaller = new HashMap<>();
+
+  /**
+   * @param tls how connections are encrypted; a quarter of them at most may be in the handshake
+   */
+  public ConnectionLimiter(
+      String nodeId,
+      int maxConnections,
+      NodeTls tls,
+      ScheduledExecutorService timer,
+      MeterRegistry meters) {
+    this.nodeId = nodeId;
+    this.maxConnections = maxConnections;
+    this.timer = timer;
+    this.tls = new TlsAcceptor(tls, Math.max(1, maxConnections / 4), meters);
+    refused =
+        Counter.builder("stele.rejected")
+            .description("Requests that were rejected or dropped")
+            .tag("reason", "TOO_MANY_CONNECTIONS")
+            .register(meters);
+    Gauge.builder("stele.api.connections", open, AtomicInteger::get)
+        .description("Open API connections")
+        .register(meters);
+    Gauge.builder("stele.api.plaintext.connections", plaintext, AtomicInteger::get)
+        .description("Open API connections without TLS")
+        .register(meters);
+  }
+
+  /** A listening channel has accepted a connection, which is the message. */
+  @Override
+  public void channelRead(ChannelHandlerContext context, Object message) {
+    Channel channel = (Channel) message;
+    int count = open.incrementAndGet();
+    if (count > maxConnections + PEER_RESERVE) {
+      refused.increment();
+      refuse(channel);
+      return;
+    }
+    Connection connection = new Connection(nextOrigin(), channel, count > maxConnections, this);
+    if (!tls.accept(channel, connection)) {
+      refuse(channel);
+      return;
+    }
+    SocketAddress from = channel.remoteAddress();
+    if (from != null) {
+      connections.put(from, connection);
+      ChannelFuture unused =
+          channel.closeFuture().addListener(closed -> connections.remove(from, connection));
+    }
+    accept(channel, connection);
+    context.fireChannelRead(channel);
+  }
+
+  /**
+   * The same for an HTTP listener, whose connections count against the same limit. No node calls
+   * there, so it cannot use the reserve.
+   *
+   * @param protocol its name in the list of clients
+   * @param certificates empty without TLS
+   */
+  public ChannelHandler forHttp(String protocol, Optional<? extends ServerTls> certificates) {
+    return new ChannelInboundHandlerAdapter() {
+      @Override
+      public void channelRead(ChannelHandlerContext context, Object message) {
+        Channel channel = (Channel) message;
+        if (open.incrementAndGet() > maxConnections) {
+          refused.increment();
+          refuse(channel);
+          return;
+        }
+        Connection connection =
+            new Connection(nextOrigin(), channel, false, ConnectionLimiter.this);
+        if (!tls.accept(channel, connection, certificates.orElse(null), "h2", "http/1.1")) {
+          refuse(channel);
+          return;
+        }
+        connection.stats().protocol(protocol);
+        channel.attr(Connection.OF_CHANNEL).set(connection);
+        accept(channel, connection);
+        context.fireChannelRead(channel);
+      }
+    };
+  }
+
+  private void refuse(Channel channel) {
+    open.decrementAndGet();
+    channel.unsafe().closeForcibly();
+  }
+
+  private void accept(Channel channel, Connection connection) {
+    everyOne.add(connection);
+    ChannelFuture unused =
+        channel
+            .closeFuture()
+            .addListener(
+                closed -> {
+                  open.decrementAndGet();
+                  connection.closed();
+                  everyOne.remove(connection);
+                });
+    channel.pipeline().addLast(new Traffic(connection));
+    if (connection.onProbation()) {
+      endProbation(connection);
+    }
+  }
+
+  private void endProbation(Connection connection) {
+    try {
+      ScheduledFuture<?> unused =
+          timer.schedule(
+              () -> {
+                if (connection.onProbation()) {
+                  refused.increment();
+                  connection.closeIfOnProbation();
+                }
+              },
+              PROBATION.toMillis(),
+              TimeUnit.MILLISECONDS);
+    } catch (RejectedExecutionException e) {
+      // The listener is closing, and its connections with it.
+      connection.closeIfOnProbation();
+    }
+  }
+
+  private Origin nextOrigin() {
+    return new Origin(nodeId + "/" + numbers.incrementAndGet());
+  }
+
+  /** Gives each call its connection. */
+  public ServerTransportFilter transportFilter() {
+    return new ServerTransportFilter() {
+      @Override
+      public Attributes transportReady(Attributes attributes) {
+        SocketAddress from = attributes.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR);
+        Connection known = from == null ? null : connections.get(from);
+        // If it is closed already, its last calls get a connection of nobody.
+        Connection connection =
+            known == null
+                ? new Connection(nextOrigin(), null, false, ConnectionLimiter.this)
+                : known;
+        return attributes.toBuilder().set(Connection.KEY, connection).build();
+      }
+    };
+  }
+
+  /** Visits the open connections. */
+  public void forEach(Consumer<Connection> visitor) {
+    everyOne.forEach(visitor);
+  }
+
+  /** Describes each open connection that is not from another node. */
+  public void forEachClient(Consumer<ConnectedClient> visitor) {
+    for (Connection each : everyOne) {
+      if (!each.isOfNode() && each.address() instanceof InetSocketAddress from) {
+        visitor.accept(
+            each.stats()
+                .read(each.client().caller().name(), Ticker.SYSTEM.nanos())
+                .setNode(nodeId)
+                .setHost(from.getAddress().getHostAddress())
+                .build());
+      }
+    }
+  }
+
+  /** Advances the window of the clients' call rates. */
+  public void markCalls() {
+    long now = Ticker.SYSTEM.nanos();
+    everyOne.forEach(each -> each.stats().mark(now));
+  }
+
+  public int open() {
+    return open.get();
+  }
+
+  /** The threads of handshakes, for what else strangers make this node compute. */
+  public Executor cryptography() {
+    return tls.threads();
+  }
+
+  /** Ends the threads of handshakes. */
+  public void close() {
+    tls.close();
+  }
+
+  /** Counts the decrypted bytes of a connection, and stops reading from a slow reader. */
+  private static final class Traffic extends ChannelDuplexHandler {
+    private final Connection connection;
+
+    Traffic(Connection connection) {
+      this.connection = connection;
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object message) {
+      if (message instanceof ByteBuf bytes) {
+        connection.stats().received(bytes.readableBytes());
+      }
+      context.fireChannelRead(message);
+    }
+
+    @Override
+    public void write(ChannelHandlerContext context, Object message, ChannelPromise promise) {
+      if (message instanceof ByteBuf bytes) {
+        connection.stats().sent(bytes.readableBytes());
+      }
+      ChannelFuture unused = context.write(message, promise);
+    }
+
+    @Override
+    public void channelWritabilityChanged(ChannelHandlerContext context) {
+      connection.readOrNot(context.channel());
+      context.fireChannelWritabilityChanged();
+    }
+  }
+
+  /**
+   * Decides when a connection gets so many refusals that it is read more slowly. A refusal costs
+   * little, but a client that repeats its calls at once can cause any number of them, and the calls
+   * of all others wait meanwhile. It is a token bucket with one token for each refusal.
+   * Thread-safe.
+   */
+  public static final class RefusalThrottle {
+    /** Refusals in a row without a pause. */
+    public static final int BURST = 200;
+
+    /** Refusals a second without a pause, in the long run. */
+    public static final int PER_SECOND = 100;
+
+    /** The longest pause. It is shorter than any sensible keepalive timeout. */
+    public static final Duration LONGEST_PAUSE = Duration.ofSeconds(1);
+
+    private static final double NANOS_PER_TOKEN = 1e9 / PER_SECOND;
+
+    private double tokens = BURST;
+    private long lastNanos;
+    private boolean began;
+
+    /** Counts a refusal, and returns how long the connection should not be read. */
+    public synchronized Duration one(long nowNanos) {
+      if (began) {
+        tokens = Math.min(BURST, tokens + (nowNanos - lastNanos) / NANOS_PER_TOKEN);
+      }
+      began = true;
+      lastNanos = nowNanos;
+      tokens -= 1;
+      if (tokens >= 0) {
+        return Duration.ZERO;
+      }
+      long nanos = (long) (-tokens * NANOS_PER_TOKEN);
+      if (nanos > LONGEST_PAUSE.toNanos()) {
+        // Refusals beyond the longest pause are forgotten.
+        tokens = -LONGEST_PAUSE.toNanos() / NANOS_PER_TOKEN;
+        return LONGEST_PAUSE;
+      }
+      return Duration.ofNanos(nanos);
+    }
+  }
+}

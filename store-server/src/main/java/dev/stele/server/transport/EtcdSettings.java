@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport;
+
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Settings of the etcd listener.
+ *
+ * @param port 0 lets the system choose
+ * @param advertise this node's client URLs for the member list
+ * @param progressInterval between the progress notifications of an idle watch
+ */
+public record EtcdSettings(
+    String host, int port, List<String> advertise, Duration progressInterval) {}

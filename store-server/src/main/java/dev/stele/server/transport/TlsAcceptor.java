@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport;
+
+import dev.stele.server.common.NodeTls;
+import dev.stele.server.common.NodeTls.Mode;
+import dev.stele.server.common.WorkerThread;
+import dev.stele.server.port.Caller;
+import dev.stele.server.port.Caller.Kind;
+import dev.stele.tls.CertificateProblem;
+import dev.stele.tls.ServerTls;
+import dev.stele.tls.TlsContext.Peer;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelDuplexHandler;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandler;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.grpc.netty.shaded.io.netty.util.ReferenceCountUtil;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.MeterRegistry;
+import java.nio.channels.ClosedChannelException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Lets one port take connections with TLS and without: the first byte tells which it is. Handshakes
+ * are computed on two threads of their own, so that they never delay calls.
+ */
+public final class TlsAcceptor implements AutoCloseable {
+  /** Time from the connection to the end of the handshake. */
+  static final Duration HANDSHAKE = Duration.ofSeconds(10);
+
+  /** What a client of a node that takes only TLS is told when it uses none. */
+  public static final String ONLY_TLS =
+      "this node accepts TLS only: give the client the cluster's CA certificate (--ca)";
+
+  /** The first byte of a TLS connection: a record of the handshake (RFC 8446, 5.1). */
+  private static final int HANDSHAKE_RECORD = 0x16;
+
+  private static final int THREADS = 2;
+
+  private static final Logger log = LoggerFactory.getLogger(TlsAcceptor.class);
+
+  private final NodeTls tls;
+  private final int maxPending;
+  private final AtomicInteger pending = new AtomicInteger();
+  private final ThreadPoolExecutor threads;
+  private final Counter refused;
+
+  /**
+   * @param maxPending connections that may be in their handshake at one time; more are closed
+   */
+  TlsAcceptor(NodeTls tls, int maxPending, MeterRegistry meters) {
+    this.tls = tls;
+    this.maxPending = maxPending;
+    this.threads =
+        new ThreadPoolExecutor(
+            THREADS,
+            THREADS,
+            1,
+            TimeUnit.SECONDS,
+            // Bounded by the pending connections, each of which has one task, and by the JWTs that
+            // may be checked at one time.
+            new LinkedBlockingQueue<>(),
+            WorkerThread.named("stele-handshake"));
+    threads.allowCoreThreadTimeOut(true);
+    refused =
+        Counter.builder("stele.rejected")
+            .description("Requests that were rejected or dropped")
+            .tag("reason", "TLS_HANDSHAKE")
+            .register(meters);
+  }
+
+  Executor threads() {
+    return threads;
+  }
+
+  /** Whether connections without TLS are of no use. */
+  boolean required() {
+    return tls.mode() == Mode.REQUIRE;
+  }
+
+  /**
+   * Makes {@code channel}, which was just accepted, take what the node's mode says.
+   *
+   * @return false when too many others are in their handshake, and it is to be closed
+   */
+  boolean accept(Channel channel, Connection connection) {
+    return accept(channel, connection, tls.context().orElse(null), "h2");
+  }
+
+  /**
+   * The same with a listener's own certificates.
+   *
+   * @param context null without TLS
+   * @param protocols that may be spoken inside (ALPN), the preferred one first
+   */
+  boolean accept(
+      Channel channel, Connection connection, @Nullable ServerTls context, String... protocols) {
+    if (context == null) {
+      connection.plaintext();
+      return true;
+    }
+    if (pending.incrementAndGet() > maxPending) {
+      pending.decrementAndGet();
+      refused.increment();
+      return false;
+    }
+    channel.pipeline().addLast(new FirstByte(context, connection, protocols));
+    return true;
+  }
+
+  @Override
+  public void close() {
+    threads.shutdownNow();
+  }
+
+  /** A write that waits until it is known how the client speaks. */
+  private record Held(Object message, ChannelPromise promise) {}
+
+  /** Waits for the client's first byte. HTTP/2 lets the server speak first, so writes wait too. */
+  private final class FirstByte extends ChannelDuplexHandler {
+    private final ServerTls context;
+    private final String[] protocols;
+    private final Connection connection;
+    private final Queue<Held> held = new ArrayDeque<>();
+    private @Nullable SslHandler handshake;
+    private @Nullable ScheduledFuture<?> deadline;
+    private boolean done;
+
+    FirstByte(ServerTls context, Connection connection, String[] protocols) {
+      this.protocols = protocols;
+      this.context = context;
+      this.connection = connection;
+    }
+
+    @Override
+    public void channelActive(ChannelHandlerContext handler) {
+      deadline =
+          handler
+              .executor()
+              .schedule(
+                  () -> {
+                    ChannelFuture unused = handler.close();
+                  },
+                  HANDSHAKE.toMillis(),
+                  TimeUnit.MILLISECONDS);
+      handler.fireChannelActive();
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext handler, Object message) {
+      if (handshake != null || done || !(message instanceof ByteBuf bytes) || !bytes.isReadable()) {
+        handler.fireChannelRead(message);
+        return;
+      }
+      if (bytes.getUnsignedByte(bytes.readerIndex()) != HANDSHAKE_RECORD) {
+        connection.plaintext();
+        end(handler);
+        handler.fireChannelRead(message);
+        return;
+      }
+      SslHandler begun = new SslHandler(context.serverEngine(protocols), threads);
+      begun.setHandshakeTimeoutMillis(HANDSHAKE.toMillis());
+      handshake = begun;
+      handler.pipeline().addBefore(handler.name(), "tls", begun);
+      handler.pipeline().fireChannelRead(message);
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext handler, Object event) {
+      SslHandler own = handshake;
+      if (event instanceof SslHandshakeCompletionEvent ended && own != null) {
+        if (ended.isSuccess()) {
+          context
+              .peer(own.engine().getSession())
+              .ifPresent(peer -> identified(handler.channel(), peer));
+          end(handler);
+        } else {
+          failed(handler.channel(), ended.cause());
+        }
+      }
+      handler.fireUserEventTriggered(event);
+    }
+
+    private void identified(Channel channel, Peer peer) {
+      connection.identified(caller(peer), peer.node(), peer.expires());
+      if (peer.node().isEmpty()) {
+        closeAt(channel, peer.expires());
+      }
+    }
+
+    private void failed(Channel channel, Throwable why) {
+      refused.increment();
+      LingeringClose.install(channel);
+      log.atInfo()
+          .addKeyValue("from", channel.remoteAddress())
+          .addKeyValue(
+              "why",
+              CertificateProblem.behind(why)
+                  .map(Throwable::getMessage)
+                  // A connection that is closed has no message.
+                  .orElseGet(() -> Objects.requireNonNullElse(why.getMessage(), "it was closed")))
+          .log("TLS handshake failed");
+    }
+
+    /** Everything is known: what was held back goes out, and this handler is not needed more. */
+    private void end(ChannelHandlerContext handler) {
+      done = true;
+      for (Held write = held.poll(); write != null; write = held.poll()) {
+        ChannelFuture unused = handler.write(write.message(), write.promise());
+      }
+      handler.flush();
+      handler.pipeline().remove(this);
+    }
+
+    @Override
+    public void write(ChannelHandlerContext handler, Object message, ChannelPromise promise) {
+      if (done) {
+        ChannelFuture unused = handler.write(message, promise);
+      } else {
+        held.add(new Held(message, promise));
+      }
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext handler) {
+      pending.decrementAndGet();
+      ScheduledFuture<?> running = deadline;
+      if (running != null) {
+        running.cancel(false);
+      }
+      for (Held write = held.poll(); write != null; write = held.poll()) {
+        ReferenceCountUtil.release(write.message());
+        write.promise().tryFailure(new ClosedChannelException());
+      }
+    }
+  }
+
+  /**
+   * Ends a client's connection when its certificate expires. It connects again with the next one.
+   * Nodes keep theirs: without them the cluster would stop at that moment.
+   */
+  private static void closeAt(Channel channel, Instant expiry) {
+    ScheduledFuture<?> end =
+        channel
+            .eventLoop()
+            .schedule(
+                () -> {
+                  ChannelFuture unused = channel.close();
+                },
+                Math.max(0, Duration.between(Instant.now(), expiry).toMillis()),
+                TimeUnit.MILLISECONDS);
+    ChannelFuture unused = channel.closeFuture().addListener(closed -> end.cancel(false));
+  }
+
+  /** Who shows the certificate of {@code peer}. */
+  public static Caller caller(Peer peer) {
+    Kind kind = peer.node().isPresent() ? Kind.NODE : Kind.CLIENT;
+    return new Caller(peer.name().uri(), kind, peer.fingerprint())
+        .withPublicKey(peer.keyFingerprint());
+  }
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.call;
+
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.FaultPolicy;
+import dev.stele.server.port.StoreFault;
+import dev.stele.server.port.Ticker;
+import dev.stele.server.request.CallTiming;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.Source;
+import io.grpc.Context;
+import java.util.concurrent.CompletionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What all calls need.
+ *
+ * @param replies bounds the answers that callers have not taken
+ */
+public record CallRuntime(
+    Ticker ticker, FaultPolicy faults, InFlightLimit replies, PeerClient peers, CallTiming timing) {
+  /** Set for every call before its handler runs. */
+  public static final Context.Key<Source> SOURCE = Context.key("stele-source");
+
+  private static final Logger log = LoggerFactory.getLogger(CallRuntime.class);
+
+  /** One that times no calls. */
+  public CallRuntime(Ticker ticker, FaultPolicy faults, InFlightLimit replies, PeerClient peers) {
+    this(ticker, faults, replies, peers, CallTiming.OFF);
+  }
+
+  /** The failure for an unexpected exception. If the store has failed, the node must stop. */
+  public Failure unexpected(Throwable thrown) {
+    Throwable cause =
+        thrown instanceof CompletionException && thrown.getCause() != null
+            ? thrown.getCause()
+            : thrown;
+    log.atError().setCause(cause).log("a call failed unexpectedly");
+    if (cause instanceof StoreFault) {
+      faults.fatal("storage failed during a call", cause);
+      return Failure.of(Reason.CORRUPT, "this node's storage failed: use another node");
+    }
+    return Failure.of(
+        Reason.OUTCOME_UNKNOWN,
+        "internal error during the call, which may have taken effect: see the server log");
+  }
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.call;
+
+import io.grpc.Status;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Timer;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/** The metrics of unary and pipelined calls. Thread-safe. */
+public final class CallTimes {
+  private final MeterRegistry meters;
+
+  /**
+   * Saves the search for a timer by its tags, which costs more than its use. Bounded by the numbers
+   * of methods and reasons.
+   */
+  private final Map<Series, Timer> timers = new ConcurrentHashMap<>();
+
+  private final Map<String, Counter> rejected = new ConcurrentHashMap<>();
+
+  public CallTimes(MeterRegistry meters) {
+    this.meters = meters;
+  }
+
+  private record Series(String method, String outcome) {}
+
+  /**
+   * Records the time of a call.
+   *
+   * @param method the full name of the method
+   * @param outcome the reason of a refusal, or the gRPC status
+   */
+  public void ended(String method, String outcome, long nanos) {
+    timers
+        .computeIfAbsent(
+            new Series(method, outcome),
+            series ->
+                Timer.builder("stele.api.requests")
+                    .description("Request latency, including any wait that the caller asked for")
+                    .tags("method", series.method(), "outcome", series.outcome())
+                    .register(meters))
+        .record(nanos, TimeUnit.NANOSECONDS);
+  }
+
+  /** Counts a refusal. */
+  public void refused(String reason) {
+    rejected
+        .computeIfAbsent(
+            reason,
+            key ->
+                Counter.builder("stele.rejected")
+                    .description("Requests that were rejected or dropped")
+                    .tag("reason", key)
+                    .register(meters))
+        .increment();
+  }
+
+  /**
+   * Whether the listener refused the call by its own rules. A client can cause any number of such
+   * refusals. A refusal that depends on the stored facts does not count.
+   */
+  public static boolean isRefusal(Status.Code code) {
+    return code == Status.Code.RESOURCE_EXHAUSTED
+        || code == Status.Code.INVALID_ARGUMENT
+        || code == Status.Code.UNAUTHENTICATED
+        || code == Status.Code.PERMISSION_DENIED;
+  }
+}

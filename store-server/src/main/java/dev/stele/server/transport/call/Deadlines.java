@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.call;
+
+import dev.stele.server.port.Ticker;
+import io.grpc.Context;
+import io.grpc.Deadline;
+import java.time.Duration;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+
+/** Computes the deadlines of calls. */
+public final class Deadlines {
+  /** If the caller sets none. */
+  public static final Duration DEFAULT = Duration.ofSeconds(5);
+
+  /** The longest time for a call. */
+  public static final Duration MAX = Duration.ofSeconds(60);
+
+  /**
+   * Time that is kept for the answer's way to the caller, or a tenth of the call's time if that is
+   * less. If the answer came too late, the caller would not know the outcome.
+   */
+  public static final Duration WAY_BACK_MAX = Duration.ofMillis(100);
+
+  private static final int WAY_BACK_PART = 10;
+
+  private Deadlines() {}
+
+  /**
+   * The time by which a call must be answered, on the same ticker as {@code nowNanos}.
+   *
+   * @param callerNanos time until the caller's deadline
+   */
+  public static long endNanos(long nowNanos, OptionalLong callerNanos) {
+    return nowNanos + Math.min(ownNanos(callerNanos), MAX.toNanos());
+  }
+
+  /** The time by which the gRPC call must be answered whose context this thread has. */
+  public static long ofThisCall(Ticker ticker) {
+    Deadline deadline = Context.current().getDeadline();
+    return endNanos(
+        ticker.nanos(),
+        deadline == null
+            ? OptionalLong.empty()
+            : OptionalLong.of(deadline.timeRemaining(TimeUnit.NANOSECONDS)));
+  }
+
+  private static long ownNanos(OptionalLong callerNanos) {
+    if (callerNanos.isEmpty()) {
+      return DEFAULT.toNanos();
+    }
+    long givenNanos = callerNanos.getAsLong();
+    return givenNanos - Math.min(givenNanos / WAY_BACK_PART, WAY_BACK_MAX.toNanos());
+  }
+}

@@ -1,0 +1,430 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.call;
+
+import dev.stele.proto.peer.v1.PeerGrpc;
+import dev.stele.proto.v1.KeepAliveRequest;
+import dev.stele.proto.v1.KeepAliveResponse;
+import dev.stele.proto.v1.LeasesGrpc;
+import dev.stele.server.common.NodeTls;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.port.Ticker;
+import dev.stele.server.port.TraceContext;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.Forwarded;
+import dev.stele.server.transport.EventLoops;
+import dev.stele.server.transport.RequestQuota;
+import dev.stele.tls.CertificateProblem;
+import dev.stele.tls.TlsContext;
+import io.grpc.Attributes;
+import io.grpc.CallOptions;
+import io.grpc.ChannelCredentials;
+import io.grpc.ClientCall;
+import io.grpc.ClientStreamTracer;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.KnownLength;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
+import io.grpc.stub.MetadataUtils;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Calls the other nodes' API listeners under this node's identity. It forwards clients' calls to
+ * the leader, and asks nodes for their status.
+ *
+ * <p>The questions that confirm the leader have connections of their own, in {@code consensus}:
+ * every read of the cluster waits for these few bytes, so they must not wait behind a large
+ * transaction that is forwarded.
+ */
+public final class PeerClient implements AutoCloseable {
+  /** The trailer in which the leader returns the stage times of a forwarded call. */
+  static final Metadata.Key<String> STAGES =
+      Metadata.Key.of("stele-stages", Metadata.ASCII_STRING_MARSHALLER);
+
+  static final Metadata.Key<String> TRACEPARENT =
+      Metadata.Key.of("traceparent", Metadata.ASCII_STRING_MARSHALLER);
+
+  /** How long {@link #ask} waits for an answer. */
+  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(1);
+
+  /** Finds nodes that went away without closing their connection. */
+  private static final Duration KEEPALIVE = Duration.ofSeconds(10);
+
+  private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(3);
+  private static final long RECONNECT_NANOS = Duration.ofMillis(50).toNanos();
+
+  /** Passes requests and responses on as they are, without parsing them. */
+  private static final MethodDescriptor.Marshaller<byte[]> BYTES =
+      new MethodDescriptor.Marshaller<>() {
+        @Override
+        public InputStream stream(byte[] value) {
+          return MessageBytes.drainable(Bytes.wrap(value));
+        }
+
+        @Override
+        public byte[] parse(InputStream stream) {
+          try {
+            // readAllBytes allocates 8 KiB or more for the smallest response.
+            return stream instanceof KnownLength
+                ? stream.readNBytes(stream.available())
+                : stream.readAllBytes();
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        }
+      };
+
+  private final EventLoops loops;
+  private final Ticker ticker;
+  private final PeerIdentity identity;
+  private final NodeTls tls;
+  private final Map<Target, Connection> connections = new ConcurrentHashMap<>();
+
+  /** Channels with an earlier certificate of this node, until their last calls have ended. */
+  private final Set<ManagedChannel> retired = ConcurrentHashMap.newKeySet();
+
+  public PeerClient(EventLoops loops, Ticker ticker, PeerIdentity identity, NodeTls tls) {
+    this.tls = tls;
+    this.loops = loops;
+    this.ticker = ticker;
+    this.identity = identity;
+  }
+
+  /**
+   * @param bulk for large forwarded requests. On a shared connection, a small write would wait for
+   *     a frame of each of them, and etcd's clients do not go to the leader by themselves
+   */
+  private record Target(String id, String api, boolean encrypted, boolean bulk) {}
+
+  private record Connection(
+      ManagedChannel channel, int generation, AtomicLong lastReconnectNanos) {}
+
+  /** The node that answers must have the certificate of {@code id}. */
+  private static ChannelCredentials credentials(Optional<TlsContext> encryption, String id) {
+    return encryption.map(own -> encrypted(own, id)).orElseGet(InsecureChannelCredentials::create);
+  }
+
+  /** With the JDK's TLS: gRPC would prefer BoringSSL, which cannot use Ed25519 keys here. */
+  private static ChannelCredentials encrypted(TlsContext own, String id) {
+    try {
+      SslContextBuilder builder =
+          SslContextBuilder.forClient().keyManager(own.keys()).trustManager(own.node(id));
+      return NettySslContextChannelCredentials.create(
+          GrpcSslContexts.configure(builder, SslProvider.JDK).build());
+    } catch (SSLException e) {
+      throw new IllegalStateException("the JDK has no TLS for gRPC", e);
+    }
+  }
+
+  /**
+   * A connection to {@code node}. It is opened when it is first used, and again when this node has
+   * a new certificate, because the old one may be denied next.
+   */
+  private Connection connection(NodeAddress node, boolean bulk) {
+    Optional<TlsContext> encryption = tls.to(node.api());
+    Target target = new Target(node.id(), node.api(), encryption.isPresent(), bulk);
+    int generation = tls.generation();
+    Connection known =
+        connections.computeIfAbsent(target, to -> open(node, encryption, generation));
+    if (known.generation() >= generation) {
+      return known;
+    }
+    if (connections.remove(target, known)) {
+      retired.removeIf(ManagedChannel::isTerminated);
+      retired.add(known.channel().shutdown());
+    }
+    return connection(node, bulk);
+  }
+
+  private Connection open(NodeAddress node, Optional<TlsContext> encryption, int generation) {
+    return new Connection(
+        NettyChannelBuilder.forTarget(node.apiTarget(), credentials(encryption, node.id()))
+            .eventLoopGroup(loops.group())
+            .channelType(loops.clientChannel())
+            .directExecutor()
+            .disableServiceConfigLookUp()
+            .keepAliveTime(KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
+            .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+            .build(),
+        generation,
+        new AtomicLong(ticker.nanos()));
+  }
+
+  /**
+   * Lets a channel that could not connect try again at once, instead of after gRPC's pause. It does
+   * so every 50 ms at most, however many calls wait for the node.
+   */
+  private void reconnect(NodeAddress node) {
+    reconnect(connection(node, false));
+  }
+
+  private void reconnect(Connection connection) {
+    long now = ticker.nanos();
+    long last = connection.lastReconnectNanos().get();
+    if (now - last >= RECONNECT_NANOS && connection.lastReconnectNanos().compareAndSet(last, now)) {
+      connection.channel().resetConnectBackoff();
+    }
+  }
+
+  /**
+   * Forwards a client's call to {@code leader}. A header marks it as forwarded, so that the other
+   * node does not forward it again. The future always completes, and never exceptionally.
+   */
+  public <R> CompletableFuture<Forwarded<R>> forward(
+      Call call, MethodDescriptor<?, ?> method, byte[] request, NodeAddress leader) {
+    ForwardedCall<R> forwarded = new ForwardedCall<>(call);
+    CallOptions options =
+        CallOptions.DEFAULT
+            .withDeadlineAfter(call.remainingNanos(), TimeUnit.NANOSECONDS)
+            .withStreamTracerFactory(forwarded.tracer());
+    Connection connection = connection(leader, request.length > RequestQuota.SMALL_BYTES);
+    ClientCall<byte[], byte[]> there =
+        connection.channel().newCall(method.toBuilder(BYTES, BYTES).build(), options);
+    Metadata headers = Credentials.of(identity, leader.id());
+    headers.put(Credentials.FORWARDED, call.source().origin().name());
+    headers.put(Credentials.CALLER, call.caller().text());
+    if (!call.caller().publicKey().isEmpty()) {
+      headers.put(Credentials.CALLER_KEY, call.caller().publicKey());
+    }
+    TraceContext trace = call.trace();
+    if (trace != null) {
+      headers.put(TRACEPARENT, trace.traceparent());
+    }
+    there.start(forwarded, headers);
+    there.request(1);
+    there.sendMessage(request);
+    there.halfClose();
+    call.onCancel(() -> there.cancel("the client cancelled the call", null));
+    return forwarded.outcome.thenApply(
+        outcome -> {
+          if (outcome instanceof Forwarded.NotSent) {
+            reconnect(connection);
+          }
+          return outcome;
+        });
+  }
+
+  /** Makes a client's call at {@code node} too. The future completes however that ends. */
+  public CompletableFuture<Void> repeat(Call call, NodeAddress node) {
+    reconnect(node);
+    return call.request().forward(call, node).thenAccept(outcome -> {});
+  }
+
+  /** Starts a stream of lease renewals to {@code leader}, under this node's identity. */
+  public ClientCall<KeepAliveRequest, KeepAliveResponse> keepAlive(
+      NodeAddress leader, ClientCall.Listener<KeepAliveResponse> listener) {
+    reconnect(leader);
+    ClientCall<KeepAliveRequest, KeepAliveResponse> call =
+        connection(leader, false)
+            .channel()
+            .newCall(LeasesGrpc.getKeepAliveMethod(), CallOptions.DEFAULT);
+    call.start(listener, Credentials.of(identity, leader.id()));
+    return call;
+  }
+
+  /** Why a call to another node failed, for people. */
+  public static String describe(Status status) {
+    return CertificateProblem.explain(status.getCause())
+        .orElseGet(() -> status.getCode() + " " + status.getDescription());
+  }
+
+  /**
+   * Asks {@code node} once, and does not wait long. The future never completes exceptionally.
+   *
+   * @param question calls the other node
+   */
+  public <R> CompletableFuture<PeerAnswer<R>> ask(
+      NodeAddress node, BiConsumer<PeerGrpc.PeerStub, StreamObserver<R>> question) {
+    return ask(node, ASK_TIMEOUT, question);
+  }
+
+  /** The same with another timeout. */
+  public <R> CompletableFuture<PeerAnswer<R>> ask(
+      NodeAddress node,
+      Duration timeout,
+      BiConsumer<PeerGrpc.PeerStub, StreamObserver<R>> question) {
+    CompletableFuture<PeerAnswer<R>> answer = new CompletableFuture<>();
+    // Without this, a node that restarted a moment ago would seem dead while its channel pauses.
+    reconnect(node);
+    PeerGrpc.PeerStub stub =
+        PeerGrpc.newStub(connection(node, false).channel())
+            .withWaitForReady()
+            .withInterceptors(
+                MetadataUtils.newAttachHeadersInterceptor(Credentials.of(identity, node.id())))
+            .withDeadlineAfter(timeout.toMillis(), TimeUnit.MILLISECONDS);
+    question.accept(
+        stub,
+        new StreamObserver<>() {
+          @Override
+          public void onNext(R response) {
+            answer.complete(PeerAnswer.of(response));
+          }
+
+          @Override
+          public void onError(Throwable thrown) {
+            answer.complete(PeerAnswer.none(why(Status.fromThrowable(thrown), timeout)));
+          }
+
+          @Override
+          public void onCompleted() {
+            answer.complete(PeerAnswer.none("answered without a message"));
+          }
+        });
+    return answer;
+  }
+
+  private static String why(Status status, Duration timeout) {
+    return switch (status.getCode()) {
+      case DEADLINE_EXCEEDED -> "did not answer within " + timeout.toMillis() + " ms";
+      case UNIMPLEMENTED -> "runs an older release, which does not support this query";
+      default -> "did not answer: " + describe(status);
+    };
+  }
+
+  @Override
+  public void close() {
+    connections.values().forEach(connection -> connection.channel().shutdownNow());
+    retired.forEach(ManagedChannel::shutdownNow);
+  }
+
+  /**
+   * What a node answered.
+   *
+   * @param whyNot why there is no response; empty if there is one
+   */
+  public record PeerAnswer<R>(Optional<R> response, String whyNot) {
+    public static <R> PeerAnswer<R> of(R response) {
+      return new PeerAnswer<>(Optional.of(response), "");
+    }
+
+    public static <R> PeerAnswer<R> none(String whyNot) {
+      return new PeerAnswer<>(Optional.empty(), whyNot);
+    }
+  }
+
+  /**
+   * One forwarded call. The leader's answer is passed on as it came. If there is none, it matters
+   * whether the call was sent: if not, nothing has happened; if so, the outcome is unknown.
+   *
+   * @param <R> the response
+   */
+  private static final class ForwardedCall<R> extends ClientCall.Listener<byte[]> {
+    private final CompletableFuture<Forwarded<R>> outcome = new CompletableFuture<>();
+    private byte @Nullable [] response;
+    private volatile boolean sent;
+    private final Call call;
+
+    ForwardedCall(Call call) {
+      this.call = call;
+    }
+
+    /**
+     * Notes when the call is given to a connection. From then on it may reach the leader even if it
+     * fails here: a broken link keeps it in a buffer, and delivers it when the link works again.
+     * When gRPC retries by itself, which it does only if the leader has not seen the call, it makes
+     * a new tracer.
+     */
+    ClientStreamTracer.Factory tracer() {
+      return new ClientStreamTracer.Factory() {
+        @Override
+        public ClientStreamTracer newClientStreamTracer(
+            ClientStreamTracer.StreamInfo info, Metadata headers) {
+          sent = false;
+          return new ClientStreamTracer() {
+            @Override
+            public void streamCreated(Attributes transport, Metadata sentHeaders) {
+              sent = true;
+            }
+          };
+        }
+      };
+    }
+
+    @Override
+    public void onMessage(byte[] message) {
+      response = message;
+    }
+
+    @Override
+    public void onClose(Status status, Metadata trailers) {
+      call.leaderReported(trailers.get(STAGES));
+      outcome.complete(outcome(status, trailers));
+    }
+
+    private Forwarded<R> outcome(Status status, Metadata trailers) {
+      if (status.isOk() && response != null) {
+        return new Forwarded.Answered<>(new CallResult.Passed<>(Bytes.wrap(response)));
+      }
+      if (trailers.containsKey(StatusMapping.REASON)) {
+        return new Forwarded.Answered<>(new PeerFailure<>(status, callTrailers(trailers)));
+      }
+      if (status.getCode() == Status.Code.UNIMPLEMENTED) {
+        return new Forwarded.Answered<>(olderLeader());
+      }
+      if (!sent) {
+        return new Forwarded.NotSent<>("the leader is unreachable: " + describe(status));
+      }
+      Failure unknown =
+          Failure.of(
+              Reason.OUTCOME_UNKNOWN,
+              "the leader did not respond (%s): the call may have taken effect"
+                  .formatted(status.getCode()));
+      boolean late = status.getCode() == Status.Code.DEADLINE_EXCEEDED;
+      return new Forwarded.Answered<>(
+          new CallResult.Failed<>(late ? unknown.afterDeadline() : unknown));
+    }
+
+    /**
+     * During an upgrade, the leader may not know the method yet. It has done nothing, and the next
+     * leader may know it.
+     */
+    private static <R> CallResult<R> olderLeader() {
+      Failure failure =
+          Failure.of(
+              Reason.NO_QUORUM,
+              "the leader runs an older release, which does not support this method: upgrade every"
+                  + " node first");
+      return new PeerFailure<>(StatusMapping.status(failure), StatusMapping.trailers(failure));
+    }
+
+    /** Leaves out the trailers that belong to the connection between the nodes. */
+    private static Metadata callTrailers(Metadata trailers) {
+      Metadata kept = new Metadata();
+      copy(StatusMapping.DETAILS, trailers, kept);
+      copy(StatusMapping.REASON, trailers, kept);
+      return kept;
+    }
+
+    private static <T> void copy(Metadata.Key<T> key, Metadata from, Metadata to) {
+      T value = from.get(key);
+      if (value != null) {
+        to.put(key, value);
+      }
+    }
+  }
+}

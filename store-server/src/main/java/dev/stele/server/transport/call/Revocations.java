@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.call;
+
+import dev.stele.server.common.AccessGuard;
+import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Caller;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.Credential;
+import dev.stele.server.request.Failure;
+import dev.stele.server.transport.Connection;
+import dev.stele.server.transport.ConnectionLimiter;
+import dev.stele.server.transport.call.TokenCallers.Ignored;
+import dev.stele.server.transport.call.TokenCallers.Known;
+import dev.stele.server.transport.call.TokenCallers.Refused;
+import dev.stele.server.transport.call.TokenCallers.Shown;
+import java.time.Clock;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies denials and withdrawn tokens to new calls, open streams and open connections, in every
+ * mode. Thread-safe.
+ */
+public final class Revocations {
+  private static final long UNCHECKED = -1;
+
+  private final StateStore store;
+  private final AccessGuard accesses;
+  private final TokenCallers tokens;
+  private final ConnectionLimiter connections;
+  private final Clock clock;
+
+  /** One for each open stream. */
+  private final Set<Runnable> listeners = ConcurrentHashMap.newKeySet();
+
+  private volatile Current current = new Current(0, Permissions.NONE);
+
+  /** Used only by {@link #sweep}. */
+  private long sweptRevision;
+
+  private record Current(long authRevision, Permissions permissions) {}
+
+  public Revocations(
+      StateStore store,
+      AccessGuard accesses,
+      TokenCallers tokens,
+      ConnectionLimiter connections,
+      Clock clock) {
+    this.store = store;
+    this.accesses = accesses;
+    this.tokens = tokens;
+    this.connections = connections;
+    this.clock = clock;
+  }
+
+  private Current current() {
+    Current known = current;
+    if (known.authRevision() != store.meta().authRevision()) {
+      try (StateStore.Snapshot snapshot = store.snapshot()) {
+        known = new Current(snapshot.meta().authRevision(), snapshot.permissions());
+      }
+      current = known;
+    }
+    return known;
+  }
+
+  /** Why {@code caller} is denied on {@code connection}. Empty if it is not. */
+  Optional<String> denial(Connection connection, Caller caller) {
+    Permissions permissions = current().permissions();
+    Optional<String> denial =
+        certificateDenial(permissions, connection).or(() -> permissions.denial(caller.principal()));
+    denial.ifPresent(why -> accesses.denied(caller.name(), why));
+    return denial;
+  }
+
+  /** Closes {@code connection} if its certificate is denied. */
+  void closeIfDenied(Connection connection) {
+    if (certificateDenial(current().permissions(), connection).isPresent()) {
+      connection.close();
+    }
+  }
+
+  private static Optional<String> certificateDenial(
+      Permissions permissions, Connection connection) {
+    Caller certified = connection.client().caller();
+    return certified.kind() == Caller.Kind.ANONYMOUS
+        ? Optional.empty()
+        : permissions.denial(certified.principal());
+  }
+
+  /**
+   * The credential of a call that was just admitted.
+   *
+   * @param token what its token showed; null without one
+   */
+  Credential credential(Connection connection, Caller caller, @Nullable Shown token) {
+    return new Admitted(connection, caller, token);
+  }
+
+  /**
+   * Has idle streams check their credentials, and closes denied connections, if the permissions
+   * have changed. One thread calls this regularly.
+   */
+  public void sweep() {
+    long revision = store.meta().authRevision();
+    if (revision != sweptRevision) {
+      sweptRevision = revision;
+      listeners.forEach(Runnable::run);
+      connections.forEach(this::closeIfDenied);
+    }
+  }
+
+  /**
+   * @param expiresAtMillis of the token, since 1970
+   */
+  private record Checked(long authRevision, Optional<Failure> refusal, long expiresAtMillis) {}
+
+  private final class Admitted implements Credential {
+    private final Connection connection;
+    private final Caller caller;
+    private final @Nullable Shown token;
+    private volatile Checked checked = new Checked(UNCHECKED, Optional.empty(), Long.MAX_VALUE);
+
+    Admitted(Connection connection, Caller caller, @Nullable Shown token) {
+      this.connection = connection;
+      this.caller = caller;
+      this.token = token;
+    }
+
+    @Override
+    public Optional<Failure> refusal() {
+      return checked().refusal();
+    }
+
+    @Override
+    public long lifeMillis() {
+      long expires = Math.min(checked().expiresAtMillis(), connection.expiresAtMillis());
+      return expires == Long.MAX_VALUE ? expires : Math.max(0, expires - clock.millis());
+    }
+
+    @Override
+    public Runnable onChange(Runnable listener) {
+      listeners.add(listener);
+      return () -> listeners.remove(listener);
+    }
+
+    private Checked checked() {
+      Checked known = checked;
+      return known.authRevision() == store.meta().authRevision() ? known : check();
+    }
+
+    private synchronized Checked check() {
+      Current now = current();
+      // A refusal is final: the stream may have dropped messages since.
+      if (checked.refusal().isEmpty() && checked.authRevision() != now.authRevision()) {
+        checked = check(now);
+      }
+      return checked;
+    }
+
+    private Checked check(Current now) {
+      long revision = now.authRevision();
+      Optional<String> denial = denial(connection, caller);
+      if (denial.isPresent()) {
+        return new Checked(revision, Optional.of(Failure.of(Reason.FORBIDDEN, denial.get())), 0);
+      }
+      if (token instanceof Known known) {
+        Shown again = tokens.again(known, now.permissions(), connection.address());
+        if (again instanceof Refused refused) {
+          return new Checked(revision, Optional.of(refused.failure()), 0);
+        }
+        Known still = (Known) again;
+        // With other groups it is another caller, which has to open a new stream.
+        long expires = still.caller().equals(caller) ? still.expiresAtMillis() : 0;
+        return new Checked(revision, Optional.empty(), expires);
+      }
+      // A token that meant nothing may name a caller by now.
+      boolean reopens = token instanceof Ignored ignored && ignored.authRevision() != revision;
+      return new Checked(revision, Optional.empty(), reopens ? 0 : Long.MAX_VALUE);
+    }
+  }
+}

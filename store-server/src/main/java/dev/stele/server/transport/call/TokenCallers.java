@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.call;
+
+import dev.stele.server.common.AccessGuard;
+import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Caller;
+import dev.stele.server.port.Caller.Kind;
+import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.JwtVerifier;
+import dev.stele.server.request.JwtVerifier.Bad;
+import dev.stele.server.request.JwtVerifier.Good;
+import dev.stele.server.request.JwtVerifier.Verdict;
+import dev.stele.server.request.ServerContext;
+import dev.stele.tls.AccessToken;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.time.Clock;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Recognises callers by the tokens and JWTs that they show. One that is no good is refused,
+ * whatever else its caller has shown. The caller is told only that it is not valid, and the node's
+ * log says why. Thread-safe.
+ */
+public final class TokenCallers {
+  private static final Logger log = LoggerFactory.getLogger(TokenCallers.class);
+
+  static final String NOT_VALID = "the token is not valid";
+
+  /** What callers are told who show a token without TLS. */
+  static final String IN_CLEAR =
+      "tokens require TLS: rotate this one, because it was sent in plaintext that others could"
+          + " read";
+
+  /** Tokens that this node does not know, or JWTs that it has not seen, at one time. */
+  static final int CHECKS_MAX = 1_000;
+
+  /** JWTs whose signature is known to be good. */
+  static final int KNOWN_MAX = 10_000;
+
+  private final StateStore store;
+  private final ReadIndex readIndex;
+  private final AccessGuard accesses;
+  private final Clock clock;
+  private final Executor checker;
+  private final InFlightLimit checks = new InFlightLimit(CHECKS_MAX, Long.MAX_VALUE);
+
+  /** By SHA-256, with the last change of permissions by which they were good. */
+  private final Map<String, Checked> jwts = new ConcurrentHashMap<>();
+
+  private record Checked(Good good, long authRevision) {}
+
+  /**
+   * @param authRevision a change of permissions that the verdict has seen, and maybe later ones
+   */
+  private record Judged(Verdict verdict, long authRevision) {}
+
+  /**
+   * @param checker verifies signatures
+   */
+  public static TokenCallers of(ServerContext node, Executor checker) {
+    return new TokenCallers(
+        node.store(), node.readIndex(), node.accesses(), Clock.systemUTC(), checker);
+  }
+
+  /**
+   * @param store has the tokens' hashes, and the issuers of JWTs
+   * @param readIndex tells when this node's state is fresh enough to say that there is no such
+   *     token
+   * @param accesses writes to the node's log
+   * @param checker checks signatures, which takes longer than most calls do
+   */
+  public TokenCallers(
+      StateStore store, ReadIndex readIndex, AccessGuard accesses, Clock clock, Executor checker) {
+    this.store = store;
+    this.readIndex = readIndex;
+    this.accesses = accesses;
+    this.clock = clock;
+    this.checker = checker;
+  }
+
+  /** Whether there can be tokens. Until then the header means nothing, as in earlier releases. */
+  public boolean areKnown() {
+    return store.meta().hasPermissions();
+  }
+
+  /** The result for a token that comes while there can be none. */
+  static Shown unknowable() {
+    return new Ignored(0);
+  }
+
+  /**
+   * Finds out who shows a token. The future never completes exceptionally. It is done at once if
+   * this node knows the token.
+   *
+   * @param header the value of {@link AccessToken#HEADER}, which came over TLS
+   * @param from the caller's address
+   * @param deadlineNanos on the node's ticker
+   */
+  public CompletableFuture<Shown> caller(
+      String header, @Nullable SocketAddress from, long deadlineNanos) {
+    Optional<AccessToken> token = AccessToken.ofHeader(header);
+    if (token.isEmpty()) {
+      return CompletableFuture.completedFuture(
+          refused(from, new Bad("the authorization header is not of the form 'Bearer TOKEN'")));
+    }
+    Optional<Good> good = known(token.get());
+    return good.isPresent()
+        ? CompletableFuture.completedFuture(new Known(token.get(), good.get()))
+        : check(token.get(), from, deadlineNanos);
+  }
+
+  /** What can be told of a token at once. */
+  private Optional<Good> known(AccessToken token) {
+    if (!token.isJwt()) {
+      return judge(token) instanceof Good good ? Optional.of(good) : Optional.empty();
+    }
+    Checked checked = jwts.get(token.sha256());
+    return checked != null
+            && checked.authRevision() == store.meta().authRevision()
+            && clock.millis() < checked.good().expiresAtMillis()
+        ? Optional.of(checked.good())
+        : Optional.empty();
+  }
+
+  private CompletableFuture<Shown> check(
+      AccessToken token, @Nullable SocketAddress from, long deadlineNanos) {
+    // Strangers must not take the places of reads that wait for a majority too.
+    if (!checks.tryTake(0)) {
+      return CompletableFuture.completedFuture(
+          new Refused(Failure.of(Reason.OVERLOADED, "too many tokens are being checked")));
+    }
+    Executor thread = token.isJwt() ? checker : Runnable::run;
+    long authRevision = store.meta().authRevision();
+    try {
+      return CompletableFuture.supplyAsync(() -> new Judged(judge(token), authRevision), thread)
+          .thenCompose(judged -> confirmed(judged, token, from, deadlineNanos, thread))
+          .exceptionally(TokenCallers::unexpected)
+          .whenComplete((shown, thrown) -> checks.giveBack(0));
+    } catch (RejectedExecutionException stopping) {
+      checks.giveBack(0);
+      return CompletableFuture.completedFuture(unexpected(stopping));
+    }
+  }
+
+  private static Shown unexpected(Throwable thrown) {
+    log.atWarn().setCause(thrown).log("token verification failed unexpectedly");
+    return new Refused(Failure.of(Reason.NO_QUORUM, "this node cannot verify tokens now"));
+  }
+
+  /** What the token is worth by the permissions that this node has applied. */
+  private Verdict judge(AccessToken token) {
+    try (StateStore.Snapshot snapshot = store.snapshot()) {
+      Permissions permissions = snapshot.permissions();
+      if (!token.isJwt()) {
+        return judge(token.sha256(), permissions);
+      }
+      Verdict verdict = JwtVerifier.verify(token, permissions, clock.instant());
+      if (verdict instanceof Good good) {
+        if (jwts.size() >= KNOWN_MAX) {
+          jwts.clear();
+        }
+        jwts.put(token.sha256(), new Checked(good, snapshot.meta().authRevision()));
+      }
+      return verdict;
+    }
+  }
+
+  private Verdict judge(String sha256, Permissions permissions) {
+    return permissions
+        .holder(sha256)
+        .<Verdict>map(
+            holder ->
+                clock.millis() < holder.expiresAtMillis()
+                    ? new Good(
+                        new Caller(holder.name(), Kind.CLIENT, sha256),
+                        holder.expiresAtMillis(),
+                        "",
+                        Optional.empty())
+                    : new Bad(
+                        "the token of "
+                            + holder.name()
+                            + " expired at "
+                            + Instant.ofEpochMilli(holder.expiresAtMillis())
+                            + ", but this node's time is "
+                            + clock.instant().truncatedTo(ChronoUnit.MINUTES),
+                        holder.name()))
+        .orElseGet(() -> new Bad("no token has the SHA-256 " + sha256));
+  }
+
+  /** Judges a bad token once more on a confirmed state: what makes it good may be newer. */
+  private CompletableFuture<Shown> confirmed(
+      Judged first,
+      AccessToken token,
+      @Nullable SocketAddress from,
+      long deadlineNanos,
+      Executor thread) {
+    if (first.verdict() instanceof Good good) {
+      return CompletableFuture.completedFuture(new Known(token, good));
+    }
+    return readIndex
+        .linearizable(deadlineNanos)
+        .thenApplyAsync(
+            admission -> {
+              if (admission instanceof ReadIndex.Denied denied) {
+                return new Refused(Failure.of(denied.reason(), denied.message()));
+              }
+              boolean isLast = store.meta().authRevision() == first.authRevision();
+              Verdict last = isLast ? first.verdict() : judge(token);
+              return last instanceof Good good
+                  ? new Known(token, good)
+                  : ignoredOrRefused(token, from, (Bad) last);
+            },
+            thread);
+  }
+
+  /**
+   * A cluster that is being secured serves callers whose JWTs it can't verify yet, as it did below
+   * feature level 3.
+   */
+  private Shown ignoredOrRefused(AccessToken token, @Nullable SocketAddress from, Bad bad) {
+    try (StateStore.Snapshot snapshot = store.snapshot()) {
+      if (token.isJwt() && snapshot.permissions().ignoresJwts()) {
+        accesses.ignored(host(from), bad.why());
+        return new Ignored(snapshot.meta().authRevision());
+      }
+    }
+    return refused(from, bad);
+  }
+
+  /** What a token that was good is worth by {@code permissions}: it is known or refused. */
+  Shown again(Known known, Permissions permissions, @Nullable SocketAddress from) {
+    Good before = known.good();
+    if (before.issuer().isPresent() && before.issuer().equals(permissions.issuer(before.iss()))) {
+      // Saves checking the signatures of all streams whenever a grant changes.
+      return known;
+    }
+    AccessToken token = known.token();
+    Verdict now =
+        token.isJwt()
+            ? JwtVerifier.verify(token, permissions, clock.instant())
+            : judge(token.sha256(), permissions);
+    return now instanceof Good good ? new Known(token, good) : refused(from, (Bad) now);
+  }
+
+  /** Refuses a caller that shows a token without TLS. */
+  public Failure inClear(@Nullable SocketAddress from) {
+    return refusal(from, new Bad("a token was sent without TLS and must be rotated"), IN_CLEAR);
+  }
+
+  /** Logs why a listener has refused a credential itself. */
+  public void logRefusal(@Nullable SocketAddress from, String why) {
+    Failure unused = refusal(from, new Bad(why), NOT_VALID);
+  }
+
+  private Refused refused(@Nullable SocketAddress from, Bad bad) {
+    return new Refused(refusal(from, bad, NOT_VALID));
+  }
+
+  private Failure refusal(@Nullable SocketAddress from, Bad bad, String told) {
+    String host = host(from);
+    accesses.unrecognised(host + " " + bad.whose(), host + ": " + bad.why());
+    return Failure.of(Reason.UNAUTHENTICATED, told);
+  }
+
+  private static String host(@Nullable SocketAddress from) {
+    return from instanceof InetSocketAddress address ? address.getHostString() : "somewhere";
+  }
+
+  /** What a token has shown. */
+  public sealed interface Shown {}
+
+  /** The token names a caller. */
+  public static final class Known implements Shown {
+    private final AccessToken token;
+    private final Good good;
+
+    private Known(AccessToken token, Good good) {
+      this.token = token;
+      this.good = good;
+    }
+
+    public Caller caller() {
+      return good.caller();
+    }
+
+    long expiresAtMillis() {
+      return good.expiresAtMillis();
+    }
+
+    private AccessToken token() {
+      return token;
+    }
+
+    private Good good() {
+      return good;
+    }
+  }
+
+  /**
+   * The call is served as if it had no token.
+   *
+   * @param authRevision of the permissions by which the token means nothing
+   */
+  public record Ignored(long authRevision) implements Shown {}
+
+  /** The call must be refused. */
+  public record Refused(Failure failure) implements Shown {}
+}

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.http;
+
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.RefusedException;
+import dev.stele.server.transport.call.StatusMapping;
+import io.grpc.Metadata;
+import io.grpc.ServerInterceptor;
+import io.grpc.ServerInterceptors;
+import io.grpc.ServerMethodDefinition;
+import io.grpc.ServerServiceDefinition;
+import io.grpc.Status;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.QueryStringDecoder;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+
+/** Decides what a request is: a gRPC call, a JSON call or a page. Thread-safe. */
+final class Dispatcher {
+  /** A longer name is cut in error messages. */
+  private static final int NAME_MAX_CHARS = 200;
+
+  private final Site site;
+  private final JsonDialect dialect;
+  private final Map<String, ServerMethodDefinition<?, ?>> methods = new HashMap<>();
+
+  /**
+   * @param shared the node's interceptors; the last one runs first
+   */
+  Dispatcher(Site site, List<ServerInterceptor> shared) {
+    this.site = site;
+    this.dialect = site.dialect();
+    List<ServerInterceptor> all = new ArrayList<>(shared);
+    all.addAll(site.interceptors());
+    for (ServerServiceDefinition service : site.services()) {
+      ServerInterceptors.intercept(service, all)
+          .getMethods()
+          .forEach(method -> methods.put(method.getMethodDescriptor().getFullMethodName(), method));
+    }
+  }
+
+  /**
+   * Serves a request whose head has arrived. Runs on the event loop.
+   *
+   * @param target the path with the query
+   */
+  void dispatch(
+      Exchange exchange,
+      String method,
+      String target,
+      Iterable<? extends Map.Entry<? extends CharSequence, ? extends CharSequence>> headers) {
+    RequestHead head;
+    try {
+      // The size limit of the head bounds the parameters. The decoder's own would drop some.
+      QueryStringDecoder parts =
+          new QueryStringDecoder(target, StandardCharsets.UTF_8, true, Integer.MAX_VALUE, true);
+      head =
+          new RequestHead(
+              method,
+              parts.path(),
+              parts.parameters(),
+              joined(headers),
+              exchange.link.connection.isEncrypted());
+    } catch (IllegalArgumentException malformed) {
+      exchange.link.rejected(Reason.INVALID_FIELD);
+      Reply reply = Reply.text(400, "the URL has a malformed percent escape");
+      exchange.respond(reply, Map.of(), method.equals("HEAD"));
+      return;
+    }
+    exchange.link.connection.stats().userAgent(head.header("user-agent").orElse(""));
+    try {
+      if (site.servesGrpc() && exchange.isHttp2() && GrpcFormat.isGrpc(head)) {
+        grpc(exchange, head);
+      } else {
+        json(exchange, head);
+      }
+    } catch (RuntimeException e) {
+      failed(exchange, head, e);
+    }
+  }
+
+  private static Map<String, String> joined(
+      Iterable<? extends Map.Entry<? extends CharSequence, ? extends CharSequence>> headers) {
+    Map<String, String> byName = new HashMap<>();
+    for (Map.Entry<? extends CharSequence, ? extends CharSequence> header : headers) {
+      String name = header.getKey().toString().toLowerCase(Locale.ROOT);
+      byName.merge(name, header.getValue().toString(), (first, next) -> first + "," + next);
+    }
+    String authority = byName.get(":authority");
+    byName.keySet().removeIf(name -> name.startsWith(":"));
+    if (authority != null) {
+      byName.put("host", authority);
+    }
+    return byName;
+  }
+
+  private void grpc(Exchange exchange, RequestHead head) {
+    String name = head.path().substring(Math.min(1, head.path().length()));
+    ServerMethodDefinition<?, ?> method = methods.get(name);
+    boolean oneResponse =
+        method == null || method.getMethodDescriptor().getType().serverSendsOneMessage();
+    CallFormat format = new GrpcFormat(exchange, oneResponse);
+    if (head.header("grpc-encoding").filter(it -> !it.equals("identity")).isPresent()) {
+      exchange.link.rejected(Reason.INVALID_FIELD);
+      format.refuse(
+          Status.UNIMPLEMENTED.withDescription(
+              "this listener does not support compression: turn it off in the client"),
+          new Metadata());
+    } else {
+      call(exchange, head, format, name, head::grpcTimeout);
+    }
+  }
+
+  private void json(Exchange exchange, RequestHead head) {
+    Optional<Reply> checked = dialect.check(head);
+    if (checked.isPresent()) {
+      respond(exchange, head, checked.get());
+      return;
+    }
+    Route route = site.routes().find(head.method(), head.path()).orElse(null);
+    if (route instanceof Route.Rpc rpc) {
+      CallFormat format = new JsonCallFormat(exchange, dialect, head, rpc);
+      call(exchange, head, format, rpc.method().getFullMethodName(), () -> dialect.timeout(head));
+    } else if (route instanceof Route.Resource resource) {
+      CompletableFuture<Reply> unused =
+          resource
+              .get(head)
+              .whenComplete(
+                  (reply, thrown) ->
+                      exchange.link.execute(
+                          () -> {
+                            if (thrown == null) {
+                              respond(exchange, head, reply);
+                            } else {
+                              failed(exchange, head, thrown);
+                            }
+                          }));
+    } else {
+      respond(exchange, head, dialect.noRoute(head, site.routes().methods(head.path())));
+    }
+  }
+
+  private void call(
+      Exchange exchange,
+      RequestHead head,
+      CallFormat format,
+      String name,
+      Supplier<Optional<Duration>> timeout) {
+    ServerMethodDefinition<?, ?> method = methods.get(name);
+    if (method == null) {
+      exchange.link.rejected(Reason.NOT_FOUND);
+      String shown = name.substring(0, Math.min(name.length(), NAME_MAX_CHARS));
+      format.refuse(dialect.unimplemented(shown), new Metadata());
+      return;
+    }
+    try {
+      HttpCall.start(exchange, format, method, dialect.metadata(head), timeout.get());
+    } catch (RefusedException e) {
+      exchange.link.rejected(e.failure().reason());
+      format.refuse(StatusMapping.status(e.failure()), StatusMapping.trailers(e.failure()));
+    }
+  }
+
+  private void respond(Exchange exchange, RequestHead head, Reply reply) {
+    switch (reply.status()) {
+      case 400, 405, 415, 421 -> exchange.link.rejected(Reason.INVALID_FIELD);
+      case 403 -> exchange.link.rejected(Reason.FORBIDDEN);
+      case 404 -> exchange.link.rejected(Reason.NOT_FOUND);
+      default -> {}
+    }
+    exchange.respond(reply, dialect.responseHeaders(head), head.method().equals("HEAD"));
+  }
+
+  private void failed(Exchange exchange, RequestHead head, Throwable thrown) {
+    Failure failure = exchange.link.runtime.failure(thrown);
+    if (exchange.hasBegun()) {
+      exchange.reset();
+    } else {
+      respond(
+          exchange,
+          head,
+          dialect.error(StatusMapping.status(failure), StatusMapping.trailers(failure)));
+    }
+  }
+}

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.http;
+
+import dev.stele.server.transport.CallLimits;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/**
+ * One request and its response, in either version of HTTP. Used only on the event loop. Writes
+ * after the end are dropped.
+ */
+abstract class Exchange {
+  private static final Listener DISCARDING = new Listener() {};
+
+  final Link link;
+  private Listener listener = DISCARDING;
+  private boolean begun;
+  private boolean finished;
+  private boolean over;
+
+  /** When the response was finished, or the client last took a part of it. */
+  private long progressNanos;
+
+  /** Receives the request body and the end of an exchange. */
+  interface Listener {
+    /**
+     * Receives a part of the body, which is valid only during this call. The listener reports it to
+     * {@link Exchange#consumed}, now or later.
+     */
+    default void data(ByteBuf bytes) {}
+
+    /** The request is complete. */
+    default void ended() {}
+
+    /** Called regularly, to check timeouts. */
+    default void tick() {}
+
+    /**
+     * The exchange is over.
+     *
+     * @param sent whether the whole response was written
+     */
+    default void closed(boolean sent) {}
+  }
+
+  Exchange(Link link) {
+    this.link = link;
+  }
+
+  /** Whether the response can have trailers, which gRPC needs. */
+  abstract boolean isHttp2();
+
+  /** Lets the client send {@code bytes} more of the body. */
+  abstract void consumed(int bytes);
+
+  /** Without {@code content-length}, the body is streamed. */
+  abstract void writeHead(
+      int status, Map<String, String> headers, boolean last, ChannelPromise done);
+
+  abstract void writeData(ByteBuf bytes, boolean last, ChannelPromise done);
+
+  abstract void writeTrailers(Map<String, String> trailers, ChannelPromise done);
+
+  /** The exchange is over: frees the stream or the connection. See {@link Listener#closed}. */
+  abstract void release(boolean sent);
+
+  final void listen(Listener own) {
+    listener = own;
+  }
+
+  /** Whether anything of the response was written. */
+  final boolean hasBegun() {
+    return begun;
+  }
+
+  final boolean isFinished() {
+    return finished;
+  }
+
+  final boolean isOver() {
+    return over;
+  }
+
+  /** Begins the response. The head is flushed with what follows. */
+  final void begin(int status, Map<String, String> headers) {
+    if (!begun && !over) {
+      begun = true;
+      writeHead(status, headers, false, link.channel.newPromise());
+    }
+  }
+
+  /** Writes a part of the body, without a flush. {@code taken} runs when the socket has it. */
+  final void write(ByteBuf bytes, Runnable taken) {
+    if (finished || over) {
+      return;
+    }
+    writeData(
+        bytes,
+        false,
+        link.channel
+            .newPromise()
+            .addListener(
+                written -> {
+                  if (written.isSuccess()) {
+                    progressNanos = link.nanos();
+                    taken.run();
+                  } else {
+                    close(false);
+                  }
+                }));
+  }
+
+  /** Ends the response with the last part of its body. */
+  final void finish(ByteBuf bytes) {
+    finishWith(done -> writeData(bytes, true, done));
+  }
+
+  final void finish(Map<String, String> trailers) {
+    finishWith(done -> writeTrailers(trailers, done));
+  }
+
+  /** Sends a whole response without a body. */
+  final void respond(int status, Map<String, String> headers) {
+    begun = true;
+    finishWith(done -> writeHead(status, headers, true, done));
+  }
+
+  /** Sends a whole response. */
+  final void respond(Reply reply, Map<String, String> moreHeaders, boolean headOnly) {
+    Map<String, String> headers = new LinkedHashMap<>(moreHeaders);
+    headers.putAll(reply.headers());
+    if (!Reply.lacksBody(reply.status())) {
+      headers.put(Reply.CONTENT_LENGTH, Integer.toString(reply.body().length()));
+    }
+    if (headOnly || reply.body().length() == 0) {
+      respond(reply.status(), headers);
+    } else {
+      begin(reply.status(), headers);
+      finish(Unpooled.wrappedBuffer(reply.body().unsafeArray()));
+    }
+  }
+
+  private void finishWith(Consumer<ChannelPromise> lastWrite) {
+    if (!finished && !over) {
+      finished = true;
+      progressNanos = link.nanos();
+      lastWrite.accept(
+          link.channel.newPromise().addListener(written -> close(written.isSuccess())));
+      link.flushSoon();
+    }
+  }
+
+  /** Ends the exchange at once, in a way that the client cannot take for a complete response. */
+  final void reset() {
+    close(false);
+  }
+
+  private void close(boolean sent) {
+    if (!over) {
+      over = true;
+      Listener last = listener;
+      listener = DISCARDING;
+      last.closed(sent);
+      release(sent);
+    }
+  }
+
+  final void onData(ByteBuf bytes) {
+    if (listener == DISCARDING) {
+      consumed(bytes.readableBytes());
+    } else {
+      listener.data(bytes);
+    }
+  }
+
+  final void onRequestEnd() {
+    listener.ended();
+  }
+
+  final void tick() {
+    if (finished && link.hasPassed(CallLimits.REPLY_TIME, progressNanos)) {
+      reset();
+    } else {
+      listener.tick();
+    }
+  }
+}

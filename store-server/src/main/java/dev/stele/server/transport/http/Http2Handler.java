@@ -1,0 +1,358 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.http;
+
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.transport.ApiSettings;
+import dev.stele.server.transport.TransportLimits;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.AbstractHttp2ConnectionHandlerBuilder;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.DefaultHttp2Connection;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.DefaultHttp2Headers;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.DefaultHttp2LocalFlowController;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.DefaultHttp2RemoteFlowController;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2CodecUtil;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Connection;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2ConnectionAdapter;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2ConnectionDecoder;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2ConnectionEncoder;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2ConnectionHandler;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Error;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Exception;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2FrameAdapter;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Headers;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Settings;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Stream;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.UniformStreamByteDistributor;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ScheduledFuture;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Serves the streams of one HTTP/2 connection. */
+final class Http2Handler extends Http2ConnectionHandler {
+  /** Streams that a connection can always open, however many the node has. */
+  private static final int STREAMS_GUARANTEED = 16;
+
+  private static final Logger log = LoggerFactory.getLogger(Http2Handler.class);
+
+  private final Link link;
+  private final Dispatcher dispatcher;
+  private final KeepAlives keepAlives;
+  private final Http2Connection.PropertyKey exchangeKey;
+  private final Set<StreamExchange> open = new HashSet<>();
+
+  private Http2Handler(
+      Http2ConnectionDecoder decoder,
+      Http2ConnectionEncoder encoder,
+      Http2Settings settings,
+      Link link,
+      Dispatcher dispatcher) {
+    super(decoder, encoder, settings);
+    this.link = link;
+    this.dispatcher = dispatcher;
+    keepAlives = new KeepAlives(link.nanos());
+    exchangeKey = decoder.connection().newKey();
+  }
+
+  static Http2Handler create(Link link, Dispatcher dispatcher) {
+    return new Builder(link, dispatcher).create();
+  }
+
+  private static final class Builder
+      extends AbstractHttp2ConnectionHandlerBuilder<Http2Handler, Builder> {
+    private final Link link;
+    private final Dispatcher dispatcher;
+
+    Builder(Link link, Dispatcher dispatcher) {
+      this.link = link;
+      this.dispatcher = dispatcher;
+    }
+
+    Http2Handler create() {
+      ApiSettings limits = link.runtime.settings;
+      Http2Connection streams = new DefaultHttp2Connection(true);
+      // Also for a client that never acknowledges the settings.
+      streams.remote().maxActiveStreams(limits.maxCallsPerConnection());
+      // The connection's window refills by itself, so that one stalled stream blocks no other.
+      streams.local().flowController(new DefaultHttp2LocalFlowController(streams, 0.5f, true));
+      streams
+          .remote()
+          .flowController(
+              new DefaultHttp2RemoteFlowController(
+                  streams, new UniformStreamByteDistributor(streams)));
+      connection(streams);
+      initialSettings(
+          new Http2Settings()
+              .initialWindowSize(TransportLimits.WINDOW_BYTES)
+              .maxConcurrentStreams(limits.maxCallsPerConnection())
+              .maxHeaderListSize(limits.maxMetadataBytes()));
+      decoderEnforceMaxRstFramesPerWindow(
+          TransportLimits.RESETS_MAX, TransportLimits.RESETS_WINDOW_SECONDS);
+      encoderEnforceMaxRstFramesPerWindow(
+          TransportLimits.RESETS_MAX, TransportLimits.RESETS_WINDOW_SECONDS);
+      // The caller that closes the connection also aborts it after a grace period.
+      gracefulShutdownTimeoutMillis(-1);
+      return build();
+    }
+
+    @Override
+    protected Http2Handler build(
+        Http2ConnectionDecoder decoder, Http2ConnectionEncoder encoder, Http2Settings settings) {
+      Http2Handler handler = new Http2Handler(decoder, encoder, settings, link, dispatcher);
+      decoder.frameListener(handler.new Frames());
+      return handler;
+    }
+  }
+
+  @Override
+  public void handlerAdded(ChannelHandlerContext context) throws Exception {
+    super.handlerAdded(context);
+    decoder()
+        .flowController()
+        .incrementWindowSize(
+            connection().connectionStream(),
+            TransportLimits.WINDOW_BYTES - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
+    connection()
+        .addListener(
+            new Http2ConnectionAdapter() {
+              @Override
+              public void onStreamClosed(Http2Stream stream) {
+                StreamExchange exchange = stream.getProperty(exchangeKey);
+                // The last write of a finished one tells how it ended.
+                if (exchange != null && !exchange.isFinished()) {
+                  exchange.reset();
+                }
+              }
+            });
+    ScheduledFuture<?> unused = link.every(() -> tick(context));
+  }
+
+  private void tick(ChannelHandlerContext context) {
+    List.copyOf(open).forEach(Exchange::tick);
+    KeepAlives.Action action = keepAlives.check(link.nanos());
+    if (action == KeepAlives.Action.PING) {
+      ChannelFuture unused = encoder().writePing(context, false, 0, context.newPromise());
+      link.flushSoon();
+    } else if (action == KeepAlives.Action.CLOSE) {
+      Link.cut(link.channel);
+    }
+  }
+
+  @Override
+  public void channelInactive(ChannelHandlerContext context) throws Exception {
+    super.channelInactive(context);
+    List.copyOf(open).forEach(Exchange::reset);
+  }
+
+  @Override
+  public void exceptionCaught(ChannelHandlerContext context, Throwable cause) throws Exception {
+    if (Http2CodecUtil.getEmbeddedHttp2Exception(cause) != null) {
+      super.exceptionCaught(context, cause);
+    } else {
+      log.atDebug().setCause(cause).log("closing an HTTP/2 connection after an error");
+      Link.cut(link.channel);
+    }
+  }
+
+  @Override
+  protected void onConnectionError(
+      ChannelHandlerContext context,
+      boolean outbound,
+      Throwable cause,
+      @Nullable Http2Exception error) {
+    if (!outbound) {
+      link.runtime.rejected(Reason.INVALID_FIELD);
+    }
+    log.atDebug().setCause(cause).log("closing an HTTP/2 connection after a protocol error");
+    super.onConnectionError(context, outbound, cause, error);
+  }
+
+  /** Data that was in flight when its stream ended needs no reset of its own. */
+  @Override
+  protected void onStreamError(
+      ChannelHandlerContext context,
+      boolean outbound,
+      Throwable cause,
+      Http2Exception.StreamException error) {
+    if (error.error() != Http2Error.STREAM_CLOSED
+        || connection().stream(error.streamId()) != null) {
+      super.onStreamError(context, outbound, cause, error);
+    }
+  }
+
+  private void resetStream(ChannelHandlerContext context, Http2Stream stream, Http2Error error) {
+    ChannelFuture unused = resetStream(context, stream.id(), error.code(), context.newPromise());
+    // Drops its unsent data now, even if the socket takes nothing.
+    stream.close();
+    link.flushSoon();
+  }
+
+  private void begin(ChannelHandlerContext context, Http2Stream stream, Http2Headers headers) {
+    ApiSettings limits = link.runtime.settings;
+    if (open.size() >= STREAMS_GUARANTEED
+        && link.runtime.streams.get()
+            >= limits.limits().maxCalls() + limits.maxCallsPerConnection()) {
+      link.rejected(Reason.OVERLOADED);
+      resetStream(context, stream, Http2Error.REFUSED_STREAM);
+      return;
+    }
+    StreamExchange exchange = new StreamExchange(context, stream);
+    stream.setProperty(exchangeKey, exchange);
+    open.add(exchange);
+    link.runtime.streams.incrementAndGet();
+    dispatcher.dispatch(
+        exchange, String.valueOf(headers.method()), String.valueOf(headers.path()), headers);
+  }
+
+  private @Nullable StreamExchange exchange(int streamId) {
+    Http2Stream stream = connection().stream(streamId);
+    return stream == null ? null : stream.getProperty(exchangeKey);
+  }
+
+  private final class Frames extends Http2FrameAdapter {
+    @Override
+    public void onHeadersRead(
+        ChannelHandlerContext context,
+        int streamId,
+        Http2Headers headers,
+        int dependency,
+        short weight,
+        boolean exclusive,
+        int padding,
+        boolean last) {
+      keepAlives.heard(link.nanos());
+      if (exchange(streamId) == null) {
+        begin(context, connection().stream(streamId), headers);
+      }
+      StreamExchange exchange = exchange(streamId);
+      if (last && exchange != null) {
+        exchange.onRequestEnd();
+      }
+    }
+
+    @Override
+    public int onDataRead(
+        ChannelHandlerContext context, int streamId, ByteBuf data, int padding, boolean last) {
+      keepAlives.heard(link.nanos());
+      StreamExchange exchange = exchange(streamId);
+      if (exchange == null) {
+        return data.readableBytes() + padding;
+      }
+      exchange.onData(data.slice());
+      if (last) {
+        exchange.onRequestEnd();
+      }
+      return padding;
+    }
+
+    @Override
+    public void onRstStreamRead(ChannelHandlerContext context, int streamId, long error) {
+      StreamExchange exchange = exchange(streamId);
+      if (exchange != null) {
+        exchange.resetByClient = true;
+      }
+    }
+
+    @Override
+    public void onPingRead(ChannelHandlerContext context, long data) throws Http2Exception {
+      keepAlives.heard(link.nanos());
+      if (!keepAlives.allowsPing(link.nanos())) {
+        // gRPC clients know this text, and ping less often after it.
+        throw Http2Exception.connectionError(Http2Error.ENHANCE_YOUR_CALM, "too_many_pings");
+      }
+    }
+
+    @Override
+    public void onPingAckRead(ChannelHandlerContext context, long data) {
+      keepAlives.heard(link.nanos());
+    }
+
+    @Override
+    public void onWindowUpdateRead(ChannelHandlerContext context, int streamId, int increment) {
+      keepAlives.heard(link.nanos());
+    }
+  }
+
+  private final class StreamExchange extends Exchange {
+    private final ChannelHandlerContext context;
+    private final Http2Stream stream;
+    private boolean resetByClient;
+
+    StreamExchange(ChannelHandlerContext context, Http2Stream stream) {
+      super(Http2Handler.this.link);
+      this.context = context;
+      this.stream = stream;
+    }
+
+    @Override
+    boolean isHttp2() {
+      return true;
+    }
+
+    @Override
+    void consumed(int bytes) {
+      try {
+        if (decoder().flowController().consumeBytes(stream, bytes)) {
+          link.flushSoon();
+        }
+      } catch (Http2Exception e) {
+        onError(context, true, e);
+      }
+    }
+
+    @Override
+    void writeHead(int status, Map<String, String> headers, boolean last, ChannelPromise done) {
+      write(new DefaultHttp2Headers(false).status(Integer.toString(status)), headers, last, done);
+    }
+
+    @Override
+    void writeTrailers(Map<String, String> trailers, ChannelPromise done) {
+      write(new DefaultHttp2Headers(false), trailers, true, done);
+    }
+
+    private void write(
+        Http2Headers frame, Map<String, String> headers, boolean last, ChannelPromise done) {
+      headers.forEach(frame::add);
+      keepAlives.responded();
+      ChannelFuture unused = encoder().writeHeaders(context, stream.id(), frame, 0, last, done);
+    }
+
+    @Override
+    void writeData(ByteBuf bytes, boolean last, ChannelPromise done) {
+      keepAlives.sending(bytes.readableBytes());
+      ChannelFuture unused =
+          encoder()
+              .writeData(
+                  context,
+                  stream.id(),
+                  bytes,
+                  0,
+                  last,
+                  done.addListener(written -> keepAlives.responded()));
+    }
+
+    @Override
+    void release(boolean sent) {
+      open.remove(this);
+      link.runtime.streams.decrementAndGet();
+      if (!resetByClient) {
+        // Later, because this may run while Netty changes the stream's state.
+        link.execute(() -> closeStream(sent));
+      }
+    }
+
+    /** Etcd's clients resume a watch after INTERNAL_ERROR, but not after CANCEL. */
+    private void closeStream(boolean sent) {
+      if (stream.state() != Http2Stream.State.CLOSED && link.channel.isActive()) {
+        resetStream(context, stream, sent ? Http2Error.NO_ERROR : Http2Error.INTERNAL_ERROR);
+      }
+    }
+  }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.http;
+
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.transport.Connection;
+import io.grpc.Attributes;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import java.time.Duration;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+
+/** One accepted connection, in either version of HTTP. Used on its event loop unless noted. */
+final class Link {
+  private static final long TICK_MILLIS = 500;
+
+  final Channel channel;
+  final Connection connection;
+  final HttpRuntime runtime;
+
+  /** Those of every call on this connection. */
+  final Attributes attributes;
+
+  private boolean flushIsDue;
+
+  Link(Channel channel, HttpRuntime runtime) {
+    this.channel = channel;
+    this.connection = Connection.of(channel);
+    this.runtime = runtime;
+    this.attributes = connection.attributes();
+  }
+
+  long nanos() {
+    return runtime.ticker.nanos();
+  }
+
+  boolean hasPassed(Duration time, long sinceNanos) {
+    return nanos() - sinceNanos >= time.toNanos();
+  }
+
+  /**
+   * Runs {@code task} on the event loop, after all earlier ones. Any thread. A loop that has
+   * stopped drops it: its connections are closed, and their calls cancelled.
+   */
+  void execute(Runnable task) {
+    try {
+      channel.eventLoop().execute(task);
+    } catch (RejectedExecutionException stopped) {
+      // See above.
+    }
+  }
+
+  /** Runs {@code check} regularly while the connection is open. */
+  ScheduledFuture<?> every(Runnable check) {
+    ScheduledFuture<?> timer =
+        channel
+            .eventLoop()
+            .scheduleWithFixedDelay(check, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+    ChannelFuture unused = channel.closeFuture().addListener(closed -> timer.cancel(false));
+    return timer;
+  }
+
+  /** Flushes after the tasks that are queued now, so that their writes share a system call. */
+  void flushSoon() {
+    if (!flushIsDue) {
+      flushIsDue = true;
+      execute(
+          () -> {
+            flushIsDue = false;
+            channel.flush();
+          });
+    }
+  }
+
+  /** Counts a rejected request, and slows down a client that causes many. */
+  void rejected(Reason reason) {
+    runtime.rejected(reason);
+    connection.refused(nanos());
+  }
+
+  /** Closes the connection at once, and drops what is not written yet. */
+  static void cut(Channel channel) {
+    channel.unsafe().close(channel.voidPromise());
+  }
+}

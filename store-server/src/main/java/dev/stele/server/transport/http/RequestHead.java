@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.http;
+
+import dev.stele.server.request.RefusedException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * An HTTP request without its body, in either version of HTTP.
+ *
+ * @param method such as {@code POST}
+ * @param path percent-decoded, without the query
+ * @param query the decoded parameters, in their order
+ * @param headers by lower-case name. Repeated headers are joined with commas, and HTTP/2's {@code
+ *     :authority} appears as {@code host}
+ * @param encrypted whether the connection uses TLS
+ */
+public record RequestHead(
+    String method,
+    String path,
+    Map<String, List<String>> query,
+    Map<String, String> headers,
+    boolean encrypted) {
+
+  /**
+   * @param name in lower case
+   */
+  public Optional<String> header(String name) {
+    return Optional.ofNullable(headers.get(name));
+  }
+
+  /**
+   * The value of {@code grpc-timeout}.
+   *
+   * @throws RefusedException if it is malformed
+   */
+  public Optional<Duration> grpcTimeout() {
+    return header("grpc-timeout").map(GrpcFormat::timeout);
+  }
+}

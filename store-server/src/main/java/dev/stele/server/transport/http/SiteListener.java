@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.http;
+
+import dev.stele.server.transport.ConnectionLimiter;
+import dev.stele.server.transport.EventLoops;
+import dev.stele.server.transport.TransportLimits;
+import io.grpc.ServerInterceptor;
+import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
+import io.grpc.netty.shaded.io.netty.channel.AdaptiveRecvByteBufAllocator;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandler;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import io.grpc.netty.shaded.io.netty.channel.RecvByteBufAllocator;
+import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollChannelOption;
+import io.grpc.netty.shaded.io.netty.channel.group.ChannelGroup;
+import io.grpc.netty.shaded.io.netty.channel.group.ChannelGroupFuture;
+import io.grpc.netty.shaded.io.netty.channel.group.DefaultChannelGroup;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/** Listens on one port, and serves a {@link Site} on the node's event loops. Thread-safe. */
+public final class SiteListener {
+  /** HTTP/1.1 has no pings, so TCP probes find the clients that vanished during a watch. */
+  private static final int TCP_PROBE_SECONDS = 10;
+
+  private static final int TCP_PROBES = 3;
+  private static final long UNBIND_MILLIS = 1_000;
+
+  /**
+   * The sizes of {@link TransportLimits#READ_BUFFERS}, with a quarter of the reads in a row. Busy
+   * clients then leave the event loop to others sooner, and to the nodes that forward writes.
+   */
+  private static final RecvByteBufAllocator READ_BUFFERS =
+      new AdaptiveRecvByteBufAllocator(1 << 10, 4 << 10, 16 << 10).maxMessagesPerRead(4);
+
+  private final Channel listener;
+  private final ChannelGroup connections;
+
+  private SiteListener(Channel listener, ChannelGroup connections) {
+    this.listener = listener;
+    this.connections = connections;
+  }
+
+  /**
+   * Starts to listen.
+   *
+   * @param acceptor admits each new connection: see {@link ConnectionLimiter#forHttp}
+   * @param interceptors the node's; the last one runs first
+   * @throws IOException when the address cannot be bound
+   */
+  public static SiteListener start(
+      InetSocketAddress address,
+      Site site,
+      List<ServerInterceptor> interceptors,
+      ChannelHandler acceptor,
+      EventLoops loops,
+      HttpRuntime runtime)
+      throws IOException {
+    Dispatcher dispatcher = new Dispatcher(site, interceptors);
+    ChannelGroup connections = new DefaultChannelGroup(loops.group().next(), true);
+    ServerBootstrap bootstrap =
+        new ServerBootstrap()
+            .group(loops.group())
+            .channelFactory(() -> loops.serverChannel(acceptor))
+            .childOption(ChannelOption.RECVBUF_ALLOCATOR, READ_BUFFERS)
+            .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, TransportLimits.WRITE_BUFFERS)
+            .childOption(ChannelOption.SO_KEEPALIVE, true)
+            .childHandler(
+                new ChannelInitializer<>() {
+                  @Override
+                  protected void initChannel(Channel channel) {
+                    channel
+                        .pipeline()
+                        .addLast(new ProtocolSwitch(new Link(channel, runtime), dispatcher));
+                    connections.add(channel);
+                  }
+                });
+    if (Epoll.isAvailable()) {
+      bootstrap
+          .childOption(EpollChannelOption.TCP_KEEPIDLE, (int) TransportLimits.KEEPALIVE.toSeconds())
+          .childOption(EpollChannelOption.TCP_KEEPINTVL, TCP_PROBE_SECONDS)
+          .childOption(EpollChannelOption.TCP_KEEPCNT, TCP_PROBES);
+    }
+    ChannelFuture bound = bootstrap.bind(address).awaitUninterruptibly();
+    if (!bound.isSuccess()) {
+      throw new IOException(bound.cause().getMessage(), bound.cause());
+    }
+    return new SiteListener(bound.channel(), connections);
+  }
+
+  public int port() {
+    return ((InetSocketAddress) listener.localAddress()).getPort();
+  }
+
+  /** Stops listening, and closes each connection when its calls have ended. */
+  public void shutdown() {
+    listener.close().awaitUninterruptibly(UNBIND_MILLIS);
+    ChannelGroupFuture unused = connections.close();
+  }
+
+  /** Waits until all connections are closed. Returns false on timeout. */
+  public boolean awaitTermination(long nanos) throws InterruptedException {
+    return connections.isEmpty() || connections.newCloseFuture().await(nanos, TimeUnit.NANOSECONDS);
+  }
+
+  /** Closes the remaining connections at once. */
+  public void shutdownNow() {
+    connections.forEach(channel -> channel.eventLoop().execute(() -> Link.cut(channel)));
+  }
+}

@@ -1,6 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-/** What all gRPC calls share: authentication, limits, metrics, deadlines and errors. */
-@NullMarked
-package dev.stele.server.wire.call;
-
-import org.jspecify.annotations.NullMarked;

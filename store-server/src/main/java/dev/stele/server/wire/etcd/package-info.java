@@ -1,6 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-/** etcd's v3 services, on the shared request layer. */
-@NullMarked
-package dev.stele.server.wire.etcd;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,6 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-/** The gRPC services. */
-@NullMarked
-package dev.stele.server.wire.service;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api;
+
+import static dev.stele.server.api.RawCall.headers;
+import static dev.stele.server.api.Requests.put;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.stele.proto.peer.v1.PeerGrpc;
+import dev.stele.proto.v1.ClusterGrpc;
+import dev.stele.proto.v1.ClusterGrpc.ClusterBlockingStub;
+import dev.stele.proto.v1.FactsGrpc;
+import dev.stele.proto.v1.RemoveNodeRequest;
+import dev.stele.server.TestTls;
+import dev.stele.server.api.RawCall.End;
+import dev.stele.server.common.NodeTls;
+import dev.stele.server.common.NodeTls.Mode;
+import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.port.Membership;
+import dev.stele.server.port.PeerIdentity;
+import dev.stele.tls.TlsContext;
+import dev.stele.tls.TlsFiles;
+import io.grpc.Grpc;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.TlsChannelCredentials;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthGrpc;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** One port for callers with TLS and without. */
+final class TlsPortTest {
+  @TempDir private Path folder;
+  private TestTls authority;
+  private final List<TestNode> nodes = new ArrayList<>();
+  private final List<ManagedChannel> channels = new ArrayList<>();
+
+  @BeforeEach
+  void make() throws Exception {
+    authority = new TestTls(folder, "test");
+  }
+
+  @AfterEach
+  void stop() {
+    channels.forEach(ManagedChannel::shutdownNow);
+    nodes.forEach(TestNode::close);
+  }
+
+  private TestNode node(String id, Mode mode) throws Exception {
+    TestNode node = TestNode.secured(id, TestNode.LIMITS, authority.node(id, mode));
+    nodes.add(node);
+    return node;
+  }
+
+  private ManagedChannel channel(TestNode node, TlsFiles files) throws Exception {
+    TlsContext own = TlsContext.ofClient(files);
+    ManagedChannel channel =
+        Grpc.newChannelBuilder(
+                node.address().api(),
+                TlsChannelCredentials.newBuilder()
+                    .keyManager(own.keys())
+                    .trustManager(own.servers())
+                    .build())
+            .build();
+    channels.add(channel);
+    return channel;
+  }
+
+  @Test
+  void bothAreServedWhereTlsIsAllowed() throws Exception {
+    TestNode node = node("n1", Mode.ALLOW);
+    node.facts().put(put("desired/plain").build());
+    FactsGrpc.newBlockingStub(channel(node, authority.client("alice")))
+        .put(put("desired/secret").build());
+    TlsFiles anonymous =
+        new TlsFiles(
+            folder.resolve("ca.crt"), Optional.empty(), Optional.empty(), Optional.empty());
+    FactsGrpc.newBlockingStub(channel(node, anonymous)).put(put("desired/more").build());
+    assertThat(node.revision()).isEqualTo(3);
+    assertThat(node.meters.get("stele.api.connections").gauge().value()).isEqualTo(3);
+    assertThat(node.meters.get("stele.api.plaintext.connections").gauge().value()).isEqualTo(1);
+  }
+
+  /** Whoever connects and says nothing must not keep others away. */
+  @Test
+  void silentConnectionsHaveAQuarterOfThePlaces() throws Exception {
+    TestNode node =
+        TestNode.secured(
+            "n1", TestNode.LIMITS.withConnections(8), authority.node("n1", Mode.REQUIRE));
+    nodes.add(node);
+    String api = node.address().api();
+    int port = Integer.parseInt(api.substring(api.lastIndexOf(':') + 1));
+    List<Socket> silent = new ArrayList<>();
+    try {
+      for (int i = 0; i < 3; i++) {
+        silent.add(new Socket(InetAddress.getLoopbackAddress(), port));
+      }
+      await()
+          .atMost(Duration.ofSeconds(20))
+          .until(
+              () ->
+                  node.meters.get("stele.rejected").tag("reason", "TLS_HANDSHAKE").counter().count()
+                      == 1);
+      assertThat(node.meters.get("stele.api.connections").gauge().value()).isEqualTo(2);
+    } finally {
+      for (Socket socket : silent) {
+        socket.close();
+      }
+    }
+  }
+
+  @Test
+  void withoutTlsOnlyTheHealthIsToldWhereItIsRequired() throws Exception {
+    TestNode node = node("n1", Mode.REQUIRE);
+    Refused refused = Refused.by(() -> node.facts().put(put("desired/a").build()));
+    assertThat(refused.status().getCode()).isEqualTo(Status.Code.UNAUTHENTICATED);
+    assertThat(refused.status().getDescription()).contains("accepts TLS only", "--ca");
+    HealthGrpc.newBlockingStub(node.channel()).check(HealthCheckRequest.getDefaultInstance());
+    assertThat(node.revision()).isZero();
+  }
+
+  @Test
+  void aNodeNeedsItsOwnCertificateAndTheSecret() throws Exception {
+    TestNode node = node("n1", Mode.REQUIRE);
+    ManagedChannel n2 = channel(node, authority.node("n2"));
+    assertThat(belonging(n2, proof("n2")).reason()).isNotEqualTo("UNAUTHENTICATED");
+    assertThat(belonging(n2, new Metadata()).reason()).isEqualTo("UNAUTHENTICATED");
+    End posing = belonging(n2, proof("n3"));
+    assertThat(posing.status().getDescription())
+        .isEqualTo(
+            "the certificate is for spiffe://test/node/n2, but the caller claims to be node n3");
+    assertThat(belonging(channel(node, authority.client("eve")), proof("n2")).reason())
+        .isEqualTo("UNAUTHENTICATED");
+  }
+
+  @Test
+  void aRemovedNodeOnlyLearnsThatItWasRemoved() throws Exception {
+    TestNode node = node("n1", Mode.REQUIRE);
+    node.decide(new RaiseFeatureLevel(2));
+    node.decide(new RaiseFeatureLevel(3));
+    ManagedChannel n2 = channel(node, authority.node("n2"));
+    ManagedChannel n3 = channel(node, authority.node("n3"));
+    Key denial = Key.of("stele-auth/deny/node-n2");
+    RemoveNodeRequest remove = RemoveNodeRequest.newBuilder().setId("n2").build();
+    ClusterBlockingStub alice =
+        ClusterGrpc.newBlockingStub(channel(node, authority.client("alice")));
+    node.membership.outcome = new Membership.Waiting("n2 leads", 0);
+    assertThat(alice.removeNode(remove).getDone()).isFalse();
+    assertThat(node.store.latest().fact(denial)).isEmpty();
+    assertThat(hash(n2, "n2").reason()).isNotEqualTo("FORBIDDEN");
+
+    node.membership.outcome = new Membership.Done();
+    for (int call = 0; call < 2; call++) {
+      assertThat(alice.removeNode(remove).getDone()).isTrue();
+      assertThat(node.store.latest().fact(denial).orElseThrow().body())
+          .isEqualTo(Bytes.utf8("spiffe://test/node/n2"));
+      assertThat(node.revision()).isEqualTo(1);
+    }
+    assertThat(hash(n2, "n2").reason()).isEqualTo("FORBIDDEN");
+    assertThat(hash(n3, "n3").reason()).isNotEqualTo("FORBIDDEN");
+    assertThat(belonging(n2, proof("n2")).reason()).isNotEqualTo("FORBIDDEN");
+  }
+
+  private static End hash(ManagedChannel channel, String caller) {
+    return RawCall.call(channel, PeerGrpc.getStateHashMethod(), proof(caller), new byte[0]);
+  }
+
+  private static End belonging(ManagedChannel channel, Metadata headers) {
+    return RawCall.call(channel, PeerGrpc.getBelongingMethod(), headers, new byte[0]);
+  }
+
+  private static Metadata proof(String caller) {
+    PeerIdentity identity = new PeerIdentity(caller, TestNode.SECRET);
+    identity.neverTell();
+    Map<String, String> shown = identity.shownTo("n1");
+    return headers(
+        PeerIdentity.MEMBER_HEADER,
+        caller,
+        PeerIdentity.PROOF_HEADER,
+        shown.get(PeerIdentity.PROOF_HEADER));
+  }
+
+  @Test
+  @Tag("long")
+  void aClientsConnectionEndsWithItsCertificate() throws Exception {
+    TestNode node = node("n1", Mode.REQUIRE);
+    TlsFiles soonOver = authority.client("alice", Duration.ofSeconds(10));
+    FactsGrpc.newBlockingStub(channel(node, soonOver)).put(put("desired/a").build());
+    assertThat(node.meters.get("stele.api.connections").gauge().value()).isEqualTo(1);
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .until(() -> node.meters.get("stele.api.connections").gauge().value() == 0);
+  }
+
+  @Test
+  void callsAreForwardedWithTls() throws Exception {
+    TestNode leader = node("n1", Mode.REQUIRE);
+    NodeTls own = authority.node("n2", Mode.REQUIRE);
+    TestNode follower = TestNode.secured("n2", TestNode.LIMITS, own, leader.address());
+    nodes.add(follower);
+    follower.standing = TestNode.following(Optional.of("n1"));
+    FactsGrpc.newBlockingStub(channel(follower, authority.client("alice")))
+        .put(put("desired/a").build());
+    assertThat(leader.revision()).isEqualTo(1);
+    assertThat(leader.meters.get("stele.api.plaintext.connections").gauge().value()).isZero();
+  }
+}

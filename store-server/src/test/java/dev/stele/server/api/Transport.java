@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api;
+
+import dev.stele.proto.v1.FactsGrpc;
+import dev.stele.proto.v1.WatchGrpc;
+import dev.stele.server.api.etcd.EtcdGateway;
+import dev.stele.server.transport.http.Route;
+import dev.stele.server.transport.http.Routes;
+import dev.stele.server.transport.http.Site;
+import io.grpc.ServerServiceDefinition;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+
+/** The two implementations of gRPC in a node, for tests that must hold for both. */
+enum Transport {
+  /** That of the API listener. */
+  GRPC_JAVA,
+  /** That of the etcd listener and the JSON listener. */
+  OWN;
+
+  /** The port at which {@code node} serves its native services with this transport. */
+  int open(TestNode node) throws IOException {
+    return this == GRPC_JAVA ? node.server().port() : open(node, node.server().services());
+  }
+
+  /** Serves {@code services} by gRPC, and by JSON at /get, /put and /watch. */
+  static int open(TestNode node, List<ServerServiceDefinition> services) throws IOException {
+    Site etcd = EtcdGateway.site(List.of(), node.context, Optional::empty);
+    Routes routes =
+        etcd.routes()
+            .post("/get", new Route.Rpc(FactsGrpc.getGetMethod()))
+            .post("/put", new Route.Rpc(FactsGrpc.getPutMethod()))
+            .post("/watch", new Route.Rpc(WatchGrpc.getWatchMethod()));
+    return node.server().listen(new Site(services, List.of(), true, routes, etcd.dialect()));
+  }
+}

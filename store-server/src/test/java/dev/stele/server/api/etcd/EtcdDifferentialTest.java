@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.proto.etcd.StatusRequest;
+import dev.stele.server.testing.LocalCluster;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.SortedMap;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Stele responds like the etcd on PATH, except for gaps in its revisions. {@code -Detcd.seed} and
+ * {@code -Detcd.requests} repeat or extend a run.
+ */
+final class EtcdDifferentialTest {
+  @TempDir private Path directory;
+
+  @Test
+  void oneNodeRespondsLikeEtcd() throws Exception {
+    assertThat(run(1, Long.getLong("etcd.seed", 1), Integer.getInteger("etcd.requests", 600)))
+        .containsKeys(
+            "RangeResponse",
+            "TxnResponse",
+            "CompactionResponse",
+            "LeaseRevokeResponse",
+            "WatchResponse")
+        .hasSizeGreaterThan(20);
+  }
+
+  @Test
+  @Tag("long")
+  void leaderAndFollowersRespondLikeEtcd() throws Exception {
+    long seed = Long.getLong("etcd.seed", new Random().nextLong());
+    assertThat(run(3, seed, Integer.getInteger("etcd.requests", 10_000))).hasSizeGreaterThan(20);
+  }
+
+  private SortedMap<String, Integer> run(int size, long seed, int requests) throws Exception {
+    Path program = RealEtcd.program();
+    try (RealEtcd etcd = RealEtcd.start(program, directory);
+        EtcdStubs reference = new EtcdStubs(etcd.endpoint);
+        LocalCluster cluster =
+            LocalCluster.start(size, Map.of("etcd.listen", LocalCluster.FREE_PORT))) {
+      String version =
+          reference.maintenance().status(StatusRequest.getDefaultInstance()).getVersion();
+      List<EtcdStubs> nodes = cluster.etcdEndpoints().stream().map(EtcdStubs::new).toList();
+      try {
+        SortedMap<String, Integer> seen = new DifferentialRun(reference, nodes, seed).run(requests);
+        System.out.println("Agreed with etcd " + version + " on seed " + seed + ": " + seen);
+        return seen;
+      } finally {
+        nodes.forEach(EtcdStubs::close);
+      }
+    }
+  }
+}

@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.diagnostics;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.proto.v1.Finding;
+import dev.stele.proto.v1.InspectResponse;
+import dev.stele.proto.v1.NodeStatus;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+
+final class DoctorTest {
+  private static final long NOW = 1_800_000_000_000L;
+
+  /** A healthy cluster, which n0 leads. */
+  private final List<InspectResponse.Builder> nodes =
+      new ArrayList<>(List.of(node(0), node(1), node(2)));
+
+  private static InspectResponse.Builder node(int number) {
+    InspectResponse.Builder node =
+        InspectResponse.newBuilder().setTimeMillis(NOW).setWindowMillis(60_000);
+    node.getHeaderBuilder().setClusterId("c").setEpoch(1);
+    node.getStatusBuilder()
+        .setId("n" + number)
+        .setHealthy(true)
+        .setVersion("1")
+        .setRole(number == 0 ? NodeStatus.Role.LEADER : NodeStatus.Role.FOLLOWER);
+    for (int i = 0; i < 3; i++) {
+      node.addNodesBuilder().setId("n" + i).setClient("h" + i + ":7400");
+    }
+    node.addSettingsBuilder().setKey("compaction.keep-age").setValue("1h");
+    return node;
+  }
+
+  private List<Finding> findings() {
+    return Doctor.findings(
+        nodes.stream().map(node -> new Inspection(node.build(), NOW - 3_000, NOW + 3_000)).toList(),
+        Map.of("n2", "timed out"));
+  }
+
+  private List<String> rules() {
+    return findings().stream().map(each -> each.getRule() + each.getNodesList()).toList();
+  }
+
+  private void cut(int from, String to) {
+    nodes.get(from).addUnreachableBuilder().setId(to).setDetail("did not answer");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "slow-disk, SLOW_FSYNCS, '', 4, FSYNCS, 5",
+    "slow-disk, SLOW_FSYNCS, '', 19, FSYNCS, 100",
+    "slow-disk, SLOW_FSYNCS, '', 100, FSYNCS, 10000",
+    "slow-commits, SLOW_COMMITS, '', 9, COMMITS, 20",
+    "overload, QUEUED_WRITES, '', 4096, COMMITS, 0",
+    "overload, REJECTED, OVERLOADED, 19, COMMITS, 0",
+    "heap-full, LIVE_HEAP_BYTES, '', 95, MAX_HEAP_BYTES, 100",
+    "store-full, STORE_BYTES, '', 80, STORE_LIMIT_BYTES, 100",
+    "kind-full, FACTS, config, 80, FACTS_LIMIT, 100",
+    "frequent-elections, ELECTIONS_IN_TEN_MINUTES, '', 3, COMMITS, 0",
+    "leases-expire, LEASES_EXPIRED, '', 60, COMMITS, 0",
+    "leases-full, LEASES, '', 80000, COMMITS, 0",
+    "renewals-fail, RENEWALS_NOT_CONFIRMED, '', 19, COMMITS, 0",
+    "scrub-failed, SCRUB_FAILED_IN_A_DAY, '', 0, COMMITS, 0",
+    "traces-lost, TRACE_EXPORT_FAILING, '', 0, COMMITS, 0",
+    "backup-old, BACKUP_AGE_SECONDS, '', 93600, COMMITS, 0"
+  })
+  void aRuleFiresOnlyBeyondItsThreshold(
+      String rule, Measure measure, String label, long harmless, Measure total, long of) {
+    nodes.get(0).addReadings(measure.of(label, harmless)).addReadings(total.of(label, of));
+    assertThat(rules()).isEmpty();
+    nodes.get(0).setReadings(0, measure.of(label, harmless + 1));
+    assertThat(findings()).extracting(Finding::getRule).containsExactly(rule);
+  }
+
+  @Test
+  void ordinaryRejectionsAndKindsWithoutALimitAreHealthy() {
+    nodes
+        .get(0)
+        .addReadings(Measure.REJECTED.of("COMPARE_FAILED", 9_999))
+        .addReadings(Measure.FACTS.of("lease", 5));
+    assertThat(rules()).isEmpty();
+  }
+
+  @Test
+  void everyAlarmHasAFindingAndTheWorstComesFirst() {
+    nodes.get(0).getStatusBuilder().addAlarmsBuilder().setName("NEW");
+    for (dev.stele.server.port.Alarm alarm : dev.stele.server.port.Alarm.values()) {
+      nodes.get(1).getStatusBuilder().setHealthy(false).addAlarmsBuilder().setName(alarm.name());
+    }
+    assertThat(rules())
+        .containsExactly(
+            "disputed[n1]",
+            "corrupt[n1]",
+            "disk-low[n1]",
+            "certificate[n1]",
+            "secret[n1]",
+            "alarm[n0]");
+  }
+
+  @Test
+  void aSilentNodeIsDownOnlyIfNoPeerReachesIt() {
+    nodes.remove(2);
+    assertThat(rules()).containsExactly("not-inspected[n2]");
+    cut(0, "n2");
+    assertThat(rules()).containsExactly("link-down[n0, n2]", "not-inspected[n2]");
+    assertThat(findings().get(0).getEvidence())
+        .isEqualTo("n0 called n2 at h2:7400, which did not answer");
+    cut(1, "n2");
+    assertThat(rules()).containsExactly("node-down[n2]");
+  }
+
+  @Test
+  void aReadyFollowerProvesThatThereIsALeader() {
+    nodes.remove(0);
+    nodes.get(0).getStatusBuilder().setHealthy(false);
+    assertThat(rules()).containsExactly("not-ready[n1]", "not-inspected[n0]");
+    nodes.get(1).getStatusBuilder().setHealthy(false);
+    assertThat(rules()).containsExactly("no-leader[n1, n2]", "not-inspected[n0]");
+  }
+
+  @Test
+  void lagCountsOnlyIfItLasts() {
+    nodes.get(0).addReadings(Measure.PEER_LAG.of("n1", 1_001));
+    assertThat(rules()).isEmpty();
+    nodes.get(1).getHeaderBuilder().setLeaderContactAgeMillis(5_001);
+    assertThat(rules()).containsExactly("replication-lag[n1]");
+  }
+
+  @Test
+  void slowResponsesDoNotLookLikeClockSkew() {
+    nodes.get(1).setTimeMillis(NOW + 7_000);
+    assertThat(rules()).isEmpty();
+    nodes.get(2).setTookMillis(1);
+    assertThat(rules()).containsExactly("clock-skew[n1, n2]");
+  }
+
+  @Test
+  void nodesAreCompared() {
+    nodes.get(1).getStatusBuilder().setVersion("2");
+    nodes.get(2).getSettingsBuilder(0).setValue("2h");
+    nodes.get(0).getNodesBuilder(2).setLearner(true);
+    assertThat(findings())
+        .extracting(Finding::getEvidence)
+        .containsExactly(
+            "1 on n0, n2 but 2 on n1",
+            "compaction.keep-age is 1h on n0, n1 but 2h on n2",
+            "2 voters tolerate no more failures than 1");
+    nodes.get(2).getHeaderBuilder().setEpoch(2);
+    assertThat(rules()).containsExactly("clusters-differ[]");
+  }
+
+  @Test
+  void evidenceIsBounded() {
+    for (int i = 0; i <= Observations.SHOWN_MAX; i++) {
+      nodes
+          .get(0)
+          .addReadings(Measure.FACTS.of("k" + i, 1))
+          .addReadings(Measure.FACTS_LIMIT.of("k" + i, 1));
+    }
+    assertThat(findings().get(0).getEvidence()).endsWith("; and 1 more");
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void theManualHasEveryRuleAndItsRunbook(Problem problem) throws IOException {
+    Finding finding = problem.finding(List.of(), "");
+    assertThat(Files.readString(Path.of("../docs/operations/doctor.md")))
+        .contains(
+            "| `"
+                + finding.getRule()
+                + "` | "
+                + finding.getSeverity().name().toLowerCase(Locale.ROOT));
+    String[] link = finding.getRunbook().split("#", -1);
+    String page = Files.readString(Path.of("..", link[0])).toLowerCase(Locale.ROOT);
+    assertThat(page).contains(link.length == 1 ? "# " : "# " + link[1].replace('-', ' ') + "\n");
+  }
+}

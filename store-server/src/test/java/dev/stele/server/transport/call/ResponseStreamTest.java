@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.call;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.transport.call.LimitInterceptor.CallTracer;
+import dev.stele.server.transport.call.MessageBytes.PartsStream;
+import dev.stele.server.transport.call.MessageBytes.RequestBytes;
+import dev.stele.server.transport.call.MessageBytes.ResponseBytes;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServerCall;
+import io.grpc.Status;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** What goes out of a stream, and when its next request may come in. */
+final class ResponseStreamTest {
+  private static final List<Bytes> PARTS =
+      List.of(Bytes.utf8("one"), Bytes.EMPTY, Bytes.utf8("two"), Bytes.utf8("x"));
+
+  private final FakeCall call = new FakeCall();
+  private final ResponseStream responses =
+      new ResponseStream(
+          call,
+          new CallTracer(),
+          new CallRuntime(() -> 0, (what, cause) -> {}, new InFlightLimit(1, 1), null));
+
+  @Test
+  void whoTakesNoAnswersIsAskedForNoMoreRequests() {
+    responses.requestNext();
+    assertThat(call.requested).isEqualTo(1);
+    call.ready = false;
+    responses.requestNext();
+    responses.requestIfReady();
+    assertThat(call.requested).isEqualTo(1);
+    call.ready = true;
+    responses.requestIfReady();
+    responses.requestIfReady();
+    assertThat(call.requested).isEqualTo(2);
+  }
+
+  @Test
+  void theNextRequestWaitsForRoomForAllThatItMayBring() {
+    responses.limit(10, 4);
+    responses.begin(7);
+    responses.requestNext();
+    assertThat(call.requested).isZero();
+    responses.answered(1);
+    assertThat(call.requested).isEqualTo(1);
+    responses.answered(1);
+    assertThat(call.requested).as("asked for once").isEqualTo(1);
+  }
+
+  @Test
+  void aFinishedStreamEndsWhenEverythingIsAnswered() {
+    responses.begin(2);
+    responses.answered(1);
+    responses.endWhenAnswered();
+    assertThat(call.closed).isEmpty();
+    responses.answered(1);
+    assertThat(call.closed).containsExactly(Status.Code.OK);
+  }
+
+  @Test
+  void nothingFollowsTheEnd() {
+    responses.send(PARTS);
+    responses.end();
+    responses.send(PARTS);
+    responses.fail(Failure.of(Reason.OVERLOADED, "late"));
+    responses.requestNext();
+    assertThat(call.messages).hasSize(1);
+    assertThat(call.closed).containsExactly(Status.Code.OK);
+    assertThat(call.requested).isZero();
+  }
+
+  @Test
+  void aFailureEndsTheCallWithItsStatus() {
+    responses.fail(Failure.of(Reason.WRONG_EPOCH, "header.epoch", "another one"));
+    responses.end();
+    assertThat(call.closed).containsExactly(Status.Code.FAILED_PRECONDITION);
+  }
+
+  @Test
+  void theDrainedMessageIsItsPartsOneBehindTheOther() throws IOException {
+    ResponseBytes reply = ResponseBytes.of(PARTS);
+    assertThat(reply.sizeBytes()).isEqualTo(7);
+    ByteArrayOutputStream target = new ByteArrayOutputStream();
+    try (PartsStream stream = (PartsStream) reply.stream().get()) {
+      assertThat(stream.available()).isEqualTo(7);
+      assertThat(stream.drainTo(target)).isEqualTo(7);
+      assertThat(stream.available()).isZero();
+    }
+    assertThat(target.toString(StandardCharsets.UTF_8)).isEqualTo("onetwox");
+  }
+
+  @Test
+  void theReadMessageIsTheSameHoweverItIsRead() throws IOException {
+    for (int step = 1; step <= 8; step++) {
+      ByteArrayOutputStream target = new ByteArrayOutputStream();
+      try (InputStream stream = ResponseBytes.of(PARTS).stream().get()) {
+        byte[] buffer = new byte[step];
+        int first = stream.read();
+        target.write(first);
+        for (int count = stream.read(buffer); count >= 0; count = stream.read(buffer)) {
+          target.write(buffer, 0, count);
+        }
+        assertThat(stream.read()).isEqualTo(-1);
+      }
+      assertThat(target.toString(StandardCharsets.UTF_8)).isEqualTo("onetwox");
+    }
+  }
+
+  private static final class FakeCall extends ServerCall<RequestBytes, ResponseBytes> {
+    private final List<ResponseBytes> messages = new ArrayList<>();
+    private final List<Status.Code> closed = new ArrayList<>();
+    private boolean ready = true;
+    private int requested;
+
+    @Override
+    public void request(int count) {
+      requested += count;
+    }
+
+    @Override
+    public boolean isReady() {
+      return ready;
+    }
+
+    @Override
+    public void sendHeaders(Metadata headers) {
+      assertThat(messages).isEmpty();
+    }
+
+    @Override
+    public void sendMessage(ResponseBytes message) {
+      messages.add(message);
+    }
+
+    @Override
+    public void close(Status status, Metadata trailers) {
+      closed.add(status.getCode());
+    }
+
+    @Override
+    public boolean isCancelled() {
+      return false;
+    }
+
+    @Override
+    public MethodDescriptor<RequestBytes, ResponseBytes> getMethodDescriptor() {
+      throw new UnsupportedOperationException("nobody asks");
+    }
+  }
+}
