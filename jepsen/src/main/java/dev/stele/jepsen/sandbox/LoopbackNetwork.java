@@ -9,13 +9,19 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketAddress;
+import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.TimeUnit;
 
 /**
  * A network that needs no rights: all nodes are on loopback, with a proxy for each pair of them. A
@@ -23,9 +29,9 @@ import java.util.Objects;
  * pair. So links can be cut one by one, though all nodes use the same names.
  *
  * <p>A link that is cut holds back what was sent, and delivers it when it is healed, like TCP after
- * lost packets.
+ * lost packets. A link can also have a bandwidth limit and a delay, which need no kernel support.
  */
-final class LoopbackNetwork implements Network {
+public final class LoopbackNetwork implements Network {
   /** The variable with the first half of all addresses, for processes in the sandbox. */
   static final String PREFIX = "STELE_JEPSEN_PREFIX";
 
@@ -101,6 +107,8 @@ final class LoopbackNetwork implements Network {
     for (int port : List.of(API_PORT, RAFT_PORT, HTTP_PORT, ETCD_PORT)) {
       ServerSocket listening = new ServerSocket();
       listening.setReuseAddress(true);
+      // The default grows to megabytes, which would hide a slow link from the sender.
+      listening.setReceiveBufferSize(Proxy.WINDOW_BYTES / 4);
       listening.bind(new InetSocketAddress(address(prefix, from, to), port));
       new Proxy(listening, new InetSocketAddress(address(to), port), there, back).start();
     }
@@ -136,6 +144,24 @@ final class LoopbackNetwork implements Network {
     directions.values().forEach(LinkDirection::heal);
   }
 
+  /** Heals one direction. */
+  public void heal(int from, int to) {
+    Objects.requireNonNull(directions.get(new Link(from, to))).heal();
+  }
+
+  /**
+   * Limits each direction of each link between two nodes. Healing does not remove the limits, and
+   * clients are not affected.
+   */
+  public void shape(long bitsPerSecond, Duration roundTrip) {
+    directions.forEach(
+        (link, direction) -> {
+          if (link.from() != HARNESS && link.to() != HARNESS) {
+            direction.shape(bitsPerSecond, roundTrip.dividedBy(2));
+          }
+        });
+  }
+
   @Override
   public boolean connects(int from, int to) {
     try (Socket socket = new Socket()) {
@@ -154,6 +180,9 @@ final class LoopbackNetwork implements Network {
    */
   static final class Proxy {
     private static final int BUFFER_BYTES = 16 << 10;
+
+    /** The most bytes in flight in one direction of a connection. */
+    private static final int WINDOW_BYTES = 256 << 10;
 
     private final ServerSocket listening;
     private final SocketAddress server;
@@ -195,21 +224,50 @@ final class LoopbackNetwork implements Network {
       copy(caller, called, there);
     }
 
-    private static void copy(Socket from, Socket to, LinkDirection direction)
-        throws InterruptedException {
-      byte[] buffer = new byte[BUFFER_BYTES];
+    static void copy(Socket from, Socket to, LinkDirection direction) throws InterruptedException {
       try {
-        InputStream in = from.getInputStream();
-        OutputStream out = to.getOutputStream();
-        for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
-          direction.pass();
-          out.write(buffer, 0, read);
-        }
+        forward(from, to.getOutputStream(), direction);
       } catch (IOException broken) {
         // The other side gets to know it, as without a proxy.
       }
       direction.pass();
       close(from, to);
+    }
+
+    /** Bytes in flight, and when they arrive. */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    private record Segment(byte[] bytes, long dueNanos) {}
+
+    /** Keeps reading while earlier bytes are in flight, so that a delay costs no bandwidth. */
+    private static void forward(Socket from, OutputStream out, LinkDirection direction)
+        throws IOException, InterruptedException {
+      InputStream in = from.getInputStream();
+      byte[] buffer = new byte[BUFFER_BYTES];
+      Queue<Segment> inFlight = new ArrayDeque<>();
+      int window = WINDOW_BYTES;
+      boolean open = true;
+      while (open || !inFlight.isEmpty()) {
+        Segment next = inFlight.peek();
+        long wait = next == null ? 0 : next.dueNanos() - System.nanoTime();
+        if (next != null && (wait <= 0 || window <= 0 || !open)) {
+          TimeUnit.NANOSECONDS.sleep(wait);
+          direction.pass();
+          out.write(next.bytes());
+          window += inFlight.remove().bytes().length;
+          continue;
+        }
+        from.setSoTimeout(next == null ? 0 : 1 + (int) TimeUnit.NANOSECONDS.toMillis(wait));
+        try {
+          int read = in.read(buffer);
+          open = read >= 0;
+          if (open) {
+            inFlight.add(new Segment(Arrays.copyOf(buffer, read), direction.send(read)));
+            window -= read;
+          }
+        } catch (SocketTimeoutException due) {
+          // The next segment arrives now.
+        }
+      }
     }
 
     private static void close(Socket one, Socket other) {
@@ -248,6 +306,22 @@ final class LoopbackNetwork implements Network {
   /** One direction of a link. Thread-safe. */
   static final class LinkDirection {
     private boolean cut;
+    private long bitsPerSecond = Long.MAX_VALUE;
+    private long delayNanos;
+    private long busyUntilNanos = System.nanoTime();
+
+    synchronized void shape(long bitsPerSecond, Duration delay) {
+      this.bitsPerSecond = bitsPerSecond;
+      this.delayNanos = delay.toNanos();
+    }
+
+    /** Queues bytes behind those of all connections, and returns when they arrive. */
+    synchronized long send(int bytes) {
+      long now = System.nanoTime();
+      long queued = Math.max(0, busyUntilNanos - now);
+      busyUntilNanos = now + queued + TimeUnit.SECONDS.toNanos(8L * bytes) / bitsPerSecond;
+      return busyUntilNanos + delayNanos;
+    }
 
     synchronized void cut() {
       cut = true;
