@@ -9,9 +9,7 @@ import dev.stele.jepsen.aging.AgingRun;
 import dev.stele.jepsen.aging.Resource;
 import dev.stele.jepsen.aging.Trend;
 import dev.stele.jepsen.sandbox.Sandbox;
-import dev.stele.jepsen.sandbox.Sandbox.SandboxException;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -100,25 +98,7 @@ public final class JepsenAgingCommand implements Callable<Integer> {
     if (mutant != null) {
       command.addAll(List.of("--mutant", mutant));
     }
-    ProcessBuilder builder;
-    try {
-      builder = Sandbox.best().around(command);
-    } catch (SandboxException missing) {
-      throw CliException.prerequisiteMissing(String.valueOf(missing.getMessage()));
-    }
-    builder.environment().put("STELE_NO_BUILD", "1");
-    // The load is too light for the optimizing compiler to pay off.
-    builder
-        .environment()
-        .merge(
-            Sandbox.JAVA_OPTIONS, "-XX:TieredStopAtLevel=1", (given, more) -> more + " " + given);
-    Process process = builder.start();
-    // The sandbox ends when this stream is closed, even if this process is killed.
-    try (OutputStream alive = process.getOutputStream()) {
-      return process.waitFor();
-    } finally {
-      process.destroy();
-    }
+    return JepsenInsideCommand.runIn(Sandbox.best(), command);
   }
 
   private int run(Path launcher, Path folder) throws InterruptedException {

@@ -16,9 +16,11 @@ import dev.stele.jepsen.mutants.Mutant.Planting;
 import dev.stele.jepsen.run.CellPlan;
 import dev.stele.jepsen.run.SandboxRun;
 import dev.stele.jepsen.sandbox.Sandbox;
+import dev.stele.jepsen.sandbox.Sandbox.SandboxException;
 import dev.stele.jepsen.workload.Workload.Workloads;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -51,6 +53,7 @@ public final class JepsenCommand {
                 .addSubcommand(new JepsenRunCommand(terminal))
                 .addSubcommand(new JepsenMutantsCommand(terminal))
                 .addSubcommand(new JepsenAgingCommand(terminal))
+                .addSubcommand(new JepsenLivenessCommand(terminal))
                 .addSubcommand(new JepsenInsideCommand(terminal))
                 .addSubcommand(new JepsenListCommand(terminal))
                 .addSubcommand(new JepsenCheckCommand(terminal)));
@@ -161,6 +164,30 @@ public final class JepsenCommand {
       }
       // Nodes and clients end with the sandbox, and that with this process.
       return ExitCode.OK;
+    }
+
+    /** Runs a command of a light load in a sandbox, and returns its exit code. */
+    static int runIn(Sandbox sandbox, List<String> command)
+        throws IOException, InterruptedException {
+      ProcessBuilder builder;
+      try {
+        builder = sandbox.around(command);
+      } catch (SandboxException missing) {
+        throw CliException.prerequisiteMissing(String.valueOf(missing.getMessage()));
+      }
+      builder.environment().put("STELE_NO_BUILD", "1");
+      // The load is too light for the optimizing compiler to pay off.
+      builder
+          .environment()
+          .merge(
+              Sandbox.JAVA_OPTIONS, "-XX:TieredStopAtLevel=1", (given, more) -> more + " " + given);
+      Process process = builder.start();
+      // The sandbox ends when this stream is closed, even if this process is killed.
+      try (OutputStream alive = process.getOutputStream()) {
+        return process.waitFor();
+      } finally {
+        process.destroy();
+      }
     }
 
     /** Ends this process, and with it the sandbox, once the process that started it has ended. */

@@ -8,6 +8,7 @@ import dev.stele.cli.CommandRunner;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.released.Commands;
 import dev.stele.cli.released.Released;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class JepsenCommandTest {
@@ -25,5 +26,15 @@ final class JepsenCommandTest {
     assertThat(new CliRun(JepsenCommand::commands).run("jepsen", "--help").out())
         .startsWith("Inject faults")
         .contains("Usage: stele jepsen ");
+  }
+
+  @Test
+  void livenessRejectsBadOptionsBeforeItStartsAnything() {
+    for (String option : List.of("--duration=0s", "--bound=25h", "--server=/no/such/stele")) {
+      var result = new CliRun(JepsenCommand::commands).run("jepsen", "liveness", option);
+
+      assertThat(result.code()).isEqualTo(2);
+      assertThat(result.err()).contains(option.substring(0, option.indexOf('=')), "must be");
+    }
   }
 }

@@ -113,7 +113,12 @@ public final class SandboxCluster {
   /** Creates network and disks; no node runs yet. This process must be in a sandbox. */
   public static SandboxCluster create(Plan plan) throws IOException {
     // One more, for a node that joins later.
-    Network network = Network.create(plan.size() + 1, plan.surroundings());
+    return create(plan, plan.size() + 1);
+  }
+
+  /** The same with this many network addresses, for the founders and all newcomers. */
+  public static SandboxCluster create(Plan plan, int addresses) throws IOException {
+    Network network = Network.create(addresses, plan.surroundings());
     Path folder = Sandbox.root(plan.surroundings());
     Files.createDirectories(plan.logs());
     Optional<WallClocks> clocks = Optional.empty();
@@ -153,12 +158,21 @@ public final class SandboxCluster {
    * last such node, which must have ended. It is not among {@link #nodes}.
    */
   public ServerNode newcomer() throws IOException {
+    return newcomer(plan.size() + 1, Network.RAFT_PORT);
+  }
+
+  /**
+   * The same at any unused network address.
+   *
+   * @param advertisedRaftPort in its own {@code cluster.nodes}; it listens on the usual one
+   */
+  public ServerNode newcomer(int number, int advertisedRaftPort) throws IOException {
     newcomers++;
-    int number = plan.size() + 1;
     String id = "new" + newcomers;
     Path folder = Sandbox.root(plan.surroundings());
     Path root = Files.createDirectories(folder.resolve("nodes").resolve(id));
-    List<String> joining = List.of("cluster.join=true", "cluster.nodes=" + member(id, number));
+    List<String> joining =
+        List.of("cluster.join=true", "cluster.nodes=" + member(id, number, advertisedRaftPort));
     return node(number, id, root.resolve("data"), joining);
   }
 
@@ -255,8 +269,12 @@ public final class SandboxCluster {
   }
 
   private String member(String id, int number) {
+    return member(id, number, Network.RAFT_PORT);
+  }
+
+  private String member(String id, int number, int raftPort) {
     String host = network.host(number);
-    return id + "=" + host + ":" + Network.API_PORT + "/" + host + ":" + Network.RAFT_PORT;
+    return id + "=" + host + ":" + Network.API_PORT + "/" + host + ":" + raftPort;
   }
 
   /** Starts the nodes that do not run, and waits until all of them serve. */

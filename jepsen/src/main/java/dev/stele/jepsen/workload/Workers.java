@@ -342,6 +342,14 @@ public final class Workers {
     /** Where the node with this id serves etcd's protocol. */
     public record EtcdListener(String node, String endpoint) {}
 
+    /** One client for all processes, for a cluster whose nodes come and go. */
+    public Clients(StoreClient shared) {
+      identify = (builder, caller) -> {};
+      etcd = Map.of();
+      any = new Named("any", List.of(), true, shared, new SteleStore(shared));
+      all.add(any);
+    }
+
     /** Clients of Stele's own protocol. */
     public Clients(List<String> endpoints, BiConsumer<StoreClientBuilder, String> identify) {
       this(endpoints, Map.of(), identify);

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.jepsen;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.Terminal;
+import dev.stele.jepsen.JepsenCommand.JepsenInsideCommand;
+import dev.stele.jepsen.liveness.LivenessRun;
+import dev.stele.jepsen.sandbox.Sandbox;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code stele jepsen liveness}. */
+@Command(
+    name = "liveness",
+    header = "Check that a quorum makes progress while all other nodes stay broken.",
+    description = {
+      "Each round overlaps random faults with membership changes, mostly on slow links. Then all"
+          + " nodes but a quorum fail permanently. The quorum must elect a leader, take writes,"
+          + " catch up, serve watches, keep a lease and replace the failed nodes.",
+      "",
+      "Writes report.txt, the nodes' logs and the clients' histories to a new directory in --out."
+    },
+    exitCodeListHeading = "%nExit codes:%n",
+    exitCodeList = {
+      "0:every round made progress, and the safety checks passed",
+      "1:the cluster or the client was stuck, or broke a guarantee",
+      "2:bad input; nothing was done",
+      "3:the run proves nothing, for example because a node did not start"
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {"  stele jepsen liveness", "  stele jepsen liveness --duration 30m --seed 7"})
+public final class JepsenLivenessCommand implements Callable<Integer> {
+  private static final int PASSED = 0;
+  private static final int VIOLATED = 1;
+  private static final int INVALID = 3;
+  private static final Duration SHORTEST = Duration.ofSeconds(1);
+  private static final Duration LONGEST = Duration.ofHours(24);
+
+  private final Terminal terminal;
+
+  @Option(
+      names = "--duration",
+      paramLabel = "DURATION",
+      description = "How long to start new rounds, 1s to 24h (default: 10m).")
+  private Duration duration = Duration.ofMinutes(10);
+
+  @Option(
+      names = "--bound",
+      paramLabel = "DURATION",
+      description = "How long each condition of progress may take, 1s to 24h (default: 2m).")
+  private Duration bound = Duration.ofMinutes(2);
+
+  @Option(
+      names = "--seed",
+      paramLabel = "N",
+      description = "Repeat the random choices of an earlier run (default: random).")
+  private long seed = ThreadLocalRandom.current().nextInt(1_000_000);
+
+  @Option(
+      names = "--server",
+      paramLabel = "FILE",
+      description = "The 'stele' launcher of another build to test (default: this one).")
+  private @Nullable Path server;
+
+  @Option(
+      names = "--out",
+      paramLabel = "DIR",
+      description = "The directory for the results (default: jepsen-liveness).")
+  private Path out = Path.of("jepsen-liveness");
+
+  /** For this terminal. */
+  public JepsenLivenessCommand(Terminal terminal) {
+    this.terminal = terminal;
+  }
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    requireInRange("--duration", duration);
+    requireInRange("--bound", bound);
+    if (server != null && !Files.isExecutable(terminal.resolve(server))) {
+      throw CliException.badInput(
+          "--server",
+          "must be the 'stele' script of a build, but " + server + " is not executable");
+    }
+    Path launcher = JepsenRunCommand.launcher(terminal);
+    Path nodes = server == null ? launcher : terminal.resolve(server).toAbsolutePath();
+    Path folder = Files.createDirectories(terminal.resolve(out).toAbsolutePath());
+    if (Sandbox.isInside(terminal.environment())) {
+      JepsenInsideCommand.endWithInput(terminal);
+      return run(nodes, Files.createTempDirectory(folder, "seed-" + seed + "-"));
+    }
+    // Its proxies can delay traffic on any kernel, and need no privileges.
+    return JepsenInsideCommand.runIn(
+        Sandbox.LOOPBACK,
+        List.of(
+            launcher.toString(),
+            "jepsen",
+            "liveness",
+            "--duration=" + duration.toSeconds() + "s",
+            "--bound=" + bound.toSeconds() + "s",
+            "--seed=" + seed,
+            "--server=" + nodes,
+            "--out=" + folder));
+  }
+
+  private static void requireInRange(String option, Duration value) {
+    if (value.compareTo(SHORTEST) < 0 || value.compareTo(LONGEST) > 0) {
+      throw CliException.badInput(
+          option, "must be between 1s and 24h, but is " + value.toSeconds() + "s");
+    }
+  }
+
+  private int run(Path nodes, Path folder) throws IOException, InterruptedException {
+    try (PrintWriter report =
+        new PrintWriter(Files.newBufferedWriter(folder.resolve("report.txt")), true)) {
+      Consumer<String> history =
+          line -> {
+            report.println(Instant.now().truncatedTo(ChronoUnit.MILLIS) + " " + line);
+            JepsenRunCommand.say(terminal, line);
+          };
+      history.accept("seed " + seed + ", results in " + folder);
+      try {
+        List<String> violations =
+            new LivenessRun(nodes, folder, terminal.environment(), history)
+                .run(seed, duration, bound);
+        violations.forEach(violation -> history.accept("FAILED: " + violation));
+        if (!violations.isEmpty()) {
+          return VIOLATED;
+        }
+        history.accept("passed");
+        return PASSED;
+      } catch (IOException | CompletionException e) {
+        history.accept("INVALID: " + e.getMessage());
+        return INVALID;
+      }
+    }
+  }
+}

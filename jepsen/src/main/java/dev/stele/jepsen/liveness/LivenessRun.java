@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.jepsen.liveness;
+
+import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
+import dev.stele.client.kind.KindPolicy;
+import dev.stele.jepsen.run.BackgroundLoad;
+import dev.stele.jepsen.run.CellResult.Verdict;
+import dev.stele.jepsen.run.CellResult.WorkloadResult;
+import dev.stele.jepsen.sandbox.Sandbox;
+import dev.stele.jepsen.sandbox.SandboxCluster;
+import dev.stele.jepsen.workload.Workload.KeySpace;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.function.Consumer;
+
+/** Runs {@link Round}s on one cluster, in this process's loopback sandbox, and checks safety. */
+public final class LivenessRun {
+  private static final List<String> SETTINGS =
+      List.of(
+          // The defaults are too short for these round trips.
+          "raft.election-timeout-min=1s",
+          "raft.election-timeout-max=1500ms",
+          // A node that misses one burst needs the log, and after two it needs a snapshot.
+          "raft.segment-size=1MiB",
+          "raft.keep-log=12MiB",
+          "log.slow=0s");
+
+  /** Short-lived nodes under a light load would spend most of their CPU time on compiling. */
+  private static final String JAVA_OPTIONS = "-XX:-UsePerfData -XX:CompileThresholdScaling=1 ";
+
+  /** The rounds take these in turns. Fast links allow other races than slow ones. */
+  private static final List<Links> LINKS =
+      List.of(new Links(10, 250), new Links(10, 80), new Links(1_000, 0));
+
+  private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(12);
+
+  private final SandboxCluster cluster;
+  private final Path folder;
+  private final Consumer<String> history;
+
+  private record Links(long megabits, long roundTripMillis) {}
+
+  /**
+   * Prepares a cluster.
+   *
+   * @param launcher starts the nodes
+   * @param folder receives the nodes' logs and the clients' histories
+   * @param environment of this process
+   * @param history receives each step
+   */
+  public LivenessRun(
+      Path launcher, Path folder, Map<String, String> environment, Consumer<String> history)
+      throws IOException {
+    String options = JAVA_OPTIONS + environment.getOrDefault(Sandbox.JAVA_OPTIONS, "");
+    SandboxCluster.Plan plan =
+        new SandboxCluster.Plan(
+            launcher,
+            environment,
+            Nodes.VOTERS,
+            SETTINGS,
+            Map.of(Sandbox.JAVA_OPTIONS, options),
+            folder.resolve("logs"),
+            false,
+            false,
+            false,
+            false,
+            false,
+            false);
+    this.cluster = SandboxCluster.create(plan, Nodes.ADDRESSES);
+    this.folder = folder;
+    this.history = history;
+  }
+
+  /**
+   * Starts rounds for {@code duration}, or until one fails.
+   *
+   * @param bound for each condition of progress
+   * @return the violations; empty if the run passed
+   * @throws IOException if the run proves nothing
+   */
+  public List<String> run(long seed, Duration duration, Duration bound)
+      throws IOException, InterruptedException {
+    cluster.start();
+    Nodes nodes = new Nodes(cluster, history);
+    SplittableRandom random = new SplittableRandom(seed);
+    List<String> violations = new ArrayList<>();
+    try (StoreClient client =
+        StoreClient.builder()
+            .endpoints(nodes.endpoints())
+            .requestTimeout(REQUEST_TIMEOUT)
+            .build()) {
+      KindPolicy policy = KindPolicy.bytes().withMaxBodyBytes(Round.BURST_BODY_BYTES);
+      client.facts().put(Keys.kind(KeySpace.KIND), policy.withMaxFacts(Integer.MAX_VALUE)).join();
+      BackgroundLoad load = new BackgroundLoad(client, random.split());
+      Progress progress = new Progress(nodes, client, bound, history);
+      long until = System.nanoTime() + duration.toNanos();
+      try {
+        for (int round = 0; round == 0 || System.nanoTime() - until < 0; round++) {
+          Duration roundTrip = shapeLinks(nodes, round);
+          new Round(nodes, client, progress, roundTrip, new Random(random.nextLong()), history)
+              .run();
+        }
+      } catch (Violation violation) {
+        violations.add(violation.getMessage());
+      }
+      checkSafety(load, violations);
+    }
+    return violations;
+  }
+
+  private Duration shapeLinks(Nodes nodes, int round) {
+    Links links = LINKS.get(round % LINKS.size());
+    Duration roundTrip = Duration.ofMillis(links.roundTripMillis());
+    nodes.network().shape(links.megabits() * 1_000_000, roundTrip);
+    history.accept(
+        "round "
+            + (round + 1)
+            + ": voters "
+            + nodes.voters()
+            + ", links of "
+            + links.megabits()
+            + " Mbit/s and "
+            + links.roundTripMillis()
+            + " ms");
+    return roundTrip;
+  }
+
+  private void checkSafety(BackgroundLoad load, List<String> violations)
+      throws IOException, InterruptedException {
+    // A stuck cluster answers no final reads, so its histories may be inconclusive.
+    boolean serves = violations.isEmpty();
+    List<WorkloadResult> results = load.check(serves, folder);
+    for (WorkloadResult result : results) {
+      violations.addAll(result.anomalies());
+      history.accept(result.workload() + ": " + result.ok() + " operations, " + result.verdict());
+    }
+    try {
+      int terms = Elections.requireOneLeaderPerTerm(folder.resolve("logs"));
+      history.accept("one leader in each of " + terms + " terms");
+    } catch (Violation violation) {
+      violations.add(violation.getMessage());
+    }
+    if (violations.isEmpty() && results.stream().anyMatch(it -> it.verdict() != Verdict.VALID)) {
+      throw new IOException("a history is inconclusive: " + results);
+    }
+  }
+}
