@@ -64,11 +64,7 @@ public record Terminal(
         Path.of("").toAbsolutePath(),
         Boolean.getBoolean(INTERACTIVE),
         (endpoints, timeout) ->
-            StoreClient.builder()
-                .endpoints(endpoints)
-                .requestTimeout(timeout)
-                .shortLived(true)
-                .build());
+            StoreClient.builder().endpoints(endpoints).requestTimeout(timeout).build());
   }
 
   /** The path, from where the command was called. */

@@ -156,6 +156,9 @@ public interface StoreClient extends AutoCloseable {
    * this after a {@link dev.stele.client.error.WrongEpochException}, once you have discarded all
    * state derived from earlier responses. Leases that this client still holds belong to the old
    * epoch: they are lost as {@link LeaseLoss#FENCED}.
+   *
+   * <p>Every thread that gets the exception may call this. Once the client has learned the new
+   * epoch, a late call does not affect that epoch's requests, watches and leases.
    */
   void forgetEpoch();
 

@@ -3,6 +3,7 @@ package dev.stele.client;
 
 import dev.stele.client.internal.ClientSettings;
 import dev.stele.client.internal.DefaultStoreClient;
+import dev.stele.client.internal.concurrent.CallbackExecutor;
 import dev.stele.client.internal.concurrent.ListenerExecutor;
 import dev.stele.client.internal.transport.HostPort;
 import dev.stele.client.internal.transport.TokenSource;
@@ -34,7 +35,7 @@ public final class StoreClientBuilder {
   private RetryBudget retryBudget = RetryBudget.standard();
   private boolean sessions = true;
   private boolean discovery = true;
-  private boolean shortLived;
+
   private Optional<Executor> callbackExecutor = Optional.empty();
   private Optional<Executor> watchExecutor = Optional.empty();
   private ObservationRegistry observationRegistry = ObservationRegistry.NOOP;
@@ -133,14 +134,9 @@ public final class StoreClientBuilder {
     return this;
   }
 
-  /**
-   * Optimizes the client for a process that makes a few requests and exits; false by default. Each
-   * request then uses its own thread and a blocking socket. That takes much less CPU time for the
-   * first request and more for each further one, so only the first 64 requests are made this way.
-   * Watches and leases are unaffected.
-   */
+  /** Has no effect, and remains for compatibility. To start faster, use class data sharing. */
   public StoreClientBuilder shortLived(boolean on) {
-    shortLived = on;
+
     return this;
   }
 
@@ -149,9 +145,11 @@ public final class StoreClientBuilder {
    * own threads, and starts more while callbacks block. The client does not shut down your
    * executor.
    *
-   * <p>With {@code Runnable::run} callbacks run on the transport thread, which saves a thread
-   * switch. Callbacks must then never block, because that would stall the whole client, timeouts
-   * included.
+   * <p>Your executor may block or reject tasks; a rejected callback runs on the client's threads.
+   *
+   * <p>{@code Runnable::run} opts out of this isolation: callbacks then run on the transport thread
+   * of requests, which saves a thread switch. They must never block, because that would stall
+   * requests and their timeouts. Lease renewals continue even then.
    */
   public StoreClientBuilder callbackExecutor(Executor executor) {
     callbackExecutor = Optional.of(executor);
@@ -160,7 +158,9 @@ public final class StoreClientBuilder {
 
   /**
    * Sets the executor that runs watch listeners. By default the client uses its own threads: one
-   * per CPU, and more while listeners block. The client does not shut down your executor.
+   * per CPU, and more while listeners block. The client does not shut down your executor. Listeners
+   * never run on a transport thread: a call that your executor rejects or runs inline uses the
+   * client's threads.
    */
   public StoreClientBuilder watchExecutor(Executor executor) {
     watchExecutor = Optional.of(executor);
@@ -250,11 +250,18 @@ public final class StoreClientBuilder {
             retryBudget,
             sessions,
             discovery,
-            callbackExecutor.orElseGet(() -> new ListenerExecutor("stele-client-callback-")),
-            watchExecutor,
+            callbacks(),
+            watchExecutor.map(it -> CallbackExecutor.isolating("stele-client-watch-", it)),
             observationRegistry,
             tls,
             token);
-    return DefaultStoreClient.open(settings, shortLived);
+    return DefaultStoreClient.open(settings);
+  }
+
+  private Executor callbacks() {
+    String name = "stele-client-callback-";
+    return callbackExecutor
+        .map(it -> CallbackExecutor.isDirect(it) ? it : CallbackExecutor.isolating(name, it))
+        .orElseGet(() -> new ListenerExecutor(name));
   }
 }

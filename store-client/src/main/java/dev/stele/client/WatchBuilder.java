@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import dev.stele.client.internal.watch.FactListener;
 import dev.stele.client.kind.FactKind;
 import java.time.Duration;
 import java.util.function.Consumer;
@@ -41,7 +42,8 @@ public interface WatchBuilder {
   /**
    * If the changes that the watch needs next are compacted, restarts from the initial state instead
    * of ending as COMPACTED. Facts that were deleted meanwhile are absent from that state, and get
-   * no delete event.
+   * no delete event, except in a watch of {@linkplain #start(FactKind, Consumer) one kind}, which
+   * keeps all keys in memory for that purpose.
    */
   WatchBuilder restartWhenCompacted();
 
@@ -114,8 +116,12 @@ public interface WatchBuilder {
    * Starts the watch for facts of one kind; the selector must not select others. {@code listener}
    * gets each change. With {@link #fromInitialState} it first gets each existing fact as if it had
    * just been put. An exception that it throws ends the watch.
+   *
+   * <p>If the initial state starts again, after a reconnect or a compaction, the listener gets only
+   * the difference. A fact that is gone arrives as a delete at the revision of the new state,
+   * without author or previous fact.
    */
   default <T> Watch start(FactKind<T> kind, Consumer<? super FactEvent<T>> listener) {
-    return start(new FactListener<>(kind, listener));
+    return start(new FactListener<>(kind, listener, true, true));
   }
 }

@@ -5,7 +5,7 @@ package dev.stele.client;
 public enum WatchState {
   /** The client is waiting for the first response. */
   CONNECTING,
-  /** The node is sending changes that the watch has missed. */
+  /** The node is sending changes that the watch has missed, or the listener is behind. */
   CATCHING_UP,
   /** The watch has caught up with the node, and receives new changes as they happen. */
   LIVE,

@@ -8,14 +8,12 @@ import com.google.protobuf.ByteString;
 import dev.stele.cli.server.Collector.Received;
 import dev.stele.client.Fact;
 import dev.stele.client.Keys;
-import dev.stele.client.ReadMode;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchEvent;
 import dev.stele.client.controller.Controller;
 import dev.stele.client.controller.Next;
-import dev.stele.client.internal.transport.StartingChannels;
 import dev.stele.client.kind.DesiredState;
 import dev.stele.client.kind.Kinds;
 import dev.stele.proto.etcd.KVGrpc;
@@ -170,15 +168,6 @@ final class TracingTest {
         .build();
   }
 
-  /** A client that has made enough calls to send all further ones on one pipelined stream. */
-  private static StoreClient pipelined(Object endpoint) {
-    StoreClient client = client(endpoint);
-    for (int i = 0; i < StartingChannels.MOST_CALLS; i++) {
-      client.facts().get(Keys.desired("absent"), ReadMode.local()).join();
-    }
-    return client;
-  }
-
   /** Runs {@code work} in a new trace, and returns the id of its root span. */
   private static String inTrace(Runnable work) {
     return Observation.createNotStarted("deploy", OBSERVATIONS)
@@ -252,7 +241,7 @@ final class TracingTest {
   @Test
   void aRetryAfterALostResponseStaysInTheTraceAndIsAppliedOnce() throws IOException {
     try (LossyProxy proxy = new LossyProxy(node(false).apiAddress().port());
-        StoreClient writer = pipelined(proxy.endpoint())) {
+        StoreClient writer = client(proxy.endpoint())) {
       put(writer, "retry/first").join();
       proxy.mute();
       AtomicReference<CompletableFuture<Fact<DesiredState>>> write = new AtomicReference<>();
@@ -279,7 +268,7 @@ final class TracingTest {
 
   @Test
   void concurrentWritesKeepTheirOwnContextsInSharedBatchesAndEntries() {
-    try (StoreClient client = pipelined(node(true).apiAddress())) {
+    try (StoreClient client = client(node(true).apiAddress())) {
       long first = put(client, "busy-first").join().modRevision();
       Map<String, String> roots = new HashMap<>();
       List<CompletableFuture<Fact<DesiredState>>> writes = new ArrayList<>();

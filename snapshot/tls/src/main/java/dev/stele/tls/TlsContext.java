@@ -421,24 +421,6 @@ public final class TlsContext implements ServerTls {
     }
   }
 
-  /**
-   * Encrypts a client's connection to a node. Blocks.
-   *
-   * @param host that was called, for which the node must have a certificate
-   * @param application protocol that is spoken inside (ALPN)
-   */
-  public SSLSocket secured(Socket connected, String host, int port, String application)
-      throws IOException {
-    SSLSocket socket =
-        (SSLSocket) context(servers()).getSocketFactory().createSocket(connected, host, port, true);
-    SSLParameters parameters = parameters(socket.getSupportedCipherSuites(), CLIENTS_PROTOCOLS);
-    parameters.setEndpointIdentificationAlgorithm("HTTPS");
-    parameters.setApplicationProtocols(new String[] {application});
-    socket.setSSLParameters(parameters);
-    socket.startHandshake();
-    return socket;
-  }
-
   private static SSLParameters parameters(String[] supportedSuites, String... protocols) {
     return new SSLParameters(
         Arrays.stream(supportedSuites).filter(TlsContext::isStrong).toArray(String[]::new),

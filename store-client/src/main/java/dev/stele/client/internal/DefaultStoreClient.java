@@ -52,8 +52,6 @@ import dev.stele.client.internal.transport.Endpoints;
 import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.transport.NettyChannels;
 import dev.stele.client.internal.transport.Route;
-import dev.stele.client.internal.transport.SocketChannels;
-import dev.stele.client.internal.transport.StartingChannels;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.internal.watch.Watches.Incarnations;
 import dev.stele.client.kind.ConfigDocument;
@@ -86,8 +84,11 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   /** Prefix of the names of the threads that send requests and receive their answers. */
   public static final String CALL_THREAD = "stele-client-calls";
 
-  /** Prefix of the name of the thread that serves watches and leases. */
+  /** Prefix of the name of the thread that serves watches. */
   public static final String STREAM_THREAD = "stele-client-streams";
+
+  /** Prefix of the name of the thread that renews leases. */
+  public static final String RENEWAL_THREAD = "stele-client-renewals";
 
   private static final int CALL_THREADS = 2;
 
@@ -97,13 +98,14 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   private final Part<Streaming> streaming;
 
   DefaultStoreClient(ClientSettings settings, ChannelFactory channels, Scheduler scheduler) {
-    this(settings, channels, channels, scheduler, scheduler, List.of());
+    this(settings, channels, channels, channels, scheduler, scheduler, List.of());
   }
 
   /**
    * A client.
    *
-   * @param streams for watches and leases, on threads that no caller can hold up
+   * @param streams for watches
+   * @param renewals for leases, on a thread that neither callers nor watches can hold up
    * @param leaseScheduler the same clock, with a thread that no caller can hold up
    * @param transports closes what all connections used
    */
@@ -111,6 +113,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
       ClientSettings settings,
       ChannelFactory channels,
       ChannelFactory streams,
+      ChannelFactory renewals,
       Scheduler scheduler,
       Scheduler leaseScheduler,
       List<Runnable> transports) {
@@ -122,40 +125,29 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
     this.facts = new DefaultFacts(rpcClient);
     this.streaming =
         new Part<>(
-            () -> new Streaming(this, settings, nodes, streams, scheduler, leaseScheduler),
+            () ->
+                new Streaming(this, settings, nodes, streams, renewals, scheduler, leaseScheduler),
             Streaming::close);
   }
 
-  /**
-   * Makes a client. It connects at its first request.
-   *
-   * @param shortLived whether it is expected to make few requests
-   */
-  public static StoreClient open(ClientSettings settings, boolean shortLived) {
+  /** Makes a client. It connects at its first request. */
+  public static StoreClient open(ClientSettings settings) {
     Duration connectTimeout = settings.connectTimeout();
     NettyChannels calls =
         new NettyChannels(
             connectTimeout, CALL_THREAD, CALL_THREADS, settings.tls(), settings.token());
     NettyChannels streams =
         new NettyChannels(connectTimeout, STREAM_THREAD, 1, settings.tls(), settings.token());
-    Scheduler scheduler = new SystemScheduler(SystemScheduler.THREAD);
-    Function<Runnable, SocketChannels> sockets =
-        beforeCall ->
-            new SocketChannels(
-                connectTimeout,
-                settings.tls(),
-                settings.token(),
-                CALL_THREAD,
-                scheduler,
-                beforeCall);
-    StartingChannels starting = new StartingChannels(calls, sockets, shortLived);
+    NettyChannels renewals =
+        new NettyChannels(connectTimeout, RENEWAL_THREAD, 1, settings.tls(), settings.token());
     return new DefaultStoreClient(
         settings,
-        starting,
+        calls,
         streams,
-        scheduler,
+        renewals,
+        new SystemScheduler(SystemScheduler.THREAD),
         new SystemScheduler(SystemScheduler.LEASE_THREAD),
-        List.of(starting::close, calls::close, streams::close));
+        List.of(calls::close, streams::close, renewals::close));
   }
 
   @Override
@@ -383,8 +375,10 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
 
   @Override
   public void forgetEpoch() {
-    streaming.ifMade(parts -> parts.leases.forgetEpoch());
-    rpcClient.epochs().forget();
+    rpcClient
+        .epochs()
+        .forget()
+        .ifPresent(old -> streaming.ifMade(parts -> parts.leases.forgetEpoch(old)));
   }
 
   @Override
@@ -415,6 +409,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
         ClientSettings settings,
         DiscoveredNodes nodes,
         ChannelFactory streams,
+        ChannelFactory renewals,
         Scheduler scheduler,
         Scheduler leaseScheduler) {
       RpcClient rpcClient = client.rpcClient;
@@ -440,7 +435,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
       this.leases =
           new DefaultLeases(
               rpcClient,
-              new Endpoints(settings.endpoints(), nodes, streams, leaseScheduler),
+              new Endpoints(settings.endpoints(), nodes, renewals, leaseScheduler),
               leaseScheduler,
               callbackScheduler);
       this.members = new DefaultMembers(rpcClient, leases, watches, callbackScheduler);

@@ -79,6 +79,14 @@ final class FakeScheduler implements Scheduler {
     }
   }
 
+  /** Lets time pass for the clock, but not for the timers, as a suspend of the machine does. */
+  synchronized void suspend(Duration duration) {
+    now += duration.toNanos();
+    List<Task> all = List.copyOf(tasks);
+    tasks.clear();
+    all.forEach(it -> tasks.add(new Task(it.dueNanos + duration.toNanos(), it.number, it.work)));
+  }
+
   private synchronized @Nullable Task nextDue(long until) {
     Task next = tasks.peek();
     if (next == null || next.dueNanos() - until > 0) {

@@ -113,7 +113,7 @@ final class SimulatedPipe extends ClientCall<CallBatch, AnswerBatch> {
 
   @Override
   public void halfClose() {
-    throw new IllegalStateException("the stream stays open");
+    // The node answers the calls in flight, and the client cancels the stream afterwards.
   }
 
   @Override

@@ -91,7 +91,7 @@ final class WatchFlowTest {
     }
     cluster.time.advance(Duration.ofHours(1));
     assertThat(stream().gone).isFalse();
-    assertThat(watch.state()).isEqualTo(WatchState.LIVE);
+    assertThat(watch.state()).isEqualTo(WatchState.CATCHING_UP);
     handOverAll();
     cluster.time.advance(Duration.ofHours(1));
     assertThat(cluster.a.watches.streams).hasSizeGreaterThan(1);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.call;
 
+import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.call.SessionPool.SessionSequence;
 import dev.stele.client.internal.transport.CallFailure;
 import dev.stele.client.internal.transport.EndpointConnection;
@@ -44,7 +45,7 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
       EndpointConnection endpoint,
       EpochTracker.Known sentUnder,
       @Nullable SessionSequence place) {
-    PipelineCodec<Q, A> codec = endpoint.isPipelined() ? request.rpcCall().method().codec() : null;
+    PipelineCodec<Q, A> codec = request.rpcCall().method().codec();
     Q message = message(request, codec != null, sentUnder, place);
     return new Attempt<>(request, endpoint, sentUnder, codec, message);
   }
@@ -112,6 +113,9 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
 
   @Override
   protected void failed(CallFailure failure) {
+    if (failure.exception() instanceof WrongEpochException) {
+      sentUnder.rejected();
+    }
     request.failed(endpoint, failure);
   }
 

@@ -22,6 +22,7 @@ import dev.stele.client.internal.transport.EndpointConnection;
 import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.transport.RetryPolicy;
 import dev.stele.client.internal.transport.RetryPolicy.Rules;
+import dev.stele.client.internal.transport.Route;
 import dev.stele.proto.v1.ResponseHeader;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -44,6 +45,9 @@ final class Request<Q, A, R> extends ClientFuture<R> {
 
   private static final int MIN_RETRY_PART = 10;
 
+  /** How often a request checks {@link RpcCall#ready}. */
+  private static final long READY_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
   private static final Log LOG = Log.of(Request.class);
 
   private final RpcClient rpcClient;
@@ -51,6 +55,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   private final long deadlineNanos;
   private final long attemptNanos;
   private final long minRetryNanos;
+  private final long readyByNanos;
   private final Executor callbacks;
   private final @Nullable WriteQueue writeQueue;
   private final long seenBefore;
@@ -95,6 +100,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
             rpcClient.endpoints(), rpcClient.scheduler(), Rules.urgent(rpcCall.route()));
     long givenNanos = deadlineNanos - rpcClient.scheduler().nanoTime();
     this.minRetryNanos = Math.min(givenNanos / MIN_RETRY_PART, MIN_RETRY_MAX_NANOS);
+    this.readyByNanos = deadlineNanos - givenNanos + rpcClient.attemptNanos();
     this.seenBefore = rpcCall.monotonic() ? rpcClient.epochs().known().revision() : 0;
   }
 
@@ -167,6 +173,11 @@ final class Request<Q, A, R> extends ClientFuture<R> {
       }
       place = entered;
     }
+    // Two thirds of a request's time stay for its attempts.
+    if (attempts == 0 && !rpcCall.ready().getAsBoolean() && now - readyByNanos < 0) {
+      rpcClient.later(this, READY_POLL_NANOS);
+      return;
+    }
     start(now, leftNanos);
   }
 
@@ -199,8 +210,15 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   void answered(Attempt<Q, A, R> attempt, ResponseHeader header, A message) {
     EndpointConnection endpoint = attempt.endpoint();
     endpoint.succeeded();
-    boolean sameHistory =
-        rpcClient.epochs().observe(attempt.sentUnder(), header, rpcClient.scheduler().nanoTime());
+    long now = rpcClient.scheduler().nanoTime();
+    if (rpcCall.route() == Route.LEADER) {
+      if (header.getLeader().isEmpty()) {
+        endpoint.unserved(now, EndpointConnection.RECONNECT_NANOS);
+      } else {
+        endpoint.served(now);
+      }
+    }
+    boolean sameHistory = rpcClient.epochs().observe(attempt.sentUnder(), header, now);
     if (sameHistory) {
       rpcClient.endpoints().observe(endpoint, header);
     }
@@ -285,6 +303,9 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     long now = rpcClient.scheduler().nanoTime();
     if (!hurried && !isCancelled()) {
       retries.failed(endpoint, failure, now);
+      if (failure.isOutage()) {
+        endpoint.unserved(retries.startedNanos(), EndpointConnection.RECONNECT_NANOS);
+      }
     }
     boolean safeAgain = place != null || rpcCall.method().repeatable();
     CallFailure weighed = safeAgain ? doubt.weigh(failure) : failure;

@@ -5,6 +5,7 @@ import dev.stele.client.internal.transport.Route;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /**
@@ -16,10 +17,23 @@ import java.util.function.Function;
  * @param message makes the message for a header; called for each attempt
  * @param answer makes the result from the header and the answer. The header may have been sent
  *     apart from the answer. Throws IllegalArgumentException if the answer cannot be read
+ * @param ready polled before the first attempt, which waits for it for a part of the timeout
  */
 public record RpcCall<Q, A, R>(
     RpcMethod<Q, A> method,
     Route route,
     boolean monotonic,
     Function<RequestHeader, Q> message,
-    BiFunction<ResponseHeader, A, R> answer) {}
+    BiFunction<ResponseHeader, A, R> answer,
+    BooleanSupplier ready) {
+
+  /** A call that is sent at once. */
+  public RpcCall(
+      RpcMethod<Q, A> method,
+      Route route,
+      boolean monotonic,
+      Function<RequestHeader, Q> message,
+      BiFunction<ResponseHeader, A, R> answer) {
+    this(method, route, monotonic, message, answer, () -> true);
+  }
+}

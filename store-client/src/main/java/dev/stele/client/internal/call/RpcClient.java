@@ -55,7 +55,7 @@ public final class RpcClient implements AutoCloseable {
     this.scheduler = scheduler;
     this.retryBudget = new TokenBucket(settings.retryBudget(), scheduler.nanoTime());
     this.metrics = new RequestMetrics(settings.observationRegistry());
-    this.callbacks = new CallbackExecutor(settings.callbackExecutor());
+    this.callbacks = CallbackExecutor.of(settings.callbackExecutor());
     this.timeoutNanos = settings.requestTimeout().toNanos();
     this.sessions = settings.sessions();
   }
@@ -91,6 +91,8 @@ public final class RpcClient implements AutoCloseable {
 
   private <Q, A, R> CompletableFuture<R> call(
       RpcCall<Q, A, R> rpcCall, long givenNanos, long attemptNanos, Part<WriteQueue> queue) {
+    // Loading Netty is no time that the cluster had for the request.
+    endpoints.prepare();
     long deadlineNanos = scheduler.nanoTime() + givenNanos;
     WriteQueue entered = sessions && rpcCall.method().write() ? queue.get() : null;
     Request<Q, A, R> request =

@@ -87,7 +87,7 @@ final class PoolWatch implements WatchListener {
   void begin() {
     long from;
     synchronized (this) {
-      if (begun || closed) {
+      if (begun || closed || handles.isEmpty()) {
         return;
       }
       begun = true;
@@ -260,7 +260,7 @@ final class PoolWatch implements WatchListener {
    */
   private void failed(Optional<Throwable> cause) {
     if (cause.isPresent() && cause.get() instanceof WrongEpochException) {
-      loseAll();
+      reset().forEach(DefaultClaimHandle::lose);
       return;
     }
     LOG.atWarn()
@@ -273,6 +273,18 @@ final class PoolWatch implements WatchListener {
       delayNanos = Backoff.delayNanos(failures++, scheduler.random());
     }
     scheduler.schedule(delayNanos, this::again);
+  }
+
+  /** Forgets the old epoch, so that the next claim begins a new watch. Returns its claims. */
+  private synchronized List<DefaultClaimHandle> reset() {
+    List<DefaultClaimHandle> all = handles.values().stream().flatMap(List::stream).toList();
+    handles.clear();
+    remembered.clear();
+    rememberedFrom = 0;
+    blindSinceNanos = null;
+    watch = null;
+    begun = false;
+    return all;
   }
 
   private void again() {

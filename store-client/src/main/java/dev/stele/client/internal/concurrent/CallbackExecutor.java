@@ -3,6 +3,10 @@ package dev.stele.client.internal.concurrent;
 
 import dev.stele.client.internal.log.Log;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs everything that may lead to the user's own code: on the executor that the user named, or on
@@ -12,25 +16,68 @@ public final class CallbackExecutor implements Executor {
   private static final Log LOG = Log.of(CallbackExecutor.class);
 
   private final Executor executor;
+  private final @Nullable Executor application;
+  private final AtomicBoolean warned = new AtomicBoolean();
 
   /** Runs callbacks on {@code executor}. */
   public CallbackExecutor(Executor executor) {
+    this(executor, null);
+  }
+
+  private CallbackExecutor(Executor executor, @Nullable Executor application) {
     this.executor = executor;
+    this.application = application;
+  }
+
+  /** Returns {@code executor} as an instance of this class. */
+  public static CallbackExecutor of(Executor executor) {
+    return executor instanceof CallbackExecutor own ? own : new CallbackExecutor(executor);
+  }
+
+  /**
+   * Passes callbacks to the application's executor from threads of the client's own. That executor
+   * may block, reject a task or run it on the calling thread, and none of this may happen on a
+   * transport thread.
+   *
+   * @param name prefix of the names of the threads
+   */
+  public static CallbackExecutor isolating(String name, Executor application) {
+    return new CallbackExecutor(new ListenerExecutor(name), application);
+  }
+
+  /** Whether {@code executor} is one like {@code Runnable::run}, which has no threads. */
+  public static boolean isDirect(Executor executor) {
+    if (executor instanceof ExecutorService) {
+      return false;
+    }
+    AtomicReference<@Nullable Thread> ranOn = new AtomicReference<>();
+    try {
+      executor.execute(() -> ranOn.set(Thread.currentThread()));
+    } catch (RuntimeException rejected) {
+      return false;
+    }
+    return Thread.currentThread().equals(ranOn.get());
   }
 
   @Override
-  public void execute(Runnable task) {
-    if (executor instanceof ListenerExecutor own && CallbackBatch.takes(this, own, task)) {
-      return;
+  public void execute(Runnable callback) {
+    Executor target = application;
+    Runnable task = target == null ? callback : () -> executeOrRun(target, callback);
+    if (!(executor instanceof ListenerExecutor own && CallbackBatch.takes(this, own, task))) {
+      executeOrRun(executor, task);
     }
+  }
+
+  private void executeOrRun(Executor target, Runnable task) {
     try {
-      executor.execute(task);
+      target.execute(task);
     } catch (RuntimeException | Error e) {
-      // The user's executor is shut down or has no thread, but the user may still wait for this:
-      // better on this thread than never.
-      LOG.atWarn()
-          .setCause(e)
-          .log("the callback executor rejected a callback, so it runs on this thread");
+      // The executor is shut down or full, but the application may still wait for this callback.
+      if (warned.compareAndSet(false, true)) {
+        LOG.atWarn()
+            .setCause(e)
+            .log("an executor rejected a callback; rejected callbacks run on the client's threads");
+      }
       task.run();
     }
   }

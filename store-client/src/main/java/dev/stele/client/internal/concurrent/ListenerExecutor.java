@@ -3,10 +3,11 @@ package dev.stele.client.internal.concurrent;
 
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -33,6 +34,9 @@ public final class ListenerExecutor implements Executor {
   static final long LOOK_MILLIS = 2;
   private static final long IDLE_SECONDS = 1;
 
+  /** Not the timer of {@code CompletableFuture}, which runs the application's timeout callbacks. */
+  private static final ScheduledThreadPoolExecutor CHECKS = checks();
+
   private final BlockingQueue<Runnable> waiting = new LinkedBlockingQueue<>();
 
   /** The running batches, and whether each was running at the last check already. */
@@ -52,11 +56,19 @@ public final class ListenerExecutor implements Executor {
    * @param name prefix of the names of the threads
    */
   public ListenerExecutor(String name) {
-    this(
-        name,
-        Runtime.getRuntime().availableProcessors(),
-        MAX_THREADS,
-        CompletableFuture.delayedExecutor(LOOK_MILLIS, TimeUnit.MILLISECONDS, Runnable::run));
+    this(name, Runtime.getRuntime().availableProcessors(), MAX_THREADS, ListenerExecutor::later);
+  }
+
+  private static ScheduledThreadPoolExecutor checks() {
+    ScheduledThreadPoolExecutor checks =
+        new ScheduledThreadPoolExecutor(1, work -> daemon(work, "stele-pool-monitor"));
+    checks.setKeepAliveTime(IDLE_SECONDS, TimeUnit.SECONDS);
+    checks.allowCoreThreadTimeOut(true);
+    return checks;
+  }
+
+  private static void later(Runnable check) {
+    Future<?> unused = CHECKS.schedule(check, LOOK_MILLIS, TimeUnit.MILLISECONDS);
   }
 
   /**
@@ -78,7 +90,11 @@ public final class ListenerExecutor implements Executor {
   }
 
   private Thread thread(Runnable work) {
-    Thread thread = new Thread(work, name + number.incrementAndGet());
+    return daemon(work, name + number.incrementAndGet());
+  }
+
+  private static Thread daemon(Runnable work, String name) {
+    Thread thread = new Thread(work, name);
     thread.setDaemon(true);
     return thread;
   }

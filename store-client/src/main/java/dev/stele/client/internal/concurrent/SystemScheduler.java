@@ -2,13 +2,19 @@
 package dev.stele.client.internal.concurrent;
 
 import dev.stele.client.internal.concurrent.Scheduler.SleepAwareClock;
+import dev.stele.client.internal.log.Log;
 import java.time.Instant;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.DelayQueue;
+import java.util.concurrent.Delayed;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 
-/** The clock of this machine. Its one daemon thread starts with the first task. */
+/**
+ * The clock of this machine. Its one daemon thread starts with the first task. Unlike the JDK's
+ * timers, these count the time that the machine was suspended.
+ */
 public final class SystemScheduler implements Scheduler {
   /** The name of the thread that times requests. */
   public static final String THREAD = "stele-client-timer";
@@ -19,7 +25,16 @@ public final class SystemScheduler implements Scheduler {
   // One clock for all schedulers, so that their times can be compared.
   private static final SleepAwareClock CLOCK = SleepAwareClock.ofThisMachine();
 
-  private final ScheduledThreadPoolExecutor executor;
+  /** A task that became due during a suspend runs within this time after it. */
+  private static final long POLL_MILLIS = 250;
+
+  private static final Log LOG = Log.of(SystemScheduler.class);
+
+  private final LongSupplier clock;
+  private final DelayQueue<Timer> timers = new DelayQueue<>();
+  private final AtomicLong numbers = new AtomicLong();
+  private final Thread thread;
+  private volatile boolean closed;
 
   /**
    * Starts no thread yet.
@@ -27,19 +42,18 @@ public final class SystemScheduler implements Scheduler {
    * @param name of its thread
    */
   public SystemScheduler(String name) {
-    executor =
-        new ScheduledThreadPoolExecutor(
-            1,
-            task -> {
-              Thread thread = new Thread(task, name);
-              thread.setDaemon(true);
-              return thread;
-            });
+    this(name, CLOCK::nanoTime);
+  }
+
+  SystemScheduler(String name, LongSupplier clock) {
+    this.clock = clock;
+    this.thread = new Thread(this::runTimers, name);
+    thread.setDaemon(true);
   }
 
   @Override
   public long nanoTime() {
-    return CLOCK.nanoTime();
+    return clock.getAsLong();
   }
 
   @Override
@@ -55,20 +69,53 @@ public final class SystemScheduler implements Scheduler {
   }
 
   @Override
-  @SuppressWarnings(
-      "FutureReturnValueIgnored") // tasks report through the request that they belong to
   public void schedule(long delayNanos, Runnable task) {
-    try {
-      executor.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
-    } catch (RejectedExecutionException e) {
-      if (!executor.isShutdown()) {
-        throw e;
+    if (closed) {
+      return;
+    }
+    long number = numbers.getAndIncrement();
+    // Due times are compared by their difference, which must not overflow.
+    long dueNanos = nanoTime() + Math.max(0, Math.min(delayNanos, Long.MAX_VALUE / 2));
+    timers.add(new Timer(clock, dueNanos, number, task));
+    if (number == 0) {
+      thread.start();
+    }
+  }
+
+  private void runTimers() {
+    while (!closed) {
+      try {
+        Timer due = timers.poll(POLL_MILLIS, TimeUnit.MILLISECONDS);
+        if (due != null && !closed) {
+          due.task.run();
+        }
+      } catch (InterruptedException e) {
+        // Only close() ends the thread.
+      } catch (RuntimeException | Error e) {
+        LOG.atError().setCause(e).log("a timer failed because of a bug in this client");
       }
     }
   }
 
   @Override
   public void close() {
-    executor.shutdownNow();
+    closed = true;
+    timers.clear();
+    thread.interrupt();
+  }
+
+  private record Timer(LongSupplier clock, long dueNanos, long number, Runnable task)
+      implements Delayed {
+    @Override
+    public long getDelay(TimeUnit unit) {
+      return unit.convert(dueNanos - clock.getAsLong(), TimeUnit.NANOSECONDS);
+    }
+
+    @Override
+    public int compareTo(Delayed delayed) {
+      Timer other = (Timer) delayed;
+      int byTime = Long.signum(dueNanos - other.dueNanos);
+      return byTime != 0 ? byTime : Long.compare(number, other.number);
+    }
   }
 }

@@ -14,6 +14,7 @@ import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.SharedCall;
 import dev.stele.client.internal.concurrent.SerialExecutor;
 import dev.stele.client.internal.log.Log;
+import dev.stele.client.internal.transport.EpochTracker;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -24,6 +25,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +38,11 @@ import org.jspecify.annotations.Nullable;
 final class DefaultLeaseHandle implements LeaseHandle {
   private static final Log LOG = Log.of(DefaultLeaseHandle.class);
 
+  /** A blocked listener misses further renewals, so that its queue stays bounded. */
+  static final int MAX_QUEUED_RENEWALS = 64;
+
   private final long number;
+  private final long grantedTtlNanos;
   private final LeaseRef ref;
   private final LeaseDeadline deadline;
   private final LeaseRenewer renewer;
@@ -54,7 +60,13 @@ final class DefaultLeaseHandle implements LeaseHandle {
   private int refusals;
   private boolean unanswered;
 
-  private record Told(LeaseListener listener, SerialExecutor serialExecutor) {}
+  private EpochTracker.@Nullable Known epoch;
+
+  /**
+   * @param queued renewals that the listener has not heard of yet
+   */
+  private record Told(
+      LeaseListener listener, SerialExecutor serialExecutor, AtomicInteger queued) {}
 
   DefaultLeaseHandle(
       long number,
@@ -64,6 +76,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
       LeaseRpc calls,
       TaskThreads threads) {
     this.number = number;
+    this.grantedTtlNanos = deadline.ttlNanos();
     this.ref = ref;
     this.deadline = deadline;
     this.renewer = renewer;
@@ -102,7 +115,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
                     .log(
                         "cannot notify the listeners of a lease because of a bug in this"
                             + " client"));
-    Told told = new Told(listener, serialExecutor);
+    Told told = new Told(listener, serialExecutor, new AtomicInteger());
     renewer.execute(
         () -> {
           listeners.add(told);
@@ -146,6 +159,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
     if (now.state() == LeaseState.LOST) {
       threads.listeners().execute(() -> future.complete(now));
     } else {
+      awaiting.removeIf(CompletableFuture::isDone);
       awaiting.add(future);
     }
   }
@@ -219,6 +233,18 @@ final class DefaultLeaseHandle implements LeaseHandle {
     return deadline;
   }
 
+  long grantedTtlNanos() {
+    return grantedTtlNanos;
+  }
+
+  void beginsIn(EpochTracker.Known known) {
+    epoch = known;
+  }
+
+  boolean isOf(EpochTracker.Known known) {
+    return epoch != null && epoch.header().equals(known.header());
+  }
+
   long number() {
     return number;
   }
@@ -267,7 +293,14 @@ final class DefaultLeaseHandle implements LeaseHandle {
   void announceRenewed(long roundTripNanos) {
     for (Told told : listeners) {
       Duration roundTrip = Duration.ofNanos(roundTripNanos);
-      told.serialExecutor.post(() -> guarded(() -> told.listener.onRenewed(this, roundTrip)));
+      if (told.queued.get() < MAX_QUEUED_RENEWALS) {
+        told.queued.incrementAndGet();
+        told.serialExecutor.post(
+            () -> {
+              told.queued.decrementAndGet();
+              guarded(() -> told.listener.onRenewed(this, roundTrip));
+            });
+      }
     }
   }
 

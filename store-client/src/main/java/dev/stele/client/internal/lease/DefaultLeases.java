@@ -17,7 +17,10 @@ import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.call.RpcClient;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.lease.LeaseAcquisition.WaitingAcquire;
+import dev.stele.client.internal.transport.EndpointConnection;
 import dev.stele.client.internal.transport.Endpoints;
+import dev.stele.client.internal.transport.EpochTracker;
+import dev.stele.client.internal.transport.Route;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.security.SecureRandom;
@@ -27,6 +30,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +40,7 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   private final RpcClient rpcClient;
   private final Scheduler scheduler;
   private final Scheduler requestScheduler;
+  private final Endpoints endpoints;
   private final LeaseRpc calls;
   private final LeaseRenewer renewer;
   private final TaskThreads threads;
@@ -55,6 +60,7 @@ public final class DefaultLeases implements Leases, AutoCloseable {
     this.rpcClient = rpcClient;
     this.scheduler = scheduler;
     this.requestScheduler = requestScheduler;
+    this.endpoints = endpoints;
     this.calls = new LeaseRpc(rpcClient);
     this.renewer = new LeaseRenewer(endpoints, rpcClient.epochs(), scheduler, MAX_HELD);
     this.threads = new TaskThreads();
@@ -65,7 +71,7 @@ public final class DefaultLeases implements Leases, AutoCloseable {
     if (!renewer.hasRoom()) {
       return noRoom();
     }
-    WaitingAcquire call = call(name, options);
+    WaitingAcquire call = call(name, options, new Connected());
     LeaseAcquisition acquisition =
         new LeaseAcquisition(this, calls, scheduler, calls::release).fromQueue(call);
     call.next();
@@ -86,7 +92,8 @@ public final class DefaultLeases implements Leases, AutoCloseable {
       return noRoom();
     }
     LeaseAcquisition acquisition = new LeaseAcquisition(this, calls, scheduler, giveBack);
-    return acquisition.from(request.apply(new SendTimes(scheduler, acquisition::isDone)));
+    return acquisition.from(
+        request.apply(new SendTimes(scheduler, acquisition::isDone, new Connected())));
   }
 
   /**
@@ -128,12 +135,13 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // the call reports, this only forgets it
-  private WaitingAcquire call(String name, LeaseOptions options) {
+  private WaitingAcquire call(String name, LeaseOptions options, BooleanSupplier renewable) {
     WaitingAcquire call =
         new WaitingAcquire(
             calls,
             requestScheduler,
             () -> closed,
+            renewable,
             name,
             options.holder().orElseGet(self::text),
             options,
@@ -152,7 +160,7 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   @Override
   @SuppressWarnings("FutureReturnValueIgnored") // whoever cancels what is given cancels the call
   public CompletableFuture<LeaseGrant> grant(String name, LeaseOptions options) {
-    WaitingAcquire call = call(name, options);
+    WaitingAcquire call = call(name, options, () -> true);
     call.next();
     CompletableFuture<LeaseGrant> granted =
         CallerInterest.orGivenBack(
@@ -190,9 +198,9 @@ public final class DefaultLeases implements Leases, AutoCloseable {
     return calls.list(prefix, limit, after);
   }
 
-  /** Loses all leases: the store ended them when it was restored. Any thread. */
-  public void forgetEpoch() {
-    renewer.execute(() -> renewer.loseAll(LeaseLoss.FENCED, "forgetEpoch was called"));
+  /** Loses the leases of {@code epoch}: the store ended them when it was restored. Any thread. */
+  public void forgetEpoch(EpochTracker.Known epoch) {
+    renewer.execute(() -> renewer.loseEpoch(epoch, "forgetEpoch was called"));
   }
 
   /** Loses all leases and ends the stream. */
@@ -206,6 +214,28 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   /** Ends acquisitions that were between two requests. Call this after all requests have ended. */
   public void closeWaiting() {
     waiting.forEach(WaitingAcquire::next);
+  }
+
+  /**
+   * Opens the connection for renewals before a lease is requested, so that its handshake takes
+   * nothing from the TTL. True once that has succeeded or failed.
+   */
+  private final class Connected implements BooleanSupplier {
+    private volatile @Nullable EndpointConnection endpoint;
+
+    @Override
+    public boolean getAsBoolean() {
+      EndpointConnection chosen = endpoint;
+      if (chosen == null) {
+        if (renewer.isRenewing()) {
+          return true;
+        }
+        chosen = endpoints.pick(Route.LEADER, null, scheduler.nanoTime());
+        chosen.connectNow();
+        endpoint = chosen;
+      }
+      return !chosen.isConnecting();
+    }
   }
 
   /** The name of the holder if the user gives none. It tells people where to look. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.lease;
 
-import dev.stele.client.LeaseLoss;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.internal.codec.Requests;
 import dev.stele.client.internal.concurrent.Scheduler;
@@ -16,6 +15,7 @@ import dev.stele.client.internal.transport.Route;
 import dev.stele.proto.v1.KeepAliveRequest;
 import dev.stele.proto.v1.KeepAliveResponse;
 import dev.stele.proto.v1.LeasesGrpc;
+import dev.stele.proto.v1.Renewal;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import java.util.Iterator;
@@ -30,8 +30,17 @@ import java.util.concurrent.TimeUnit;
  * that no large answer, and no callback that blocks, delays a renewal.
  */
 final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.KeepAliveStream> {
+  /** A node counts as silent after this part of the shortest TTL, within the two limits below. */
+  private static final int TIMEOUT_PART = 6;
+
+  private static final long MIN_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final long MAX_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
+  private static final int MAX_DOUBLINGS = 5;
+
   private final LeaseRenewer renewer;
   private final Endpoints endpoints;
+  private long roundTripNanos = -1;
+  private int timeouts;
 
   KeepAliveConnection(
       LeaseRenewer renewer, Endpoints endpoints, EpochTracker epochs, Scheduler scheduler) {
@@ -76,17 +85,45 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
     return new KeepAliveStream(this, endpoint);
   }
 
-  /** A node answered renewals, so it is the leader. */
-  void answered(KeepAliveStream stream, ResponseHeader header) {
+  /** A lease was granted after {@code nanos}, which is the first estimate of the round trip. */
+  void granted(long nanos) {
+    if (roundTripNanos < 0) {
+      roundTripNanos = nanos;
+    }
+  }
+
+  /** A node decided renewals that were sent at {@code sentNanos}. */
+  void answered(KeepAliveStream stream, long sentNanos, long now) {
     retries().succeeded(stream.endpoint());
-    endpoints.observe(stream.endpoint(), header);
+    stream.endpoint().served(now);
+    roundTripNanos = now - sentNanos;
+    timeouts = 0;
+  }
+
+  /**
+   * How long a node may take. It grows with the round trip and after each timeout, so that a slow
+   * link or a short lease does not make every renewal time out.
+   */
+  private long timeoutNanos() {
+    long part = renewer.shortestTtlNanos() / TIMEOUT_PART;
+    long usual = Math.max(MIN_TIMEOUT_NANOS, Math.min(MAX_TIMEOUT_NANOS, part));
+    long adapted = Math.max(usual << timeouts, 2 * roundTripNanos);
+    return Math.min(adapted, Math.max(MAX_TIMEOUT_NANOS, part));
+  }
+
+  @Override
+  protected long reconnectNanos() {
+    long part = renewer.shortestTtlNanos() / TIMEOUT_PART;
+    return Math.min(super.reconnectNanos(), Math.max(part, 2 * roundTripNanos));
   }
 
   /** Gives up the stream if no answer came in time. */
   void check(long now) {
     KeepAliveStream open = current();
     if (open != null && !open.isOutdated() && open.isSilent(now)) {
-      open.silent("lease renewals timed out");
+      long waitedNanos = timeoutNanos();
+      timeouts = Math.min(timeouts + 1, MAX_DOUBLINGS);
+      open.silent("lease renewals timed out" + open.lastRefusal, waitedNanos);
     }
   }
 
@@ -106,11 +143,11 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
   }
 
   @Override
-  protected void onBroken(CallFailure failure) {
+  protected void onBroken(KeepAliveStream call, CallFailure failure) {
     String why = String.valueOf(failure.exception().getMessage());
     if (failure.exception() instanceof WrongEpochException) {
       // The store ended the leases of the old epoch when it was restored.
-      renewer.loseAll(LeaseLoss.FENCED, why);
+      renewer.loseEpoch(call.sentUnder().last(), why);
     }
     renewer.connectionBroke(why);
   }
@@ -144,12 +181,6 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
     /** How many unanswered batches are remembered. Answers to older ones are ignored. */
     static final int MAX_UNANSWERED = 1_024;
 
-    /** A node counts as silent after this part of the shortest TTL, within the two limits below. */
-    static final int PATIENCE_PART = 6;
-
-    static final long MIN_PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    static final long MAX_PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
-
     /** How many messages are asked for in advance. */
     private static final int AHEAD = 64;
 
@@ -157,6 +188,11 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
     private final Map<Long, Batch> unanswered = new LinkedHashMap<>();
     private long lastBatch;
     private long heardNanos;
+
+    /** Why renewals are not confirmed since {@link #refusedNanos}; empty while they are. */
+    private String lastRefusal = "";
+
+    private long refusedNanos;
 
     private static final class Batch {
       private final long sentNanos;
@@ -201,22 +237,21 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
 
     /** Returns when the node counts as silent; {@code otherwise} if no answer is expected. */
     long silentAtNanos(long otherwise) {
+      if (!lastRefusal.isEmpty()) {
+        // A node that confirms nothing is as useless as a silent one.
+        return refusedNanos + connection.timeoutNanos();
+      }
       if (unanswered.isEmpty()) {
         // A stream is only opened if there is something to send. If it never gets ready, it is of
         // no use.
-        return isReady() ? otherwise : heardNanos + patienceNanos();
+        return isReady() ? otherwise : heardNanos + connection.timeoutNanos();
       }
       long since = unanswered.values().iterator().next().sentNanos;
-      return (since - heardNanos > 0 ? since : heardNanos) + patienceNanos();
+      return (since - heardNanos > 0 ? since : heardNanos) + connection.timeoutNanos();
     }
 
     boolean isSilent(long now) {
       return now - silentAtNanos(now + 1) >= 0;
-    }
-
-    private long patienceNanos() {
-      long part = connection.renewer().shortestTtlNanos() / PATIENCE_PART;
-      return Math.max(MIN_PATIENCE_NANOS, Math.min(MAX_PATIENCE_NANOS, part));
     }
 
     @Override
@@ -233,10 +268,17 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
     protected void received(KeepAliveResponse message) {
       request(1);
       heardNanos = connection.scheduler().nanoTime();
-      connection.answered(this, message.getHeader());
+      connection.endpoints.observe(endpoint(), message.getHeader());
       Batch batch = unanswered.get(message.getBatch());
       if (batch == null) {
         return;
+      }
+      if (!message.getRenewalsList().stream().allMatch(Renewal::hasNotConfirmed)) {
+        lastRefusal = "";
+        connection.answered(this, batch.sentNanos, heardNanos);
+      } else if (message.getRenewalsCount() > 0) {
+        refusedNanos = lastRefusal.isEmpty() ? heardNanos : refusedNanos;
+        lastRefusal = ": " + message.getRenewals(0).getNotConfirmed();
       }
       batch.open -= message.getRenewalsCount();
       if (batch.open <= 0) {

@@ -186,6 +186,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     private final LeaseRpc calls;
     private final Scheduler scheduler;
     private final BooleanSupplier closed;
+    private final BooleanSupplier renewable;
     private final String name;
     private final String holder;
     private final LeaseOptions options;
@@ -199,12 +200,14 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
      * An acquisition that has not been sent.
      *
      * @param closed whether the client is closed
+     * @param renewable whether the client could renew the lease at once
      * @param requestNanos the timeout of a request that does not wait
      */
     WaitingAcquire(
         LeaseRpc calls,
         Scheduler scheduler,
         BooleanSupplier closed,
+        BooleanSupplier renewable,
         String name,
         String holder,
         LeaseOptions options,
@@ -212,6 +215,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
       this.calls = calls;
       this.scheduler = scheduler;
       this.closed = closed;
+      this.renewable = renewable;
       this.name = name;
       this.holder = holder;
       this.options = options;
@@ -235,7 +239,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
             new UnavailableException(Reason.NO_QUORUM, "the client is closed", null, null));
         return;
       }
-      SendTimes sent = new SendTimes(scheduler, this::isDone);
+      SendTimes sent = new SendTimes(scheduler, this::isDone, renewable);
       long slice = Math.min(Math.max(0, leftNanos()), SLICE_NANOS);
       long until = scheduler.nanoTime() + slice;
       CompletableFuture<Grant> request =

@@ -61,7 +61,10 @@ final class LeaseRenewer {
   private final KeepAliveConnection connection;
   private final AtomicLong numbers = new AtomicLong();
   private final AtomicInteger kept = new AtomicInteger();
-  private long shortestTtlNanos = Long.MAX_VALUE;
+  private final TreeSet<DefaultLeaseHandle> byTtl =
+      new TreeSet<>(
+          Comparator.comparingLong(DefaultLeaseHandle::grantedTtlNanos)
+              .thenComparingLong(DefaultLeaseHandle::number));
   private long usedNanos;
   private long timerNanos;
   private boolean timerSet;
@@ -75,6 +78,7 @@ final class LeaseRenewer {
   LeaseRenewer(Endpoints endpoints, EpochTracker epochs, Scheduler scheduler, int maxLeases) {
     this.maxLeases = maxLeases;
     this.scheduler = scheduler;
+    this.usedNanos = scheduler.nanoTime();
     this.timers = new TimerQueue(scheduler.nanoTime());
     this.connection = new KeepAliveConnection(this, endpoints, epochs, scheduler);
   }
@@ -105,6 +109,7 @@ final class LeaseRenewer {
       } else {
         // The same lease was adopted twice. One renewal serves both; the newer handle keeps it.
         timers.remove(before);
+        byTtl.remove(before);
         due.remove(before);
         before.deadline().lose(LeaseLoss.HANDED_OVER, "this client adopted it again");
         before.announce(before.status());
@@ -114,7 +119,9 @@ final class LeaseRenewer {
       // Nothing is known of the first third of the TTL except that it is over.
       long passed = Math.max(0, LeaseDeadline.safeNanos(held.ttl().toMillis()) - left);
       held.renewAt(now + Math.max(0, intervalNanos(held) - passed));
-      shortestTtlNanos = Math.min(shortestTtlNanos, held.deadline().ttlNanos());
+      held.beginsIn(connection.epochs().known().last());
+      byTtl.add(held);
+      connection.granted(passed);
       // Open the stream long before the first renewal is due: when the store goes away, the broken
       // stream tells.
       connection.openIfNone();
@@ -131,9 +138,14 @@ final class LeaseRenewer {
     return kept.get() < maxLeases;
   }
 
-  /** The shortest TTL of all leases since there were none last. */
+  /** Whether there are leases, and so a stream that renews them. Any thread. */
+  boolean isRenewing() {
+    return kept.get() > 0;
+  }
+
+  /** The shortest TTL of the leases that are held now. */
   long shortestTtlNanos() {
-    return shortestTtlNanos;
+    return byTtl.isEmpty() ? Long.MAX_VALUE : byTtl.first().grantedTtlNanos();
   }
 
   private long intervalNanos(DefaultLeaseHandle held) {
@@ -163,7 +175,7 @@ final class LeaseRenewer {
     due.remove(held);
     if (leases.remove(held.ref(), held)) {
       kept.decrementAndGet();
-      shortestTtlNanos = leases.isEmpty() ? Long.MAX_VALUE : shortestTtlNanos;
+      byTtl.remove(held);
     }
   }
 
@@ -219,7 +231,8 @@ final class LeaseRenewer {
     if (timers.isEmpty() && !connection.isOpen()) {
       return;
     }
-    if (timerSet && timerNanos - next <= 0) {
+    // An overdue timer may have stood still while the machine was suspended.
+    if (timerSet && timerNanos - next <= 0 && now - timerNanos <= TOGETHER_NANOS) {
       return;
     }
     timerSet = true;
@@ -293,6 +306,16 @@ final class LeaseRenewer {
       case OUTCOME_NOT_SET -> held.deadline().troubled("the renewal response has an unknown type");
     }
     look(held);
+  }
+
+  /** Ends the leases of an epoch that is over. Those of its successor stay. */
+  void loseEpoch(EpochTracker.Known epoch, String why) {
+    for (DefaultLeaseHandle held : List.copyOf(leases.values())) {
+      if (held.isOf(epoch)) {
+        held.deadline().lose(LeaseLoss.FENCED, why);
+        look(held);
+      }
+    }
   }
 
   /** Ends all leases here, for one reason. */

@@ -88,7 +88,8 @@ final class LeaseRpc {
         Route.LEADER,
         false,
         message,
-        (header, answer) -> grant(answer, sent));
+        (header, answer) -> grant(answer, sent),
+        sent::isRenewable);
   }
 
   private static AcquireLeaseRequest.Builder request(

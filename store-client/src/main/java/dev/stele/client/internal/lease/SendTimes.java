@@ -11,22 +11,30 @@ import java.util.function.BooleanSupplier;
 public final class SendTimes {
   private final Scheduler scheduler;
   private final BooleanSupplier unwanted;
+  private final BooleanSupplier renewable;
   private boolean any;
   private long firstNanos;
   private long lastNanos;
 
   SendTimes(Scheduler scheduler) {
-    this(scheduler, () -> false);
+    this(scheduler, () -> false, () -> true);
   }
 
   /**
    * Nothing was sent yet.
    *
    * @param unwanted whether nobody waits for the result of the request any more
+   * @param renewable see {@link #isRenewable}
    */
-  SendTimes(Scheduler scheduler, BooleanSupplier unwanted) {
+  SendTimes(Scheduler scheduler, BooleanSupplier unwanted, BooleanSupplier renewable) {
     this.scheduler = scheduler;
     this.unwanted = unwanted;
+    this.renewable = renewable;
+  }
+
+  /** Whether the client could renew the lease at once. The request waits for that. */
+  public boolean isRenewable() {
+    return renewable.getAsBoolean();
   }
 
   /**

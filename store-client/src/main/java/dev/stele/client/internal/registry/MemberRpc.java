@@ -65,7 +65,8 @@ final class MemberRpc {
             (header, answer) -> {
               incarnation.accept(answer.getIncarnation());
               return grant(answer, sent);
-            }));
+            },
+            sent::isRenewable));
   }
 
   private static Grant grant(RegisterMemberResponse answer, SendTimes sent) {

@@ -342,10 +342,14 @@ final class ReplicaSync {
     }
 
     @Override
+    public void onListingAt(long nanoTime) {
+      firstNanos = nanoTime;
+    }
+
+    @Override
     public void onInitial(WatchInitial page) {
       if (page.first()) {
         first = new FactTable.Loader();
-        firstNanos = context.time().nanoTime();
       }
       for (Fact<byte[]> fact : page.facts()) {
         if (context.selection().has(fact.key().utf8())) {

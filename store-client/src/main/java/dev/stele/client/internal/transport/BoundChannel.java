@@ -3,12 +3,11 @@ package dev.stele.client.internal.transport;
 
 import dev.stele.client.internal.transport.CallPipeline.TransportThread;
 import io.grpc.ManagedChannel;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A connection to one endpoint.
  *
  * @param channel runs callbacks on its transport thread and never retries by itself
- * @param loop the transport thread; null if calls can't go together
+ * @param loop the transport thread
  */
-public record BoundChannel(ManagedChannel channel, @Nullable TransportThread loop) {}
+public record BoundChannel(ManagedChannel channel, TransportThread loop) {}

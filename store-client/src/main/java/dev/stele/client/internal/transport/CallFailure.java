@@ -57,6 +57,13 @@ public record CallFailure(
     return new CallFailure(exception, false, false, "", 0);
   }
 
+  /** Whether the node was unreachable, silent, damaged or without a leader. */
+  public boolean isOutage() {
+    return exception instanceof UnavailableException
+        || exception instanceof OutcomeUnknownException
+        || exception instanceof CorruptException;
+  }
+
   static CallFailure lastAndEndpointFailed(SteleException exception) {
     return new CallFailure(exception, false, true, "", 0);
   }

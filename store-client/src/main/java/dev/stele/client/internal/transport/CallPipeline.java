@@ -35,6 +35,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Callers leave their calls in a queue. When the transport thread gets to it, everything that
  * waits leaves in as few messages as possible. The node answers a busy client in the same way.
+ *
+ * <p>To a proxy, a stream is one request, whose body it limits. So the pipeline moves to a new
+ * stream after {@link #STREAM_MAX_BYTES}, and the old one ends when its calls are answered.
  */
 public final class CallPipeline {
   /** How many calls may wait or be in progress. Further ones are refused. */
@@ -52,10 +55,20 @@ public final class CallPipeline {
   /** How long a node works on a call at most. Fixed by the protocol. */
   private static final long TIMEOUT_MAX_MILLIS = TimeUnit.MINUTES.toMillis(1);
 
-  /**
-   * How many answers are asked for: all. There are only as many as calls, whose number is limited.
-   */
-  private static final int ALL_ANSWERS = Integer.MAX_VALUE;
+  /** Below nginx's default of 1 MiB, with a margin for framing and cancellations. */
+  static final int STREAM_MAX_BYTES = 900 << 10;
+
+  /** How many earlier streams may wait for answers. With more, further calls are queued. */
+  static final int MAX_DRAINING_STREAMS = 16;
+
+  /** How many messages are requested in advance. Each one that arrives requests another. */
+  private static final int AHEAD = 64;
+
+  /** What gRPC adds to each message. */
+  private static final int FRAME_BYTES = 5;
+
+  /** A node ends a stream without calls within this time. */
+  private static final long GOODBYE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   private final Supplier<ClientCall<CallBatch, AnswerBatch>> opener;
   private final TransportThread loop;
@@ -70,6 +83,7 @@ public final class CallPipeline {
   private final LongObjectHashMap<OutgoingCall<?, ?>> underWay = new LongObjectHashMap<>();
   private final List<Long> cancelled = new ArrayList<>();
   private @Nullable Exchange exchange;
+  private int draining;
   private long lastId;
   private int endedButWaiting;
   private boolean finishing;
@@ -137,6 +151,27 @@ public final class CallPipeline {
         });
   }
 
+  /** Sends later calls over a new stream. */
+  void rotate() {
+    onLoop(
+        () -> {
+          retire();
+          flush();
+        });
+  }
+
+  private void retire() {
+    Exchange open = exchange;
+    if (open != null) {
+      exchange = null;
+      cancelled.clear();
+      open.retired = true;
+      draining++;
+      open.finish();
+      open.cancelIfUnused();
+    }
+  }
+
   private void finishIfSent() {
     Exchange open = exchange;
     if (finishing && waiting.isEmpty() && open != null) {
@@ -199,17 +234,24 @@ public final class CallPipeline {
       open.start();
     }
     while (open.isReady()) {
-      BatchBuilder draft = draft();
-      if (draft.isEmpty()) {
+      BatchBuilder draft = draft(open);
+      if (!draft.isEmpty()) {
+        open.send(draft.build());
+      } else if (waiting.isEmpty() || draining >= MAX_DRAINING_STREAMS) {
         finishIfSent();
         return;
+      } else {
+        retire();
+        onLoop(flush);
       }
-      open.send(draft.build());
     }
   }
 
-  private BatchBuilder draft() {
-    BatchBuilder draft = new BatchBuilder();
+  private BatchBuilder draft(Exchange open) {
+    // A new stream takes a call of any size, and so does the last one.
+    boolean unlimited = open.sentBytes == 0 || finishing;
+    BatchBuilder draft =
+        new BatchBuilder(unlimited ? Long.MAX_VALUE : STREAM_MAX_BYTES - open.sentBytes);
     cancelled.forEach(draft::cancel);
     cancelled.clear();
     long now = scheduler.nanoTime();
@@ -222,6 +264,8 @@ public final class CallPipeline {
         }
         call.message = null;
         call.stage = Stage.SENT;
+        call.exchange = open;
+        open.inFlight++;
         underWay.put(call.id, call);
       }
       waiting.remove();
@@ -294,14 +338,21 @@ public final class CallPipeline {
 
   private void giveUp(OutgoingCall<?, ?> call, Status status) {
     boolean sent = call.stage == Stage.SENT;
-    if (sent) {
+    Exchange carrier = call.exchange;
+    if (sent && carrier != null) {
       underWay.remove(call.id);
-      cancelled.add(call.id);
+      carrier.inFlight--;
+      if (carrier.finished) {
+        carrier.cancelIfUnused();
+      } else {
+        cancelled.add(call.id);
+      }
     } else {
       endedButWaiting++;
     }
     ended(call);
-    tell(call, () -> call.ended(status, new Metadata(), sent, served()));
+    boolean served = carrier == null ? served() : carrier.served;
+    tell(call, () -> call.ended(status, new Metadata(), sent, served));
   }
 
   private boolean served() {
@@ -381,25 +432,29 @@ public final class CallPipeline {
     for (PipelineAnswer answer : batch.getAnswersList()) {
       OutgoingCall<?, ?> call = underWay.remove(answer.getId());
       if (call != null) {
+        from.inFlight--;
         ended(call);
         tell(call, () -> call.received(shared, answer));
       }
     }
+    from.cancelIfUnused();
   }
 
   private void broken(Exchange ended, Status status, Metadata trailers) {
-    if (exchange != ended) {
-      return;
-    }
-    exchange = null;
-    cancelled.clear();
     List<OutgoingCall<?, ?>> open = new ArrayList<>(underWay.values());
+    open.removeIf(call -> call.exchange != ended);
     open.sort(Comparator.comparingLong(call -> call.id));
-    open.addAll(waiting);
-    open.removeIf(call -> call.stage == Stage.ENDED);
-    underWay.clear();
-    waiting.clear();
-    endedButWaiting = 0;
+    open.forEach(call -> underWay.remove(call.id));
+    if (ended.retired) {
+      draining--;
+    } else {
+      exchange = null;
+      cancelled.clear();
+      open.addAll(waiting);
+      open.removeIf(call -> call.stage == Stage.ENDED);
+      waiting.clear();
+      endedButWaiting = 0;
+    }
     // A node refuses a stream before it reads from it, by the rights that stand when it is opened.
     // A call that came later may have newer ones, so it gets the next stream.
     boolean refused = status.getCode() == Status.Code.PERMISSION_DENIED && !ended.served;
@@ -407,6 +462,7 @@ public final class CallPipeline {
       if (refused && call.joined) {
         call.joined = false;
         call.stage = Stage.WAITING;
+        call.exchange = null;
         waiting.addLast(call);
       } else {
         boolean sent = call.stage == Stage.SENT;
@@ -420,10 +476,13 @@ public final class CallPipeline {
   }
 
   /** One stream, from its opening to its end. */
-  private final class Exchange extends ClientCall.Listener<AnswerBatch> {
+  final class Exchange extends ClientCall.Listener<AnswerBatch> {
     private final ClientCall<CallBatch, AnswerBatch> call;
     private boolean served;
     private boolean finished;
+    private boolean retired;
+    private long sentBytes;
+    private int inFlight;
 
     Exchange(ClientCall<CallBatch, AnswerBatch> call) {
       this.call = call;
@@ -431,7 +490,7 @@ public final class CallPipeline {
 
     void start() {
       call.start(this, new Metadata());
-      call.request(ALL_ANSWERS);
+      call.request(AHEAD);
     }
 
     boolean isReady() {
@@ -446,7 +505,15 @@ public final class CallPipeline {
       }
     }
 
+    /** A node that is silent would never end the stream. */
+    void cancelIfUnused() {
+      if (retired && inFlight == 0) {
+        loop.schedule(GOODBYE_NANOS, () -> call.cancel("the stream is no longer needed", null));
+      }
+    }
+
     void send(CallBatch batch) {
+      sentBytes += FRAME_BYTES + batch.getSerializedSize();
       call.sendMessage(batch);
     }
 
@@ -457,6 +524,7 @@ public final class CallPipeline {
 
     @Override
     public void onMessage(AnswerBatch batch) {
+      call.request(1);
       onLoop(() -> CallbackBatch.gather(() -> answered(this, batch)));
     }
 
@@ -482,10 +550,19 @@ public final class CallPipeline {
     private final CallBatch.Builder batch = CallBatch.newBuilder();
     private @Nullable RequestHeader shared;
     private int bytes;
+    private final long roomBytes;
+
+    /** A message for a stream that takes only {@code roomBytes} more. */
+    BatchBuilder(long roomBytes) {
+      this.roomBytes = roomBytes;
+    }
 
     /** Adds {@code call} and returns true, or returns false if it belongs into the next message. */
     boolean takes(RequestHeader header, PipelineCall call) {
       int size = call.getSerializedSize();
+      if (size > roomBytes - bytes) {
+        return false;
+      }
       if (shared == null) {
         if (size > MAX_BYTES && batch.getCancelledCount() > 0) {
           return false;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.transport;
 
+import java.util.concurrent.TimeUnit;
+
 /** Makes connections. */
 @FunctionalInterface
 public interface ChannelFactory {
@@ -22,11 +24,8 @@ public interface ChannelFactory {
   /** Reads the files with the certificates now. */
   default void reloadCredentials() {}
 
-  /**
-   * Whether calls can go together, over one stream of such a connection. Once this is so, all
-   * connections are made anew.
-   */
-  default boolean isPipelined() {
-    return true;
+  /** How long establishing a connection may take. */
+  default long connectTimeoutNanos() {
+    return TimeUnit.SECONDS.toNanos(1);
   }
 }

@@ -17,7 +17,17 @@ public final class DiscoveredNodes {
   private volatile @Nullable Leads leads;
 
   /** The address that leads in {@code term}, as far as any answer says. */
-  record Leads(String address, long term) {}
+  record Leads(String address, Term term) {}
+
+  /** A Raft term. Terms start again when the store is restored. */
+  record Term(String clusterId, long epoch, long number) {
+    static final Term UNKNOWN = new Term("", 0, 0);
+
+    /** Whether an answer of this term is newer than what is known from {@code known}. */
+    boolean replaces(Term known) {
+      return !clusterId.equals(known.clusterId) || epoch != known.epoch || number > known.number;
+    }
+  }
 
   /** Knows no nodes yet. Without {@code discovery} it never will. */
   public DiscoveredNodes(boolean discovery) {
@@ -43,9 +53,9 @@ public final class DiscoveredNodes {
   }
 
   /** Remembers the leader for other {@link Endpoints} that have not heard of it yet. */
-  void leads(String address, long term) {
+  void leads(String address, Term term) {
     Leads known = leads;
-    if (known == null || term >= known.term) {
+    if (known == null || term.equals(known.term) || term.replaces(known.term)) {
       leads = new Leads(address, term);
     }
   }

@@ -15,7 +15,6 @@ import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +33,16 @@ public final class EndpointConnection {
   /** The longest time for which an endpoint is avoided. */
   static final long BACKOFF_CAP_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+  /** A connection that serves nothing for this long is replaced. */
+  public static final long RECONNECT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
   private static final int MAX_DOUBLINGS = 7;
+
+  /** Consecutive reconnects back off, so that an outage causes no storm of handshakes. */
+  private static final int MAX_RECONNECT_DOUBLINGS = 2;
+
+  /** A busy connection records its progress only this often, to keep shared writes rare. */
+  private static final long COARSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private final String address;
   private final ChannelFactory factory;
@@ -45,27 +53,28 @@ public final class EndpointConnection {
 
   private volatile boolean closed;
 
+  /** When the connection was opened, or last served a call. */
+  private volatile long usefulNanos;
+
+  private volatile boolean failing;
+  private long failingSinceNanos;
+  private volatile int reconnects;
+
   /**
-   * The connection and its pipeline, if it has one. They are made at the first call.
+   * The connection and its pipeline. They are made at the first call.
    *
    * @param identity as whom the client calls there
    * @param earlier what was used before; its last calls may be under way
    */
   private record Open(
-      ManagedChannel channel,
-      @Nullable CallPipeline together,
-      int identity,
-      @Nullable Open earlier) {
-    CallPipeline pipeline() {
-      return Objects.requireNonNull(together, "pipelining is disabled on this connection");
-    }
-  }
+      ManagedChannel channel, CallPipeline together, int identity, @Nullable Open earlier) {}
 
   EndpointConnection(String address, ChannelFactory factory, Scheduler scheduler) {
     this.address = address;
     this.factory = factory;
     this.scheduler = scheduler;
     this.backsOffUntilNanos = scheduler.nanoTime();
+    this.usefulNanos = backsOffUntilNanos;
   }
 
   /** {@code host:port}. */
@@ -92,9 +101,22 @@ public final class EndpointConnection {
     return factory.identity() != identity;
   }
 
-  /** Whether calls can go together. Once they can, they always can. */
-  public boolean isPipelined() {
-    return factory.isPipelined();
+  /** Loads the transport and creates the channel, without connecting. */
+  void prepare() {
+    open();
+  }
+
+  /** Starts to connect, unless there is a connection. */
+  public void connectNow() {
+    ManagedChannel channel = open().channel;
+    if (channel.getState(true) == ConnectivityState.IDLE) {
+      usefulNanos = scheduler.nanoTime();
+    }
+  }
+
+  /** Whether a connection is being established. */
+  public boolean isConnecting() {
+    return open().channel.getState(false) == ConnectivityState.CONNECTING;
   }
 
   /** Makes a gRPC call. It fails at once if the endpoint cannot be reached. */
@@ -104,7 +126,10 @@ public final class EndpointConnection {
 
   private <Q, A> ClientCall<Q, A> newCall(
       ManagedChannel channel, MethodDescriptor<Q, A> method, CallOptions options) {
-    if (failures.get() > 0 && channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
+    ConnectivityState state = channel.getState(false);
+    if (state == ConnectivityState.IDLE) {
+      usefulNanos = scheduler.nanoTime();
+    } else if (state == ConnectivityState.TRANSIENT_FAILURE && failures.get() > 0) {
       // gRPC itself would wait up to two minutes before it connects again. Our retry policy has
       // decided that it is time.
       channel.resetConnectBackoff();
@@ -117,7 +142,7 @@ public final class EndpointConnection {
     call.sentBy = this;
     call.identity = factory.identity();
     if (call.codec != null) {
-      CallPipeline pipeline = open().pipeline();
+      CallPipeline pipeline = open().together;
       call.pipeline = pipeline;
       pipeline.send(call, scheduler.nanoTime() + timeoutNanos);
     } else {
@@ -148,6 +173,54 @@ public final class EndpointConnection {
     if (failures.get() != 0) {
       failures.set(0);
     }
+  }
+
+  /** The connection served a call that needs a leader. */
+  public void served(long nowNanos) {
+    if (failing || reconnects != 0 || nowNanos - usefulNanos >= COARSE_NANOS) {
+      usefulNanos = nowNanos;
+      failing = false;
+      reconnects = 0;
+    }
+  }
+
+  /**
+   * The node was silent or had no leader. If that lasts, later calls use a new connection: this one
+   * may be dead, and behind a load balancer or a DNS name the next may reach another node. Calls in
+   * flight continue on the old connection.
+   *
+   * @param sinceNanos when the failed call began to wait
+   * @param limitNanos how long the connection may serve nothing
+   */
+  public void unserved(long sinceNanos, long limitNanos) {
+    Open there = open;
+    if (there != null && isDueForReconnect(there.channel.getState(false), sinceNanos, limitNanos)) {
+      there.channel.enterIdle();
+      there.together.rotate();
+    }
+  }
+
+  private synchronized boolean isDueForReconnect(
+      ConnectivityState state, long sinceNanos, long limitNanos) {
+    if (!failing) {
+      failing = true;
+      failingSinceNanos = sinceNanos;
+    }
+    long now = scheduler.nanoTime();
+    long idleNanos = now - usefulNanos;
+    int doublings = Math.min(reconnects, MAX_RECONNECT_DOUBLINGS);
+    boolean due =
+        switch (state) {
+          case READY -> Math.min(idleNanos, now - failingSinceNanos) >= limitNanos << doublings;
+          // gRPC waits indefinitely for a peer that accepts the connection and then says nothing.
+          case CONNECTING -> idleNanos >= factory.connectTimeoutNanos() << doublings;
+          default -> false;
+        };
+    if (due) {
+      reconnects = doublings + 1;
+      usefulNanos = now;
+    }
+    return due;
   }
 
   /** The endpoint did not answer or cannot serve. Calls that fail together count as one failure. */
@@ -192,8 +265,7 @@ public final class EndpointConnection {
   }
 
   private boolean isOutdated(Open there) {
-    boolean mayGoTogether = there.together == null && factory.isPipelined();
-    return mayGoTogether || there.identity != factory.identity();
+    return there.identity != factory.identity();
   }
 
   private synchronized Open connect() {
@@ -204,7 +276,7 @@ public final class EndpointConnection {
       ManagedChannel channel = connection.channel();
       TransportThread loop = connection.loop();
       Open before = there == null ? null : retired(there);
-      there = new Open(channel, loop == null ? null : pipeline(channel, loop), identity, before);
+      there = new Open(channel, pipeline(channel, loop), identity, before);
       open = there;
     }
     return there;
@@ -215,10 +287,8 @@ public final class EndpointConnection {
     if (there.earlier != null) {
       there.earlier.channel.shutdownNow();
     }
-    if (there.together != null) {
-      there.together.finish();
-      there.channel.shutdown();
-    }
+    there.together.finish();
+    there.channel.shutdown();
     return new Open(there.channel, there.together, there.identity, null);
   }
 

@@ -3,6 +3,7 @@ package dev.stele.client.internal.transport;
 
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.log.Log;
+import dev.stele.client.internal.transport.DiscoveredNodes.Term;
 import dev.stele.proto.v1.ResponseHeader;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,13 +32,14 @@ public final class Endpoints {
   private final int first;
   private volatile @Nullable Leader leader;
   private volatile Others others = new Others(List.of(), List.of());
+  private volatile boolean prepared;
   private boolean closed;
 
   /** Nodes that are not configured, made from the addresses that the cluster named. */
   private record Others(List<String> told, List<EndpointConnection> endpoints) {}
 
   /** The endpoint that leads in {@code term}, as far as any answer says. */
-  private record Leader(EndpointConnection endpoint, long term) {}
+  private record Leader(EndpointConnection endpoint, Term term) {}
 
   /**
    * Endpoints with their own connections. What they learn about the nodes is shared through {@code
@@ -54,6 +56,14 @@ public final class Endpoints {
             .toList();
     configured.forEach(endpoint -> byAddress.put(endpoint.address(), endpoint));
     this.first = (int) (scheduler.random() * configured.size());
+  }
+
+  /** Loads the transport, at the first call. */
+  public void prepare() {
+    if (!prepared) {
+      configured.get(first).prepare();
+      prepared = true;
+    }
   }
 
   /** How many endpoints can be tried. */
@@ -132,7 +142,7 @@ public final class Endpoints {
   private @Nullable Leader leader() {
     Leader known = leader;
     DiscoveredNodes.Leads told = nodes.leads();
-    if (told != null && (known == null || told.term() > known.term)) {
+    if (told != null && (known == null || told.term().replaces(known.term))) {
       pin(learned(told.address()), told.term());
       return leader;
     }
@@ -150,16 +160,15 @@ public final class Endpoints {
     if (header.getLeader().isEmpty()) {
       return;
     }
-    Leader known = leader;
+    Leader known = leader();
     EndpointConnection there = leaderLink(endpoint, header);
-    if (known != null && known.term == header.getTerm() && known.endpoint == there) {
+    Term term = new Term(header.getClusterId(), header.getEpoch(), header.getTerm());
+    if (known != null && known.term.equals(term) && known.endpoint == there) {
       return;
     }
     boolean itself = header.getMember().equals(header.getLeader());
-    if (known == null
-        || header.getTerm() > known.term
-        || (itself && header.getTerm() == known.term)) {
-      pin(there, header.getTerm());
+    if (known == null || term.replaces(known.term) || (itself && term.equals(known.term))) {
+      pin(there, term);
     }
   }
 
@@ -200,16 +209,16 @@ public final class Endpoints {
 
   /** Remembers who leads, according to a refusal, which does not name a term. */
   public void hint(String leaderEndpoint) {
-    Leader known = leader;
-    pin(learned(leaderEndpoint), known == null ? 0 : known.term);
+    Leader known = leader();
+    pin(learned(leaderEndpoint), known == null ? Term.UNKNOWN : known.term);
   }
 
-  private void pin(@Nullable EndpointConnection endpoint, long term) {
+  private void pin(@Nullable EndpointConnection endpoint, Term term) {
     if (endpoint == null || !nodes.discovery()) {
       return;
     }
     Leader known = leader;
-    if (known == null || term > known.term) {
+    if (known == null || term.replaces(known.term)) {
       // The endpoint has won an election, so it works, even if it failed before.
       endpoint.succeeded();
     }
@@ -218,8 +227,8 @@ public final class Endpoints {
     if (known == null || known.endpoint != endpoint) {
       LOG.atDebug()
           .addKeyValue("endpoint", endpoint)
-          .addKeyValue("term", term)
-          .log("the leader of term " + term + " is at " + endpoint);
+          .addKeyValue("term", term.number())
+          .log("the leader of term " + term.number() + " is at " + endpoint);
     }
   }
 

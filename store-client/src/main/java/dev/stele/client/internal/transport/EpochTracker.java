@@ -3,10 +3,12 @@ package dev.stele.client.internal.transport;
 
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers which cluster and epoch this client reads from, and the highest revision and store time
@@ -14,7 +16,8 @@ import java.util.function.IntConsumer;
  * store that was restored from a backup has another epoch. Thread-safe, without locks.
  */
 public final class EpochTracker {
-  private final AtomicReference<Known> known = new AtomicReference<>(Known.nothing());
+  private final AtomicReference<Known> known = new AtomicReference<>(Known.nothing(null));
+
   private volatile IntConsumer onNodes = hash -> {};
   private volatile int nodesHash;
 
@@ -45,10 +48,16 @@ public final class EpochTracker {
   public boolean observe(Known sentUnder, ResponseHeader header, long nowNanos) {
     Known now = known.get();
     while (now.isNothing() && now == sentUnder && !header.getClusterId().isEmpty()) {
-      known.compareAndSet(now, Known.of(header, nowNanos));
+      known.compareAndSet(now, now.learn(header, nowNanos));
       now = known.get();
     }
+    if (now.isNothing() && now.last().isRecovered()) {
+      now = now.last();
+    }
     if (!now.matches(header)) {
+      if (now == sentUnder) {
+        now.rejected();
+      }
       return false;
     }
     now.raise(header, nowNanos);
@@ -62,12 +71,21 @@ public final class EpochTracker {
   public void expect(String clusterId, long epoch) {
     ResponseHeader here =
         ResponseHeader.newBuilder().setClusterId(clusterId).setEpoch(epoch).build();
-    known.updateAndGet(now -> now.matches(here) ? now : Known.of(here, 0));
+    known.updateAndGet(now -> now.matches(here) ? now : Known.of(here, 0, false));
   }
 
-  /** Forgets everything. Answers to requests that were sent before are ignored from now on. */
-  public void forget() {
-    known.set(Known.nothing());
+  /**
+   * Lets the next answer set the cluster and epoch again.
+   *
+   * <p>After a restore, many threads see the error and call this, some of them after the new epoch
+   * has been learned. Such a late call must not fail the requests of the new epoch, or their
+   * threads would call this again, indefinitely.
+   *
+   * @return the epoch whose answers are rejected from now on; empty after a late or repeated call
+   */
+  public Optional<Known> forget() {
+    Known before = known.getAndUpdate(now -> now.forgotten != null ? now : Known.nothing(now));
+    return before.isNothing() || before.isRecovered() ? Optional.empty() : Optional.of(before);
   }
 
   /** What is known of one cluster and epoch. */
@@ -91,22 +109,56 @@ public final class EpochTracker {
     private volatile long seenNanos;
     private volatile long outdatedMillis = -1;
 
-    private Known(RequestHeader header, long nowNanos) {
+    /** Whether this epoch replaced a forgotten one. */
+    private final boolean successor;
+
+    /** While nothing is known: the epoch that was forgotten. */
+    private final @Nullable Known forgotten;
+
+    private volatile boolean rejected;
+
+    private Known(
+        RequestHeader header, long nowNanos, boolean successor, @Nullable Known forgotten) {
       this.header = header;
       this.seenNanos = nowNanos;
+      this.successor = successor;
+      this.forgotten = forgotten;
     }
 
-    private static Known nothing() {
-      return new Known(RequestHeader.getDefaultInstance(), 0);
+    private static Known nothing(@Nullable Known forgotten) {
+      return new Known(RequestHeader.getDefaultInstance(), 0, false, forgotten);
     }
 
-    private static Known of(ResponseHeader response, long nowNanos) {
+    /** What replaces this empty state when an answer arrives. */
+    private Known learn(ResponseHeader response, long nowNanos) {
+      if (forgotten == null || !forgotten.matches(response)) {
+        return of(response, nowNanos, forgotten != null);
+      }
+      return forgotten.isRecovered() ? forgotten : of(response, nowNanos, forgotten.successor);
+    }
+
+    /** This epoch, or the forgotten one while nothing is known. */
+    public Known last() {
+      return forgotten == null ? this : forgotten;
+    }
+
+    /** A node is in another cluster or epoch. */
+    public void rejected() {
+      rejected = true;
+    }
+
+    /** Whether the client recovered into this epoch, and no node has contradicted it since. */
+    private boolean isRecovered() {
+      return successor && !rejected;
+    }
+
+    private static Known of(ResponseHeader response, long nowNanos, boolean successor) {
       RequestHeader header =
           RequestHeader.newBuilder()
               .setClusterId(response.getClusterId())
               .setEpoch(response.getEpoch())
               .build();
-      return new Known(header, nowNanos);
+      return new Known(header, nowNanos, successor, null);
     }
 
     /** The header of each request. */

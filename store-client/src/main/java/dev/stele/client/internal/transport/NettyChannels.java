@@ -156,6 +156,11 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   }
 
   @Override
+  public long connectTimeoutNanos() {
+    return connectTimeout.toNanos();
+  }
+
+  @Override
   public void reloadCredentials() {
     certificates.ifPresent(TlsContext::refresh);
   }

@@ -43,6 +43,8 @@ public abstract class OutgoingCall<Q, A> {
   Stage stage = Stage.WAITING;
   // Whether the pipeline's stream was opened before this call came.
   boolean joined;
+  // The stream that it was sent on.
+  CallPipeline.@Nullable Exchange exchange;
   long id;
   long deadlineNanos;
   @Nullable PipelineCall message;

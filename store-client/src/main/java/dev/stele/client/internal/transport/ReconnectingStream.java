@@ -62,7 +62,12 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
   protected abstract boolean isWorthRetrying(CallFailure failure);
 
   /** The call broke. If it is worth it, {@link #resume} follows. */
-  protected abstract void onBroken(CallFailure failure);
+  protected abstract void onBroken(C call, CallFailure failure);
+
+  /** How long a connection may serve nothing before it is replaced. */
+  protected long reconnectNanos() {
+    return EndpointConnection.RECONNECT_NANOS;
+  }
 
   /** The back-off is over: opens a stream if one is still needed. */
   protected abstract void resume();
@@ -118,7 +123,8 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
 
   /** This call is of no more use. */
   public void broken(Call<?, ?> ended, CallFailure failure) {
-    if (current != ended) {
+    C call = current;
+    if (call == null || call != ended) {
       return;
     }
     current = null;
@@ -129,12 +135,15 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
     if (isWorthRetrying(failure)) {
       backOff(ended, failure);
     }
-    onBroken(failure);
+    onBroken(call, failure);
   }
 
   private void backOff(Call<?, ?> ended, CallFailure failure) {
     long now = scheduler.nanoTime();
     retries.failed(ended.endpoint(), failure, now);
+    if (failure.isOutage()) {
+      ended.endpoint().unserved(now - ended.silentNanos, reconnectNanos());
+    }
     long delayNanos = retries.delayNanos(RetryPolicy.retryAfterNanos(failure.exception()), now);
     backingOff = true;
     LOG.atDebug()
@@ -163,10 +172,12 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
 
     private final ReconnectingStream<?> stream;
     private final EndpointConnection endpoint;
-    private final EpochTracker.Known sentUnder;
+
     private final ClientCall<Q, A> call;
     private final int identity;
+    private EpochTracker.Known sentUnder;
     private @Nullable RequestHeader sentHeader;
+    private long silentNanos;
 
     protected Call(
         ReconnectingStream<?> stream, EndpointConnection endpoint, MethodDescriptor<Q, A> method) {
@@ -190,6 +201,11 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
       return endpoint;
     }
 
+    /** The epoch of the last message that was sent. */
+    public EpochTracker.Known sentUnder() {
+      return sentUnder;
+    }
+
     /** Begins the call. */
     protected void start() {
       call.start(this, new Metadata());
@@ -211,7 +227,8 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
 
     /** The header for the next message; null if the node has been told the same already. */
     protected @Nullable RequestHeader unsentHeader() {
-      RequestHeader known = stream.epochs().known().header();
+      sentUnder = stream.epochs().known();
+      RequestHeader known = sentUnder.header();
       if (known.equals(sentHeader)) {
         return null;
       }
@@ -303,8 +320,9 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
       return new CallFailure(reason, true, false, "", 0);
     }
 
-    /** The node has said nothing for too long. */
-    public void silent(String message) {
+    /** The node has said nothing useful for {@code nanos}, which is too long. */
+    public void silent(String message, long nanos) {
+      silentNanos = nanos;
       stream.broken(
           this,
           CallFailure.elsewhere(

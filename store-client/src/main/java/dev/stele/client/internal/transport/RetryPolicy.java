@@ -78,6 +78,11 @@ public final class RetryPolicy {
     return only != null ? only : endpoints.pick(rules.route(), failedAt, nowNanos);
   }
 
+  /** When the last attempt began. */
+  public long startedNanos() {
+    return startedNanos;
+  }
+
   /** An endpoint does what it was asked for. */
   public void succeeded(EndpointConnection endpoint) {
     endpoint.succeeded();

@@ -66,16 +66,26 @@ final class DefaultWatch implements Watch {
   }
 
   /** Gives this to the listener, and then counts {@code bytes} as consumed. */
-  void deliver(Delivery delivery, long bytes) {
+  void deliver(Delivery delivery, long bytes, long arrivedNanos) {
     serialExecutor.post(
         () -> {
           handing = delivery.through();
           delivery.to(listener);
           position = Math.max(position, delivery.through());
           if (bytes > 0) {
-            connection.execute(() -> watch.consumed(bytes));
+            connection.execute(() -> watch.consumed(bytes, arrivedNanos));
           }
         });
+  }
+
+  boolean tracksFreshness() {
+    return listener instanceof FreshnessListener;
+  }
+
+  void listingAt(long nanoTime) {
+    if (listener instanceof FreshnessListener curious) {
+      serialExecutor.post(() -> curious.onListingAt(nanoTime));
+    }
   }
 
   void presentAt(long nanoTime) {

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.watch;
 
+import dev.stele.client.FactEvent;
 import dev.stele.client.Selector;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBuilder;
 import dev.stele.client.WatchListener;
 import dev.stele.client.internal.transport.HostPort;
 import dev.stele.client.internal.watch.WatchSpec.Start;
+import dev.stele.client.kind.FactKind;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -176,5 +179,10 @@ final class DefaultWatchBuilder implements WatchBuilder {
             name,
             endpoint),
         listener);
+  }
+
+  @Override
+  public <T> Watch start(FactKind<T> kind, Consumer<? super FactEvent<T>> listener) {
+    return start(new FactListener<>(kind, listener, deletes, restart));
   }
 }

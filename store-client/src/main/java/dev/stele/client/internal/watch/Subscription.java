@@ -46,12 +46,14 @@ public final class Subscription {
   /** The shortest time after which a node counts as silent. */
   static final long MIN_PATIENCE_NANOS = LATE_NANOS;
 
+  /** A watch is not live while its listener is further behind than this. */
+  static final long MAX_LAG_NANOS = TimeUnit.SECONDS.toNanos(2);
+
   /** The time doubles with each silence in a row, so that a slow start succeeds in the end. */
   private static final int MAX_DOUBLINGS = 6;
 
   private static final Log LOG = Log.of(Subscription.class);
 
-  private final WatchConnection connection;
   private final WatchSpec spec;
   private final LongSupplier incarnations;
   private final Runnable onEnd;
@@ -59,6 +61,7 @@ public final class Subscription {
   private final Freshness freshness = new Freshness();
   private final DefaultWatch handle;
 
+  private WatchConnection connection;
   private @Nullable WatchStream stream;
   private String endpoint = "";
   private @Nullable Origin origin;
@@ -71,6 +74,17 @@ public final class Subscription {
   private long unconsumedBytes;
   private int silences;
   private long heardNanos;
+
+  /** No message that the listener has not consumed arrived before this. */
+  private long backlogNanos;
+
+  private boolean lagging;
+
+  /** Whether the initial state has to start again on a stream of its own. */
+  private boolean needsOwnStream;
+
+  /** Since when messages may have waited in the transport; null if they arrive promptly. */
+  private @Nullable Long bufferedSinceNanos;
 
   /** The cluster and epoch that the watch began in. */
   private record Origin(String clusterId, long epoch) {}
@@ -105,7 +119,7 @@ public final class Subscription {
   }
 
   boolean isReadyToAttach() {
-    return stream == null && !ended && !resting && unconsumedBytes == 0;
+    return stream == null && !ended && !resting && !needsOwnStream && unconsumedBytes == 0;
   }
 
   boolean isInitial() {
@@ -114,6 +128,30 @@ public final class Subscription {
 
   long unconsumedBytes() {
     return unconsumedBytes;
+  }
+
+  /** How far the listener is behind. */
+  long lagNanos(long nowNanos) {
+    return unconsumedBytes == 0 ? 0 : nowNanos - backlogNanos;
+  }
+
+  /** Leaves LIVE while the listener is behind, and returns to it afterwards. */
+  void checkLag(long nowNanos) {
+    boolean before = lagging;
+    lagging = lagNanos(nowNanos) > MAX_LAG_NANOS;
+    if (lagging && handle.state() == WatchState.LIVE) {
+      become(WatchState.CATCHING_UP, null);
+    } else if (before && !lagging) {
+      target = 0;
+      requestProgress();
+    }
+  }
+
+  /** The stream was not read from {@code sinceNanos} on, so what arrives next may be that old. */
+  void buffered(long sinceNanos) {
+    if (bufferedSinceNanos == null && handle.tracksFreshness()) {
+      bufferedSinceNanos = sinceNanos;
+    }
   }
 
   long intervalMillis() {
@@ -128,6 +166,11 @@ public final class Subscription {
     created = false;
     heard(connection.scheduler().nanoTime());
     sequence.reset();
+    lagging = false;
+    bufferedSinceNanos = null;
+    if (sequence.isInitial()) {
+      handle.listingAt(heardNanos);
+    }
     long incarnation = spec.name() == null ? 0 : incarnations.getAsLong();
     carrier.send(
         WatchRequest.newBuilder().setCreate(spec.create(newId, sequence.next(), incarnation)));
@@ -151,24 +194,30 @@ public final class Subscription {
   /** A message for this watch came. */
   void receive(WatchResponse message, long bytes) {
     heard(connection.scheduler().nanoTime());
+    backlogNanos = unconsumedBytes == 0 ? heardNanos : backlogNanos;
     unconsumedBytes += bytes;
     try {
       List<Delivery> deliveries = read(message);
       for (int i = 0; i < deliveries.size(); i++) {
         boolean last = i == deliveries.size() - 1;
-        handle.deliver(deliveries.get(i), last ? bytes : 0);
+        handle.deliver(deliveries.get(i), last ? bytes : 0, heardNanos);
       }
       if (deliveries.isEmpty()) {
-        consumed(bytes);
+        consumed(bytes, backlogNanos);
       } else {
         silences = 0;
         rests = 0;
         seeWhetherLive(message.getHeader(), message.hasProgress());
       }
       if (created && !sequence.isInitial()) {
+        long sentNanos = bufferedSinceNanos == null ? heardNanos : bufferedSinceNanos;
         freshness
-            .heard(message.getHeader(), heardNanos, sequence.received())
+            .heard(message.getHeader(), sentNanos, sequence.received())
             .ifPresent(handle::presentAt);
+        // Nothing marks the end of what was buffered, but a new watch gets only new messages.
+        if (bufferedSinceNanos != null || connection != connection.shared()) {
+          park();
+        }
       }
     } catch (SteleException | IllegalArgumentException broken) {
       fail(broken);
@@ -237,7 +286,7 @@ public final class Subscription {
   private void aimAt(ResponseHeader header) {
     target = header.getRevision();
     if (sequence.received() >= target && isLed(header)) {
-      become(WatchState.LIVE, null);
+      live();
     } else {
       requestProgress();
     }
@@ -252,26 +301,54 @@ public final class Subscription {
   }
 
   private void seeWhetherLive(ResponseHeader header, boolean mark) {
-    if (ended || sequence.isInitial() || handle.state() != WatchState.CATCHING_UP) {
+    if (ended || lagging || sequence.isInitial() || handle.state() != WatchState.CATCHING_UP) {
       return;
     }
     if (target == 0) {
       aimAt(header);
     } else if (isLed(header) && (mark || sequence.received() >= target)) {
-      become(WatchState.LIVE, null);
+      live();
     }
+  }
+
+  private void live() {
+    WatchStream carrier = stream;
+    if (carrier != null && !spec.stay()) {
+      carrier.endpoint().served(heardNanos);
+    }
+    become(WatchState.LIVE, null);
   }
 
   /**
    * The listener has consumed this much. It belongs to the current stream, since a watch joins no
    * new stream while the listener still has something of an earlier one.
    */
-  void consumed(long bytes) {
+  void consumed(long bytes, long arrivedNanos) {
     unconsumedBytes -= bytes;
+    backlogNanos = arrivedNanos;
     if (stream != null) {
       stream.consumed(bytes);
     } else {
+      resume();
+    }
+  }
+
+  /** Returns to a stream, once the listener has consumed everything. */
+  private void resume() {
+    if (ended || unconsumedBytes != 0) {
+      return;
+    }
+    WatchConnection next = sequence.isInitial() ? connection : connection.shared();
+    if (needsOwnStream) {
+      needsOwnStream = false;
+      next = connection.dedicate();
+    }
+    if (next == connection) {
       connection.attach(this);
+    } else {
+      connection.leave(this);
+      connection = next;
+      next.join(this);
     }
   }
 
@@ -361,13 +438,18 @@ public final class Subscription {
     }
   }
 
-  /** Takes the watch off the stream until the listener has consumed what is here. */
+  /**
+   * Takes the watch off the stream until the listener has consumed what is here. An initial state
+   * cannot be continued, so it starts again on a stream that may wait for the listener.
+   */
   void park() {
     WatchStream carrier = stream;
     if (carrier != null) {
       carrier.drop(id);
       detach();
+      needsOwnStream = sequence.isInitial();
       become(WatchState.CATCHING_UP, null);
+      resume();
     }
   }
 
@@ -438,7 +520,7 @@ public final class Subscription {
     /**
      * A message came.
      *
-     * @param nowNanos when it came
+     * @param nowNanos when it was sent, as far as the client can tell
      * @param received everything up to this revision is here
      * @return a time at which the received state was current, if this message tells one
      */
@@ -468,5 +550,8 @@ public final class Subscription {
      * @param nanoTime of the client's clock; may be earlier than in the call before
      */
     void onPresentAt(long nanoTime);
+
+    /** The initial state that follows was requested at this time, and is no older. */
+    void onListingAt(long nanoTime);
   }
 }

@@ -16,10 +16,12 @@ import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.transport.ReconnectingStream;
 import dev.stele.client.internal.transport.RetryPolicy;
 import io.grpc.SynchronizationContext;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 
 /**
  * Watches that share one stream: to one node, or to whichever answers. When the stream breaks they
@@ -28,17 +30,48 @@ import java.util.concurrent.Executor;
 final class WatchConnection extends ReconnectingStream<WatchStream> {
   private static final Log LOG = Log.of(WatchConnection.class);
 
-  private final SynchronizationContext context = new SynchronizationContext(this::fault);
+  private final SynchronizationContext context;
   private final Set<Subscription> members = new LinkedHashSet<>();
   private final Executor listeners;
+  private final Supplier<RetryPolicy> policies;
+  private final WatchConnection shared;
+
+  /** Streams of one watch each, whose listener is too slow for its initial state. */
+  private final Set<WatchConnection> dedicated = new LinkedHashSet<>();
 
   /**
    * @param listeners runs the listeners of the watches
    */
   WatchConnection(
-      EpochTracker epochs, Scheduler scheduler, RetryPolicy retries, Executor listeners) {
-    super("watches", epochs, scheduler, retries);
+      EpochTracker epochs,
+      Scheduler scheduler,
+      Supplier<RetryPolicy> policies,
+      Executor listeners) {
+    super("watches", epochs, scheduler, policies.get());
+    this.policies = policies;
     this.listeners = listeners;
+    this.context = new SynchronizationContext(this::fault);
+    this.shared = this;
+  }
+
+  private WatchConnection(WatchConnection shared) {
+    super("watches", shared.epochs(), shared.scheduler(), shared.policies.get());
+    this.policies = shared.policies;
+    this.listeners = shared.listeners;
+    this.context = shared.context;
+    this.shared = shared;
+  }
+
+  /** The stream that watches share. It may be this one. */
+  WatchConnection shared() {
+    return shared;
+  }
+
+  /** Returns a stream for one watch, in the same context. */
+  WatchConnection dedicate() {
+    WatchConnection own = new WatchConnection(shared);
+    shared.dedicated.add(own);
+    return own;
   }
 
   Executor listeners() {
@@ -74,6 +107,7 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
     members.remove(watch);
     if (members.isEmpty()) {
       end();
+      shared.dedicated.remove(this);
     }
   }
 
@@ -102,7 +136,7 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
   }
 
   @Override
-  protected void onBroken(CallFailure failure) {
+  protected void onBroken(WatchStream call, CallFailure failure) {
     boolean retried = isWorthRetrying(failure);
     for (Subscription watch : List.copyOf(members)) {
       watch.streamBroken(failure.exception(), retried);
@@ -113,13 +147,16 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
   @Override
   protected void close() {
     super.close();
+    List.copyOf(dedicated).forEach(WatchConnection::close);
     List.copyOf(members).forEach(Subscription::closeNow);
   }
 
   /** A bug in this client: a watch that fails is better than one that falls silent. */
   private void fault(Thread thread, Throwable failure) {
     LOG.atError().setCause(failure).log("watches fail because of a bug in this client");
-    List.copyOf(members).forEach(watch -> watch.fail(failure));
+    List<Subscription> all = new ArrayList<>(members);
+    dedicated.forEach(own -> all.addAll(own.members));
+    all.forEach(watch -> watch.fail(failure));
   }
 
   /** What a watch does when a node refuses or ends it. */

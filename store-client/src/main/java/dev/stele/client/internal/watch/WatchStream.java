@@ -13,6 +13,7 @@ import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.proto.v1.WatchRequest;
 import dev.stele.proto.v1.WatchResponse;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +26,8 @@ import java.util.concurrent.TimeUnit;
  * <p>Its memory is bounded. It asks for a message only while less than {@link
  * #MAX_UNCONSUMED_BYTES} wait for listeners; up to {@link #MAX_AHEAD} messages that it has already
  * asked for may come on top. A slow watch must not make the others wait. So a watch that holds half
- * of that memory is taken off a stream that it shares, until its listener has caught up.
+ * of that memory is taken off a stream that it shares, until its listener has caught up. So are the
+ * watches with slow listeners when they fill that memory together.
  */
 final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchResponse> {
   /** The size of all messages that listeners have not consumed yet. */
@@ -54,12 +56,27 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
 
   private static final long MIN_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
+  /** A listener that is this far behind must not hold up a full stream. */
+  private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
+
+  /** After a longer gap in reading, the next messages count as old. */
+  private static final long MAX_GAP_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  /** How long the stream may take to open. */
+  private static final long OPEN_NANOS = TimeUnit.SECONDS.toNanos(5);
+
   private final WatchConnection connection;
   private final Map<Long, Subscription> byId = new HashMap<>();
   private long lastId;
   private long unconsumedBytes;
   private long largeBytes = MAX_AHEAD_BYTES;
   private int requested;
+  private boolean wasFull;
+  private boolean opened;
+  private long startedNanos;
+
+  /** When the stream was last known to be read: the process ran, and there was room. */
+  private long readingNanos;
 
   WatchStream(WatchConnection connection, EndpointConnection endpoint) {
     super(connection, endpoint, WatchGrpc.getWatchMethod());
@@ -68,6 +85,8 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
 
   @Override
   protected void start() {
+    startedNanos = connection.scheduler().nanoTime();
+    readingNanos = startedNanos;
     super.start();
     pump();
     check(MIN_CHECK_NANOS);
@@ -114,6 +133,7 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
   /** Asks for more messages, many at once, because each request wakes the transport thread. */
   private void pump() {
     int ahead = (int) Math.max(MIN_AHEAD, Math.min(MAX_AHEAD, MAX_AHEAD_BYTES / largeBytes));
+    wasFull |= unconsumedBytes >= MAX_UNCONSUMED_BYTES;
     if (requested <= ahead / 2 && unconsumedBytes < MAX_UNCONSUMED_BYTES) {
       request(ahead - requested);
       requested = ahead;
@@ -127,12 +147,15 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
 
   @Override
   protected void ready() {
+    opened = true;
     byId.values().forEach(Subscription::sendReports);
   }
 
   @Override
   protected void received(WatchResponse message) {
     requested--;
+    opened = true;
+    noticeGap(connection.scheduler().nanoTime());
     long bytes = (long) message.getSerializedSize() + OVERHEAD_BYTES;
     largeBytes = Math.max(bytes, largeBytes - largeBytes / FORGOTTEN_PART);
     if (message.getWatchId() == 0) {
@@ -148,6 +171,13 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
     }
     if (isCurrent()) {
       pump();
+    }
+  }
+
+  private void noticeGap(long now) {
+    if (now - readingNanos > MAX_GAP_NANOS) {
+      byId.values().forEach(watch -> watch.buffered(readingNanos));
+      readingNanos = now;
     }
   }
 
@@ -179,7 +209,7 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
 
   /**
    * Whether a watch holds too much and has to leave the stream. One that is getting its first facts
-   * stays, because those cannot be continued later.
+   * stays for now, because those would have to start again.
    */
   private static boolean isHog(Subscription watch) {
     return watch.unconsumedBytes() >= MAX_SHARE_BYTES && !watch.isInitial();
@@ -209,10 +239,38 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
       return;
     }
     long now = connection.scheduler().nanoTime();
-    if (unconsumedBytes >= MAX_UNCONSUMED_BYTES) {
-      // No message was asked for, so none can have come.
-      byId.values().forEach(watch -> watch.heard(now));
+    if (!opened && !isReady() && now - startedNanos >= OPEN_NANOS) {
+      silent("watch timed out: the connection was not established", OPEN_NANOS);
+      return;
     }
+    noticeGap(now);
+    if (wasFull) {
+      // Messages were held back here, so their absence says nothing about the node.
+      byId.values().forEach(watch -> watch.heard(now));
+      parkSlowWatches(now);
+    } else {
+      readingNanos = now;
+    }
+    wasFull = unconsumedBytes >= MAX_UNCONSUMED_BYTES;
+    List.copyOf(byId.values()).forEach(watch -> watch.checkLag(now));
+    checkSilence(now);
+  }
+
+  /** Makes room for the other watches, starting with the largest backlog. */
+  private void parkSlowWatches(long now) {
+    List<Subscription> slow =
+        byId.values().stream()
+            .filter(watch -> watch.lagNanos(now) >= SLOW_NANOS)
+            .sorted(Comparator.comparingLong(Subscription::unconsumedBytes).reversed())
+            .toList();
+    for (Subscription watch : slow) {
+      if (byId.size() > 1 && unconsumedBytes >= MAX_SHARE_BYTES) {
+        watch.park();
+      }
+    }
+  }
+
+  private void checkSilence(long now) {
     long leastNanos = Long.MAX_VALUE;
     Subscription silent = null;
     for (Subscription watch : byId.values()) {
@@ -227,7 +285,8 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
       silent(
           "watch timed out: no progress notification arrived, although one is due every "
               + silent.intervalMillis()
-              + " ms");
+              + " ms",
+          Subscription.MIN_PATIENCE_NANOS);
       return;
     }
     check(Math.max(MIN_CHECK_NANOS, Math.min(leastNanos, Subscription.MIN_PATIENCE_NANOS / 2)));

@@ -158,7 +158,7 @@ public final class Watches implements AutoCloseable {
             new WatchConnection(
                 epochs,
                 scheduler,
-                new RetryPolicy(endpoints, scheduler, Rules.watch(only, patience.toNanos())),
+                () -> new RetryPolicy(endpoints, scheduler, Rules.watch(only, patience.toNanos())),
                 executor));
   }
 

@@ -47,6 +47,10 @@ final class CallPipelineTest {
     return streams.get(streams.size() - 1);
   }
 
+  private List<CallBatch> sent() {
+    return streams.stream().flatMap(stream -> stream.sent.stream()).toList();
+  }
+
   private RecordedCall send() {
     return send(new RecordedCall());
   }
@@ -223,8 +227,8 @@ final class CallPipelineTest {
     sized(CallPipeline.CALL_MAX_BYTES - 100);
     sized(10);
     loop.turn();
-    assertThat(callsOf(stream().sent)).containsExactly(1, 2, 1, 1);
-    assertThat(stream().sent.get(1).getSerializedSize()).isLessThan(BatchBuilder.MAX_BYTES + 1_000);
+    assertThat(callsOf(sent())).containsExactly(1, 2, 1, 1);
+    assertThat(sent().get(1).getSerializedSize()).isLessThan(BatchBuilder.MAX_BYTES + 1_000);
   }
 
   @Test
@@ -237,8 +241,8 @@ final class CallPipelineTest {
     loop.turn();
     stream().becomesReady();
     loop.turn();
-    assertThat(callsOf(stream().sent)).containsExactly(1, 0, 1);
-    assertThat(stream().sent.get(1).getCancelledList()).containsExactly(cancelled.id);
+    assertThat(callsOf(sent())).containsExactly(1, 0, 1);
+    assertThat(sent().get(1).getCancelledList()).containsExactly(cancelled.id);
     assertThat(stream().last().getSerializedSize()).isLessThanOrEqualTo(4 << 20);
     assertThat(large.told).isEmpty();
   }
@@ -566,18 +570,49 @@ final class CallPipelineTest {
     for (int round = 0; round < 1_000; round++) {
       List<RecordedCall> calls = send(100);
       loop.turn();
-      CallBatch batch = stream().last();
-      stream().sent.clear();
-      batch.getCallsList().forEach(call -> ids.add(call.getId()));
-      stream().answers(batch);
+      for (ScriptedExchange stream : streams) {
+        for (CallBatch batch : stream.sent) {
+          batch.getCallsList().forEach(call -> ids.add(call.getId()));
+          stream.answers(batch);
+        }
+        stream.sent.clear();
+      }
       loop.pass(1);
       assertThat(calls).allMatch(call -> call.told.size() == 1);
     }
     assertThat(ids).hasSize(100_000);
     assertThat(pipe.size()).isZero();
-    assertThat(loop.scheduled).isLessThanOrEqualTo(2);
     loop.pass(10_000);
-    assertThat(loop.scheduled).isLessThanOrEqualTo(2);
+    assertThat(loop.scheduled).isLessThanOrEqualTo(2 * streams.size());
+  }
+
+  @Test
+  void requestsAnotherMessageForEachThatArrives() {
+    send();
+    loop.turn();
+    long before = stream().requested;
+    stream().answers(stream().last());
+    assertThat(stream().requested).isEqualTo(before + 1);
+  }
+
+  @Test
+  void noStreamCarriesAMebibyteAndOnlySoManyAwaitAnswers() {
+    List<RecordedCall> calls = new ArrayList<>();
+    for (int i = 0; i < 200; i++) {
+      calls.add(sized(100 << 10));
+    }
+    loop.turn();
+    assertThat(streams).hasSize(CallPipeline.MAX_DRAINING_STREAMS + 1);
+    for (int i = 0; i < streams.size(); i++) {
+      ScriptedExchange stream = streams.get(i);
+      assertThat(stream.sent.stream().mapToInt(CallBatch::getSerializedSize).sum())
+          .isLessThan(1_000_000);
+      List.copyOf(stream.sent).forEach(stream::answers);
+      loop.turn();
+      stream.ends(Status.OK);
+      loop.turn();
+    }
+    assertThat(calls).allMatch(call -> call.told.equals(List.of("answered by ")));
   }
 
   /** Takes one message. */

@@ -19,10 +19,12 @@ import org.jspecify.annotations.Nullable;
 class ScriptedExchange extends ClientCall<CallBatch, AnswerBatch> {
   final List<CallBatch> sent = new ArrayList<>();
   boolean ready = true;
+  long requested;
 
   /** Whether the client sends nothing more. */
   boolean finished;
 
+  private boolean closed;
   private @Nullable Listener<AnswerBatch> listener;
 
   @Override
@@ -45,12 +47,12 @@ class ScriptedExchange extends ClientCall<CallBatch, AnswerBatch> {
 
   @Override
   public void request(int count) {
-    // The test answers when it likes.
+    requested += count;
   }
 
   @Override
   public void cancel(@Nullable String reason, @Nullable Throwable cause) {
-    throw new IllegalStateException("a stream is not given up");
+    ends(Status.CANCELLED);
   }
 
   @Override
@@ -83,6 +85,10 @@ class ScriptedExchange extends ClientCall<CallBatch, AnswerBatch> {
   }
 
   void ends(Status status) {
+    if (closed) {
+      return;
+    }
+    closed = true;
     ready = false;
     listener().onClose(status, new Metadata());
   }
