@@ -173,30 +173,30 @@ final class LeaderLostInChangeTest {
     finish(change, leader);
   }
 
+  /** With a longer log than theirs, it would refuse the two others, which need its vote. */
   @Test
-  void aVoterThatAloneHeardOfItsRemovalStaysOne() throws InterruptedException {
-    int fourth = cluster.add(PATIENCE);
+  void aLeavingVoterIsNeverTheOnlyOneToKnowOfItsRemoval() throws InterruptedException {
     int leaving = cluster.add(PATIENCE);
+    Remove change = new Remove("n" + leaving);
     int leader =
-        killDuring(
-            cluster,
-            new Remove("n" + leaving),
-            (node, entry) -> {
-              // The leader is lost only once that node has the entry.
-              if (node != leaving && entry == Entry.BOTH) {
-                awaitRole(leaving, Leadership.Role.LEARNER);
-              }
-              return node == leaving || entry == Entry.OTHER;
-            },
-            3);
+        killDuring(cluster, change, (node, entry) -> node == leaving || entry == Entry.OTHER, 2);
+    finish(change, leader);
+  }
 
-    String after = write();
+  /** It may have the longest log, and the others may need its vote. */
+  @Test
+  void aLearnerThatKnowsOfItsPromotionCampaignsAfterARestart() throws InterruptedException {
+    try (LocalCluster small = LocalCluster.start(1, NO_FLUSH)) {
+      int learner = small.startNewcomer();
+      change(small, new Add(small.address(learner), true));
+      killDuring(small, new Promote("n" + learner), ALL_BUT_THE_SECOND, 1);
+      small.kill(learner);
 
-    awaitRole(leaving, Leadership.Role.FOLLOWER);
-    cluster.restart(leader);
-    cluster.remove(leaving, PATIENCE);
-    cluster.remove(fourth, PATIENCE);
-    assertHas(after);
+      small.restart(learner);
+
+      assertThat(small.node(learner).leadership().role())
+          .isIn(Leadership.Role.FOLLOWER, Leadership.Role.CANDIDATE);
+    }
   }
 
   private static void awaitRole(int node, Leadership.Role role) {

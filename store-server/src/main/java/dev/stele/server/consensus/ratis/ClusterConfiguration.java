@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.port.Membership.Members;
 import dev.stele.server.port.Membership.Nodes;
 import dev.stele.server.port.NodeAddress;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -194,9 +196,17 @@ public final class ClusterConfiguration implements Nodes {
             callIds.getAsLong(),
             arguments);
     try {
-      return server.setConfigurationAsync(request);
+      return server.setConfigurationAsync(request).whenComplete((reply, e) -> admitLearners());
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  private void admitLearners() {
+    try {
+      RatisInternals.get().admitLearners(division);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 

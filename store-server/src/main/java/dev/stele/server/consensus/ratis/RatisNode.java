@@ -11,7 +11,7 @@ import dev.stele.server.consensus.ratis.RaftStatus.StateAge;
 import dev.stele.server.consensus.ratis.StoreStateMachine.BatchMessage;
 import dev.stele.server.consensus.ratis.patch.CommitSignal;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
-import dev.stele.server.consensus.ratis.transport.LearnerVotes;
+import dev.stele.server.consensus.ratis.transport.RaftRoles;
 import dev.stele.server.consensus.ratis.transport.TransportSettings;
 import dev.stele.server.consensus.ratis.transport.TransportType;
 import dev.stele.server.consensus.readindex.RaftView;
@@ -226,9 +226,7 @@ public final class RatisNode implements EntryLog {
       server.start();
       CommitSignal.replaceAt(division);
       TransportType.finishAppendsOnLoop(server);
-      if (settings.place() != ConsensusSettings.Place.FOUNDER || LearnerVotes.isLeaving(division)) {
-        LearnerVotes.begin(division);
-      }
+      RaftRoles.begin(division);
     } catch (DamagedLogException e) {
       close();
       throw e;

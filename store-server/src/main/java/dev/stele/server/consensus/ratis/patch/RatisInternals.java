@@ -7,18 +7,26 @@ import java.io.UncheckedIOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
+import java.util.List;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServer.Division;
+import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.util.AwaitForSignal;
+import org.apache.ratis.util.Timestamp;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,6 +55,19 @@ public final class RatisInternals {
   private final Method addConfiguration;
   private final Method getUpdater;
   private final Field awaitForSignal;
+  private final Method changeToFollower;
+  private final Method getLastEntry;
+  private final Method getVotedFor;
+  private final Method grantVote;
+  private final Method persistMetadata;
+  private final Field lastRpcTime;
+  private final Method getLeaderState;
+  private final Method checkLeadership;
+  private final Method getLogAppenders;
+  private final Method catchUp;
+  private final Field stagingState;
+  private final Method failStaging;
+  private final Field noProgress;
 
   private RatisInternals(ClassLoader loader) throws ReflectiveOperationException {
     Class<?> division = type(loader, "RaftServerImpl");
@@ -68,6 +89,31 @@ public final class RatisInternals {
         method(manager, void.class, "addRaftConfigurationImpl", long.class, configuration);
     getUpdater = method(state, updater, "getStateMachineUpdater");
     awaitForSignal = field(updater, AwaitForSignal.class, "awaitForSignal");
+    changeToFollower =
+        method(
+            division,
+            CompletableFuture.class,
+            "changeToFollower",
+            long.class,
+            boolean.class,
+            boolean.class,
+            Object.class,
+            AtomicBoolean.class);
+    getLastEntry = method(state, TermIndex.class, "getLastEntry");
+    getVotedFor = method(state, RaftPeerId.class, "getVotedFor");
+    grantVote = method(state, void.class, "grantVote", RaftPeerId.class);
+    persistMetadata = method(state, void.class, "persistMetadata");
+    lastRpcTime = field(type(loader, "FollowerState"), Timestamp.class, "lastRpcTime");
+    Class<?> leader = type(loader, "LeaderStateImpl");
+    Class<?> staging = type(loader, "LeaderStateImpl$ConfigurationStagingState");
+    Class<?> progress = type(loader, "LeaderStateImpl$BootStrapProgress");
+    getLeaderState = method(role, Optional.class, "getLeaderState");
+    checkLeadership = method(leader, boolean.class, "checkLeadership");
+    getLogAppenders = method(leader, Stream.class, "getLogAppenders");
+    catchUp = method(type(loader, "FollowerInfoImpl"), void.class, "catchUp");
+    stagingState = field(leader, staging, "stagingState");
+    failStaging = method(staging, void.class, "fail", progress);
+    noProgress = field(progress, progress, "NOPROGRESS");
   }
 
   /**
@@ -134,8 +180,103 @@ public final class RatisInternals {
    * count is above zero. Empty if the division has no follower thread.
    */
   public Optional<AtomicInteger> followerOperations(Division division) throws IOException {
-    Optional<?> follower = (Optional<?>) call(getFollowerState, call(getRole, division));
-    return follower.map(state -> (AtomicInteger) read(outstandingOp, state));
+    return follower(division).map(state -> (AtomicInteger) read(outstandingOp, state));
+  }
+
+  /** The last entry of the log or else of the snapshot. Its index is -1 if there is neither. */
+  public TermIndex lastEntry(Division division) throws IOException {
+    TermIndex last = (TermIndex) call(getLastEntry, call(getState, division));
+    return last == null ? TermIndex.INITIAL_VALUE : last;
+  }
+
+  /** The vote in the current term. */
+  public Optional<RaftPeerId> votedFor(Division division) throws IOException {
+    return Optional.ofNullable((RaftPeerId) call(getVotedFor, call(getState, division)));
+  }
+
+  /**
+   * Stops leading or campaigning, and saves the term and the vote, if there is one. A learner stays
+   * a learner. The caller holds the division's lock.
+   */
+  public void enterTerm(Division division, long term, @Nullable RaftPeerId vote)
+      throws IOException {
+    AtomicBoolean isNew = new AtomicBoolean();
+    call(changeToFollower, division, term, false, true, "a vote request", isNew);
+    Object state = call(getState, division);
+    if (vote != null) {
+      call(grantVote, state, vote);
+    }
+    if (vote != null || isNew.get()) {
+      call(persistMetadata, state);
+    }
+  }
+
+  /** Restarts the election timeout of a follower or learner. Takes no lock. */
+  public void resetElectionTimer(Division division) throws IOException {
+    follower(division).ifPresent(state -> write(lastRpcTime, state, Timestamp.currentTime()));
+  }
+
+  /**
+   * Whether a follower or learner has heard from its leader within the shortest election timeout,
+   * or a leader from a quorum. A leader steps down otherwise. The caller holds the division's lock.
+   */
+  public boolean isLeaderAlive(Division division) throws IOException {
+    Optional<?> leader = leader(division);
+    if (leader.isPresent()) {
+      return (Boolean) call(checkLeadership, leader.get());
+    }
+    return follower(division)
+        .map(state -> (Timestamp) read(lastRpcTime, state))
+        .filter(last -> last.elapsedTimeMs() < division.properties().minRpcTimeoutMs())
+        .isPresent();
+  }
+
+  /** All nodes to which a leader sends its log; empty at any other node. Takes no lock. */
+  public List<FollowerInfo> followers(Division division) throws IOException {
+    Optional<?> leader = leader(division);
+    return leader.isEmpty()
+        ? List.of()
+        : ((Stream<?>) call(getLogAppenders, leader.get()))
+            .map(sender -> ((LogAppender) sender).getFollower())
+            .toList();
+  }
+
+  /**
+   * Marks the learners of the configuration as caught up, which Ratis does only for voters. It
+   * would ignore their terms, wait for them in the next change, and stop their senders if that one
+   * fails.
+   */
+  public void admitLearners(Division division) throws IOException {
+    synchronized (division) {
+      for (FollowerInfo follower : followers(division)) {
+        if (division.getRaftConf().getPeer(follower.getId(), RaftPeerRole.LISTENER) != null) {
+          call(catchUp, follower);
+        }
+      }
+    }
+  }
+
+  /**
+   * Fails a change whose new node is still catching up, and so has not reached the log.
+   *
+   * @return whether there was one
+   */
+  public boolean abortStaging(Division division) throws IOException {
+    synchronized (division) {
+      Optional<Object> staging = leader(division).map(leader -> read(stagingState, leader));
+      if (staging.isPresent()) {
+        call(failStaging, staging.get(), read(noProgress, staging.get()));
+      }
+      return staging.isPresent();
+    }
+  }
+
+  private Optional<?> follower(Division division) throws IOException {
+    return (Optional<?>) call(getFollowerState, call(getRole, division));
+  }
+
+  private Optional<?> leader(Division division) throws IOException {
+    return (Optional<?>) call(getLeaderState, call(getRole, division));
   }
 
   /** Stops the follower thread, if there is one. The caller holds the division's lock. */

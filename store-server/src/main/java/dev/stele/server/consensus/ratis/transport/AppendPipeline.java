@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * known to have arrived, and only one append is sent until the follower accepts it. A late success
  * of an earlier run still counts, because a leader's log only grows. Late refusals don't count.
  *
+ * <p>The {@link SendWindow} keeps queues short on a slow link. Timeouts count from the last
+ * progress, so an append of any size gets through a link of any speed.
+ *
  * <p>Heartbeats don't wait for appends. After a commit a heartbeat tells the follower of it, if no
  * append does so within {@link #NOTICE_NANOS}.
  */
@@ -22,7 +25,7 @@ final class AppendPipeline {
   /** Appends with entries on their way to one follower. */
   static final int MAX_IN_FLIGHT = 16;
 
-  /** How long to wait for the answer to an append. */
+  /** Appends are sent again after this time without progress on any of them. */
   static final long RESEND_NANOS = 3_000_000_000L;
 
   /** A commit is told by the next append, or by a message of its own after this. */
@@ -38,6 +41,9 @@ final class AppendPipeline {
   private final long retryNanos;
   private final long silenceNanos;
   private final Deque<Sent> inFlight = new ArrayDeque<>();
+  private final SendWindow window = new SendWindow();
+  private long bytesInFlight;
+  private long progressNanos;
   private long run;
   private boolean probing = true;
   private int refusals;
@@ -66,8 +72,11 @@ final class AppendPipeline {
   interface Leading {
     boolean isLeading();
 
-    /** The append that follows what was sent; null when there is none that can be sent now. */
-    @Nullable AppendEntriesRequestProto entries();
+    /**
+     * The append that follows what was sent; null when there is none that can be sent now. Only a
+     * single entry may exceed {@code maxBytes}.
+     */
+    @Nullable AppendEntriesRequestProto entries(long maxBytes);
 
     /** An append without entries. */
     AppendEntriesRequestProto heartbeat();
@@ -126,13 +135,20 @@ final class AppendPipeline {
     private final long first;
     private final boolean heartbeat;
     private final long nanos;
+    private final long bytes;
+
+    /** What was in flight when it was sent, including itself. */
+    private final long bytesInFlight;
+
     private boolean answered;
 
-    private Sent(long run, AppendEntriesRequestProto request, long nanos) {
+    private Sent(long run, AppendEntriesRequestProto request, long nanos, long bytesAhead) {
       this.run = run;
       this.heartbeat = request.getEntriesCount() == 0;
       this.first = heartbeat ? -1 : request.getEntries(0).getIndex();
       this.nanos = nanos;
+      this.bytes = heartbeat ? 0 : request.getSerializedSize();
+      this.bytesInFlight = bytesAhead + bytes;
     }
   }
 
@@ -153,9 +169,9 @@ final class AppendPipeline {
     }
     boolean wrote = false;
     if (!isHolding(now)) {
-      int window = probing ? 1 : MAX_IN_FLIGHT;
-      while (inFlight.size() < window && wire.isWritable()) {
-        AppendEntriesRequestProto request = leading.entries();
+      int most = probing ? 1 : MAX_IN_FLIGHT;
+      while (inFlight.size() < most && bytesInFlight < window.bytes() && wire.isWritable()) {
+        AppendEntriesRequestProto request = leading.entries(window.bytes() / 4);
         if (request == null) {
           break;
         }
@@ -175,7 +191,11 @@ final class AppendPipeline {
   }
 
   private Sent send(AppendEntriesRequestProto request, long now) {
-    Sent sent = new Sent(run, request, now);
+    Sent sent = new Sent(run, request, now, bytesInFlight);
+    bytesInFlight += sent.bytes;
+    if (inFlight.isEmpty()) {
+      progressNanos = now;
+    }
     if (heartbeatsOpen == 0 && inFlight.isEmpty()) {
       openSinceNanos = now;
     }
@@ -235,9 +255,15 @@ final class AppendPipeline {
   private void giveUpOnSilence(long now) {
     if ((heartbeatsOpen > 0 || !inFlight.isEmpty()) && now - openSinceNanos > silenceNanos) {
       wire.drop("the peer is not responding");
-    } else if (!inFlight.isEmpty() && now - inFlight.peek().nanos > RESEND_NANOS) {
+    } else if (!inFlight.isEmpty() && now - progressNanos > RESEND_NANOS) {
       startOver();
     }
+  }
+
+  /** The follower is still receiving an append. */
+  void progressed() {
+    progressNanos = wire.nowNanos();
+    openSinceNanos = progressNanos;
   }
 
   /** There is a connection. */
@@ -260,6 +286,7 @@ final class AppendPipeline {
     }
     run++;
     inFlight.clear();
+    bytesInFlight = 0;
     probing = true;
   }
 
@@ -284,6 +311,7 @@ final class AppendPipeline {
 
   private void succeeded(Sent sent, AppendEntriesReplyProto reply) {
     if (sent.run == run) {
+      window.responded(sent.bytesInFlight, wire.nowNanos() - sent.nanos);
       probing = probing && sent.heartbeat;
       refusals = 0;
       lowestRefused = Long.MAX_VALUE;
@@ -342,10 +370,12 @@ final class AppendPipeline {
     openSinceNanos = wire.nowNanos();
     if (sent.heartbeat) {
       heartbeatsOpen = Math.max(0, heartbeatsOpen - 1);
+    } else {
+      progressNanos = openSinceNanos;
     }
     sent.answered = true;
     while (!inFlight.isEmpty() && inFlight.peek().answered) {
-      inFlight.remove();
+      bytesInFlight -= inFlight.remove().bytes;
     }
   }
 }

@@ -35,10 +35,16 @@ final class FrameCodec extends ByteToMessageDecoder {
   static final int HEADER_BYTES = 1 + Long.BYTES;
 
   private int maxBytes = MAX_HANDSHAKE_BYTES;
+  private Runnable partial = () -> {};
 
   /** The other side is a node: it may send large frames. */
   void proved() {
     maxBytes = MAX_BYTES;
+  }
+
+  /** Runs {@code listener} whenever bytes have arrived that do not complete their frame. */
+  void onPartialFrame(Runnable listener) {
+    partial = listener;
   }
 
   @Override
@@ -52,6 +58,7 @@ final class FrameCodec extends ByteToMessageDecoder {
           "a frame must have " + HEADER_BYTES + " to " + maxBytes + " bytes, but has " + length);
     }
     if (in.readableBytes() < Integer.BYTES + length) {
+      partial.run();
       return;
     }
     in.skipBytes(Integer.BYTES);
@@ -120,7 +127,9 @@ final class FrameCodec extends ByteToMessageDecoder {
      */
     TLS(10),
     /** A leader asks for the term of another node, to know whether it still leads. */
-    TERM(11);
+    TERM(11),
+    /** A request is still arriving. Sent only to a caller that has asked for it in its claim. */
+    PROGRESS(12);
 
     private static final FrameKind[] ALL = values();
 

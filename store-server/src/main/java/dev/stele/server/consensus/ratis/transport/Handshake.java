@@ -64,6 +64,11 @@ record Handshake(PeerIdentity identity, String group) {
    */
   static final long TERM_ANSWERED = 1;
 
+  /**
+   * The call number of a claim whose sender accepts {@link FrameKind#PROGRESS}, in the same way.
+   */
+  static final long PROGRESS_WANTED = 1;
+
   private static final String ALGORITHM = "HmacSHA256";
   private static final SecureRandom RANDOM = new SecureRandom();
 
@@ -245,7 +250,7 @@ record Handshake(PeerIdentity identity, String group) {
    * The caller's end of a connection: proves who it is, checks who answers, then hands answers on.
    */
   static final class CallerHandshake extends ChannelInboundHandlerAdapter {
-    /** A node that accepts the connection and says nothing is given up after this time. */
+    /** A node that accepts the connection and says nothing is given up after this time at least. */
     static final long HANDSHAKE_NANOS = 2_000_000_000L;
 
     private final Handshake handshake;
@@ -289,7 +294,7 @@ record Handshake(PeerIdentity identity, String group) {
     public void channelActive(ChannelHandlerContext context) {
       Io.later(
           context.executor(),
-          HANDSHAKE_NANOS,
+          Math.max(HANDSHAKE_NANOS, settings.silenceNanos()),
           () -> {
             if (!welcomed) {
               Io.close(context.channel());
@@ -325,7 +330,8 @@ record Handshake(PeerIdentity identity, String group) {
         parties = both;
         Io.send(
             context.channel(),
-            FrameCodec.of(context.alloc(), FrameKind.CLAIM, 0, handshake.claim(both)));
+            FrameCodec.of(
+                context.alloc(), FrameKind.CLAIM, PROGRESS_WANTED, handshake.claim(both)));
       } else if (kind == FrameKind.WELCOME
           && parties != null
           && handshake.matches(Part.CALLED, parties, payload)) {
@@ -418,7 +424,7 @@ record Handshake(PeerIdentity identity, String group) {
       challenge(context, settings.tls().mode() == Mode.OFF ? 0 : TLS_OFFERED);
       Io.later(
           context.executor(),
-          HANDSHAKE_NANOS,
+          Math.max(HANDSHAKE_NANOS, settings.silenceNanos()),
           () -> {
             if (caller == null) {
               Io.close(context.channel());
@@ -431,11 +437,11 @@ record Handshake(PeerIdentity identity, String group) {
       ByteBuf frame = (ByteBuf) message;
       try {
         FrameKind kind = FrameKind.of(frame.readByte());
-        frame.skipBytes(Long.BYTES);
+        long number = frame.readLong();
         if (kind == FrameKind.TLS && engine == null) {
           encrypt(context);
         } else if (kind == FrameKind.CLAIM) {
-          claimed(context, frame);
+          claimed(context, frame, number == PROGRESS_WANTED);
         } else {
           throw new IOException("the peer sent " + kind + " before it authenticated");
         }
@@ -481,7 +487,8 @@ record Handshake(PeerIdentity identity, String group) {
       }
     }
 
-    private void claimed(ChannelHandlerContext context, ByteBuf frame) throws IOException {
+    private void claimed(ChannelHandlerContext context, ByteBuf frame, boolean wantsProgress)
+        throws IOException {
       byte[] claim = new byte[frame.readableBytes()];
       frame.readBytes(claim);
       String node = handshake.readClaim(claim, nonce);
@@ -491,7 +498,9 @@ record Handshake(PeerIdentity identity, String group) {
         throw new IOException("cannot admit peer " + node + ": too many inbound connections");
       }
       frames.proved();
-      InboundConnection known = new InboundConnection(settings, node, context.channel());
+      InboundConnection known =
+          new InboundConnection(settings, node, context.channel(), wantsProgress);
+      frames.onPartialFrame(() -> requests.arriving(known));
       caller = known;
       context.pipeline().addBefore(context.name(), "requests", requests.of(known));
       Io.send(

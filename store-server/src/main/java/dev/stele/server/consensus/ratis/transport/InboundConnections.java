@@ -2,6 +2,7 @@
 package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.consensus.ratis.patch.AppendCompletions;
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Failures;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
@@ -17,6 +18,7 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -30,7 +32,6 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
@@ -119,8 +120,14 @@ final class InboundConnections {
     private final @Nullable Delivery delivery;
     private final Queue<Outgoing> outgoing = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean draining = new AtomicBoolean();
+    private final boolean wantsProgress;
 
-    InboundConnection(TransportSettings settings, String node, Channel channel) {
+    /** When a frame was first seen incomplete, or last reported as such. Belongs to the loop. */
+    private OptionalLong partialSinceNanos = OptionalLong.empty();
+
+    InboundConnection(
+        TransportSettings settings, String node, Channel channel, boolean wantsProgress) {
+      this.wantsProgress = wantsProgress;
       this.node = node;
       this.selfId = settings.selfId();
       this.network = settings.network();
@@ -131,7 +138,7 @@ final class InboundConnections {
               : new Delivery(network, selfId, () -> Optional.of(node), () -> Io.close(channel));
     }
 
-    /** What to answer to {@code call}: a message, or a failure's text. */
+    /** What to answer to {@code call}: a message or a failure's text. Neither reports progress. */
     private record Outgoing(long call, @Nullable MessageLite message, @Nullable String failure) {}
 
     String node() {
@@ -159,6 +166,13 @@ final class InboundConnections {
       send(new Outgoing(call, message, null));
     }
 
+    /** Reports that a request is still arriving. */
+    void progress() {
+      if (wantsProgress) {
+        send(new Outgoing(0, null, null));
+      }
+    }
+
     /** Says why there is no answer; any thread. */
     void fail(long call, Throwable why) {
       send(new Outgoing(call, null, why.toString()));
@@ -184,17 +198,17 @@ final class InboundConnections {
     private void drain() {
       draining.set(false);
       for (Outgoing next = outgoing.poll(); next != null; next = outgoing.poll()) {
-        ByteBuf frame =
-            next.message() != null
-                ? FrameCodec.of(channel.alloc(), FrameKind.ANSWER, next.call(), next.message())
-                : FrameCodec.of(
-                    channel.alloc(),
-                    FrameKind.FAILURE,
-                    next.call(),
-                    Failures.write(next.failure()));
-        Io.write(channel, frame);
+        Io.write(channel, frame(next));
       }
       channel.flush();
+    }
+
+    private ByteBuf frame(Outgoing next) {
+      if (next.message() != null) {
+        return FrameCodec.of(channel.alloc(), FrameKind.ANSWER, next.call(), next.message());
+      }
+      FrameKind kind = next.failure() == null ? FrameKind.PROGRESS : FrameKind.FAILURE;
+      return FrameCodec.of(channel.alloc(), kind, next.call(), Failures.write(next.failure()));
     }
 
     private void onLoop(Runnable step) {
@@ -229,7 +243,8 @@ final class InboundConnections {
 
     private final TransportSettings settings;
     private final RaftServer server;
-    private final LearnerVotes votes;
+    private final RaftRoles roles;
+    private final VoteRule.Voter voter;
     private final RaftGroupId groupId;
     private final ByteString self;
     private final TransportThreads threads;
@@ -243,11 +258,13 @@ final class InboundConnections {
     RaftRequestHandler(
         TransportSettings settings,
         RaftServer server,
+        VoteRule.Voter voter,
         RaftGroupId groupId,
         TransportThreads threads) {
       this.settings = settings;
       this.server = server;
-      this.votes = new LearnerVotes(server);
+      this.roles = new RaftRoles(server);
+      this.voter = voter;
       this.groupId = groupId;
       this.self = ByteString.copyFromUtf8(settings.selfId());
       this.threads = threads;
@@ -275,6 +292,7 @@ final class InboundConnections {
         @Override
         public void channelRead(ChannelHandlerContext context, Object message) throws IOException {
           ByteBuf frame = (ByteBuf) message;
+          caller.partialSinceNanos = OptionalLong.empty();
           try {
             arrived(caller, FrameKind.of(frame.readByte()), frame.readLong(), frame);
           } finally {
@@ -282,6 +300,31 @@ final class InboundConnections {
           }
         }
       };
+    }
+
+    /**
+     * Part of a frame has arrived. One entry can occupy a slow link for longer than an election
+     * timeout, while heartbeats wait behind it. So its bytes count as a heartbeat at both ends.
+     */
+    void arriving(InboundConnection caller) {
+      long now = settings.ticker().nanos();
+      if (caller.partialSinceNanos.isEmpty()) {
+        caller.partialSinceNanos = OptionalLong.of(now);
+      } else if (now - caller.partialSinceNanos.getAsLong() >= settings.progressNanos()) {
+        caller.partialSinceNanos = OptionalLong.of(now);
+        caller.arrive(() -> heard(caller));
+      }
+    }
+
+    private void heard(InboundConnection caller) {
+      try {
+        if (RaftPeerId.valueOf(caller.node()).equals(division().getInfo().getLeaderId())) {
+          RatisInternals.get().resetElectionTimer(division());
+        }
+        caller.progress();
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
     }
 
     /**
@@ -304,7 +347,7 @@ final class InboundConnections {
           RequestVoteRequestProto request =
               RequestVoteRequestProto.parser().parseFrom(frame.nioBuffer());
           checkAddresses(caller, request.getServerRequest());
-          caller.arrive(() -> work(caller, call, () -> votes.vote(division(), request)));
+          caller.arrive(() -> work(caller, call, () -> voter.vote(request)));
         }
         case ELECTION -> {
           StartLeaderElectionRequestProto request =
@@ -445,9 +488,7 @@ final class InboundConnections {
       }
       try {
         CompletableFuture<AppendEntriesReplyProto> reply =
-            hasConfiguration(append.request())
-                ? votes.append(division(), append.request())
-                : server.appendEntriesAsync(append.request());
+            roles.append(division(), append.request());
         if (append.request().getEntriesCount() > 0) {
           reply = reply.thenCombine(earlier, (own, before) -> own);
           earlier = reply.handle((own, failure) -> true);
@@ -457,15 +498,6 @@ final class InboundConnections {
       } catch (IOException | RuntimeException e) {
         append.caller().fail(append.call(), e);
       }
-    }
-
-    private static boolean hasConfiguration(AppendEntriesRequestProto request) {
-      for (LogEntryProto entry : request.getEntriesList()) {
-        if (entry.hasConfigurationEntry()) {
-          return true;
-        }
-      }
-      return false;
     }
 
     private void ended(

@@ -66,6 +66,7 @@ final class OutboundConnection {
   private @Nullable Channel channel;
   private long nextCall;
   private long heardNanos;
+  private volatile long congestedUntilNanos;
   private int failures;
   private boolean unreachable;
   private boolean avoidsTls;
@@ -78,6 +79,7 @@ final class OutboundConnection {
     this.address = address;
     this.threads = threads;
     this.loop = threads.asking();
+    this.congestedUntilNanos = settings.ticker().nanos();
   }
 
   private enum State {
@@ -105,6 +107,9 @@ final class OutboundConnection {
 
     /** The connection can be written to again, or no longer. */
     void writable();
+
+    /** The peer is receiving a large request. */
+    void progressed();
   }
 
   private record Pending<M extends MessageLite>(Parser<M> parser, Answer<M> answer) {
@@ -131,6 +136,11 @@ final class OutboundConnection {
   boolean isWritable() {
     Channel open = channel;
     return state == State.UP && open != null && open.isWritable();
+  }
+
+  /** Whether requests have lately had to wait behind a large one. Any thread. */
+  boolean isCongested() {
+    return settings.ticker().nanos() - congestedUntilNanos < 0;
   }
 
   /** Keeps the link up from now on. */
@@ -365,6 +375,11 @@ final class OutboundConnection {
   private void received(ByteBuf frame) throws IOException {
     heardNanos = settings.ticker().nanos();
     FrameKind kind = FrameKind.of(frame.readByte());
+    if (kind == FrameKind.PROGRESS) {
+      congestedUntilNanos = heardNanos + settings.silenceNanos();
+      List.copyOf(watchers).forEach(Watcher::progressed);
+      return;
+    }
     Pending<?> asked = pending.remove(frame.readLong());
     if (kind == FrameKind.ANSWER && asked != null) {
       asked.came(frame);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
 import dev.stele.server.consensus.ratis.transport.SnapshotNotifier.InstallRule;
@@ -50,6 +51,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   private final RaftTransport transport;
   private final TransportSettings settings;
   private final long tickMillis;
+  private final long heartbeatMillis;
   private final AtomicLong callIds = new AtomicLong();
   private final AtomicBoolean pumpScheduled = new AtomicBoolean();
   private final Semaphore work = new Semaphore(0);
@@ -71,6 +73,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     this.transport = transport;
     this.notifier = new SnapshotNotifier(this, transport, settings);
     this.reader = new AppendReader(division.getRaftLog());
+    this.heartbeatMillis = settings.electionTimeoutMin().toMillis() / 2;
     this.tickMillis =
         Math.max(
             SHORTEST_TICK_MILLIS,
@@ -212,7 +215,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   }
 
   @Override
-  public @Nullable AppendEntriesRequestProto entries() {
+  public @Nullable AppendEntriesRequestProto entries(long maxBytes) {
     RaftLog log = getRaftLog();
     long next = next();
     if (next >= log.getNextIndex() || installing) {
@@ -225,13 +228,39 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       return null;
     }
     try {
-      List<LogEntryProto> entries = reader.from(next);
+      RaftConfiguration nodes = getServer().getRaftConf();
+      List<LogEntryProto> entries =
+          reader.from(next, end(nodes), maxBytes, nodes.getLogEntryIndex());
       return entries.isEmpty() ? null : request(entries, previous);
-    } catch (RaftLogIOException e) {
+    } catch (IOException e) {
       broken = e;
       work.release();
       return null;
     }
+  }
+
+  /**
+   * The first entry that the follower may not have yet. A learner, or a voter that is being
+   * removed, votes but does not campaign. If its log were longer than that of every available
+   * voter, it would refuse them all. So it gets an entry only after a majority of the (new) voters
+   * has it.
+   */
+  private long end(RaftConfiguration nodes) throws IOException {
+    if (RaftRoles.isVoter(nodes, getFollowerId())) {
+      return getRaftLog().getNextIndex();
+    }
+    if (nodes.getPreviousPeers().isEmpty()) {
+      return committed() + 1;
+    }
+    // The commit of a removal may need the voter that leaves.
+    List<Long> matches = new ArrayList<>(List.of(getRaftLog().getFlushIndex()));
+    for (FollowerInfo other : RatisInternals.get().followers(getServer())) {
+      if (RaftRoles.isVoter(nodes, other.getId())) {
+        matches.add(other.getMatchIndex());
+      }
+    }
+    matches.sort(Comparator.naturalOrder());
+    return Math.max(committed(), matches.get((matches.size() - 1) / 2)) + 1;
   }
 
   @Override
@@ -253,7 +282,9 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
 
   @Override
   public boolean heartbeatDue() {
-    return getHeartbeatWaitTimeMs() <= 0;
+    // Ratis counts from the last response, which would add the round trip to the interval.
+    return getHeartbeatWaitTimeMs() <= 0
+        || getFollower().getLastRpcSendTime().elapsedTimeMs() >= heartbeatMillis;
   }
 
   @Override
@@ -273,8 +304,11 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   @Override
   public void taken(AppendEntriesReplyProto reply, boolean heartbeat) {
     getLeaderState().onFollowerCommitIndex(getFollower(), reply.getFollowerCommit());
-    if (!heartbeat && getFollower().updateMatchIndex(reply.getMatchIndex())) {
-      getFollower().updateNextIndex(reply.getMatchIndex() + 1);
+    // A node that is added at the second attempt may need no entry. What it has committed matches.
+    boolean joining = getLeaderState().isFollowerBootstrapping(getFollower());
+    long match = heartbeat ? reply.getFollowerCommit() : reply.getMatchIndex();
+    if ((!heartbeat || joining) && getFollower().updateMatchIndex(match)) {
+      getFollower().updateNextIndex(match + 1);
       getLeaderState().onFollowerSuccessAppendEntries(getFollower());
     }
   }
@@ -397,6 +431,12 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       pump();
     }
 
+    @Override
+    public void progressed() {
+      getFollower().updateLastRpcResponseTime();
+      doing(pipeline::progressed);
+    }
+
     private final class AppendAnswer implements OutboundConnection.Answer<AppendEntriesReplyProto> {
       private final AppendPipeline.Sent sent;
 
@@ -461,15 +501,23 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       readBackTo = to;
     }
 
-    /** The entries of one append; none when the first one is not in the log. */
-    List<LogEntryProto> from(long next) throws RaftLogIOException {
+    /**
+     * The entries of one append; none when the first one is not in the log.
+     *
+     * @param configuration index of the configuration that {@code limit} was derived from. A later
+     *     one ends the append, because Ratis logs it a moment before it takes effect
+     */
+    List<LogEntryProto> from(long next, long limit, long maxBytes, long configuration)
+        throws RaftLogIOException {
       List<LogEntryProto> entries = new ArrayList<>();
-      long end = Math.min(log.getNextIndex(), next + MAX_ENTRIES);
+      long end = Math.min(limit, next + MAX_ENTRIES);
       long bytes = 0;
       for (long index = next; index < end; index++) {
         LogEntryProto entry = log.get(index);
         bytes += entry == null ? 0 : entry.getSerializedSize();
-        if (entry == null || (bytes > MAX_BYTES && !entries.isEmpty())) {
+        if (entry == null
+            || (index > configuration && entry.hasConfigurationEntry())
+            || (bytes > Math.min(maxBytes, MAX_BYTES) && !entries.isEmpty())) {
           break;
         }
         entries.add(entry);

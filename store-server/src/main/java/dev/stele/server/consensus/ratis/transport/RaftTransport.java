@@ -55,6 +55,7 @@ final class RaftTransport implements RaftServerRpc {
 
   private final TransportSettings settings;
   private final RaftServer server;
+  private final VoteRule.Voter voter;
   private final RaftGroupId groupId;
   private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
   private final Map<RaftPeerId, OutboundConnection> outbound = new ConcurrentHashMap<>();
@@ -62,7 +63,8 @@ final class RaftTransport implements RaftServerRpc {
   private @Nullable RaftRequestHandler requests;
   private boolean closed;
 
-  RaftTransport(TransportSettings settings, RaftServer server) {
+  RaftTransport(TransportSettings settings, RaftServer server, VoteRule.Voter voter) {
+    this.voter = voter;
     this.settings = settings;
     this.server = server;
     this.groupId = RaftGroupId.valueOf(UUID.fromString(settings.group()));
@@ -79,10 +81,10 @@ final class RaftTransport implements RaftServerRpc {
     if (closed) {
       throw new IllegalStateException("already closed");
     }
-    TransportThreads started = new TransportThreads(settings.selfId());
+    TransportThreads started = new TransportThreads(settings.selfId(), settings.silenceNanos());
     threads = started;
     InboundConnections inbound = new InboundConnections();
-    RaftRequestHandler handler = new RaftRequestHandler(settings, server, groupId, started);
+    RaftRequestHandler handler = new RaftRequestHandler(settings, server, voter, groupId, started);
     requests = handler;
     LeaderFailureDetector failureDetector =
         new LeaderFailureDetector(settings, this, server, groupId, inbound, started);
@@ -174,7 +176,7 @@ final class RaftTransport implements RaftServerRpc {
     if (!settings.votes().mayStand()) {
       throw new IOException("this node does not take part in elections as a candidate");
     }
-    LearnerVotes.beforeStanding(server.getDivision(groupId));
+    RaftRoles.beforeStanding(server.getDivision(groupId));
     settings.votes().beforeTelling(request.getCandidateTerm());
     return ask(
         request.getServerRequest().getReplyId(),

@@ -75,6 +75,11 @@ public record TransportSettings(
     return Math.max(ASK_MILLIS * 1_000_000, 2 * electionTimeoutMax.toNanos());
   }
 
+  /** How often a node reports that a large request is still arriving. */
+  long progressNanos() {
+    return electionTimeoutMin.toNanos() / 4;
+  }
+
   /** How long a peer may leave everything unanswered before its connection is taken for dead. */
   long silenceNanos() {
     return Math.max(SHORTEST_SILENCE_MILLIS * 1_000_000, 2 * electionTimeoutMax.toNanos());

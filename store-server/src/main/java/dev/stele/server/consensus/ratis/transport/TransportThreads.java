@@ -37,7 +37,7 @@ final class TransportThreads {
   static final int MAX_BLOCKED = 1_024;
 
   private static final int IDLE_SECONDS = 5;
-  private static final int CONNECT_MILLIS = 1_000;
+
   private static final int BACKLOG = 128;
   private static final int CLOSE_SECONDS = 5;
 
@@ -47,8 +47,10 @@ final class TransportThreads {
   private final EventLoopGroup asking;
   private final EventLoopGroup asked;
   private final ThreadPoolExecutor blocking;
+  private final int connectMillis;
 
-  TransportThreads(String selfId) {
+  TransportThreads(String selfId, long connectNanos) {
+    connectMillis = (int) TimeUnit.NANOSECONDS.toMillis(connectNanos);
     asking = group("stele-raft-out-" + selfId);
     asked = group("stele-raft-in-" + selfId);
     AtomicInteger count = new AtomicInteger();
@@ -101,7 +103,7 @@ final class TransportThreads {
     return new Bootstrap()
         .group(asking)
         .channel(Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class)
-        .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)
+        .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, connectMillis)
         .option(ChannelOption.TCP_NODELAY, true)
         .option(ChannelOption.SO_KEEPALIVE, true)
         .option(ChannelOption.WRITE_BUFFER_WATER_MARK, UNSENT);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.conf.Parameters;
+import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.rpc.RpcFactory;
 import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
@@ -57,7 +59,9 @@ public final class TransportType implements RpcType {
 
     @Override
     public RaftServerRpc newRaftServerRpc(RaftServer server) {
-      return new RaftTransport(settings, server);
+      RaftGroupId group = RaftGroupId.valueOf(UUID.fromString(settings.group()));
+      return new RaftTransport(
+          settings, server, request -> VoteRule.vote(server.getDivision(group), request));
     }
 
     @Override

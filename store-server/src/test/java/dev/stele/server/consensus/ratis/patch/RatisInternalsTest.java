@@ -54,7 +54,19 @@ final class RatisInternalsTest {
         "configurationManager",
         "addRaftConfigurationImpl",
         "getStateMachineUpdater",
-        "awaitForSignal"
+        "awaitForSignal",
+        "changeToFollower",
+        "getLastEntry",
+        "getVotedFor",
+        "grantVote",
+        "persistMetadata",
+        "lastRpcTime",
+        "getLeaderState",
+        "checkLeadership",
+        "getLogAppenders",
+        "catchUp",
+        "stagingState",
+        "NOPROGRESS"
       })
   void aMissingMemberIsNamed(String member) throws IOException {
     assertThatThrownBy(() -> RatisInternals.verify(new OtherRatis(null, member)))

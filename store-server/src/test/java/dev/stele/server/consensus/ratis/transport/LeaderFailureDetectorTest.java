@@ -194,7 +194,8 @@ final class LeaderFailureDetectorTest {
             electionTimeout,
             electionTimeout.multipliedBy(2),
             Map.of());
-    RaftTransport transport = new RaftTransport(setup, server(id));
+    RaftServer server = server(id);
+    RaftTransport transport = new RaftTransport(setup, server, server::requestVote);
     open.add(transport);
     transport.addRaftPeers(peers());
     transport.start();

@@ -498,7 +498,8 @@ final class RaftTransportTest {
             Duration.ofMillis(300),
             Duration.ofMillis(600),
             settled);
-    RaftTransport transport = new RaftTransport(setup, server());
+    RaftServer server = server();
+    RaftTransport transport = new RaftTransport(setup, server, server::requestVote);
     open.add(transport);
     transport.addRaftPeers(List.of(peer("n1", at1), peer("n2", at2)));
     transport.start();

@@ -256,7 +256,7 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
   }
 
   @Override
-  public @Nullable AppendEntriesRequestProto entries() {
+  public @Nullable AppendEntriesRequestProto entries(long maxBytes) {
     if (next >= leadersTerms.size()) {
       return null;
     }

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A learner of Ratis, which this test promotes as its leader. */
-final class LearnerVotesTest {
+final class RaftRolesTest {
   private static final Duration PATIENCE = Duration.ofSeconds(20);
   private static final RaftGroupId GROUP = RaftGroupId.randomId();
   private static final RaftPeerId LEARNER = RaftPeerId.valueOf("n1");
@@ -53,7 +53,7 @@ final class LearnerVotesTest {
     try (RaftServer server = learner()) {
       server.start();
       RaftServer.Division division = server.getDivision(GROUP);
-      LearnerVotes votes = new LearnerVotes(server);
+      RaftRoles roles = new RaftRoles(server);
       assertThat(division.getInfo().isListener()).isTrue();
 
       AppendEntriesReplyProto reply =
@@ -61,8 +61,8 @@ final class LearnerVotesTest {
               PATIENCE,
               () -> {
                 synchronized (division) {
-                  await().atMost(PATIENCE).until(LearnerVotesTest::isWaitingForTheLock);
-                  return votes.append(division, promotion()).get(10, TimeUnit.SECONDS);
+                  await().atMost(PATIENCE).until(RaftRolesTest::isWaitingForTheLock);
+                  return roles.append(division, promotion()).get(10, TimeUnit.SECONDS);
                 }
               });
 

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.testing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+/** A voter is down during a membership change, and is needed for the quorum afterwards. */
+final class MissedChangeTest {
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
+
+  @Test
+  void itVotesForANodeThatItDoesNotKnow() throws InterruptedException {
+    try (LocalCluster cluster = LocalCluster.start(3)) {
+      int leader = cluster.awaitLeader(PATIENCE);
+      int away = (leader + 1) % 3;
+      int replaced = (leader + 2) % 3;
+      cluster.kill(away);
+      int added = cluster.add(PATIENCE);
+      cluster.remove(replaced, PATIENCE);
+      cluster.kill(replaced);
+      try (RawClient client = new RawClient(cluster.endpoints().get(added))) {
+        client.put("config/before", "x");
+        cluster.kill(leader);
+        cluster.restart(away);
+
+        assertThat(cluster.awaitLeader(PATIENCE)).isEqualTo(added);
+        client.put("config/after", "x");
+      }
+      try (RawClient client = new RawClient(cluster.endpoints().get(away))) {
+        assertThat(client.get("config/before").hasFact()).isTrue();
+      }
+    }
+  }
+}
