@@ -58,9 +58,9 @@ public final class ReplaceNodeCommand extends NodeChangeCommand {
               .formatted(old, ids.stream().collect(Collectors.joining(", "))),
           "OLD");
     }
-    NodeChange added = untilDone(() -> client.cluster().addNode(addresses.node(id, false)));
-    // Called again after it was done, there is nothing left to remove.
-    return ids.contains(old) ? untilDone(() -> client.cluster().removeNode(old)) : added;
+    untilDone(() -> client.cluster().addNode(addresses.node(id, false)));
+    // The status may be that of the new node, which lists only itself. The leader knows better.
+    return untilDone(() -> client.cluster().removeNode(old));
   }
 
   @Override
