@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Properties;
 import java.util.TreeSet;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.AbstractNativeReference;
 import org.rocksdb.BlockBasedTableConfig;
@@ -269,13 +270,17 @@ final class RocksDatabase implements AutoCloseable {
    * @return false if it stopped early
    */
   boolean rewrite(
-      ColumnFamily family, byte @Nullable [] first, byte @Nullable [] last, Throttle pace)
+      ColumnFamily family,
+      byte @Nullable [] first,
+      byte @Nullable [] last,
+      Throttle pace,
+      LongSupplier freeBytes)
       throws InterruptedException {
     FileRewriter rewriter = new FileRewriter(rocks.getLiveFilesMetaData(), family, first, last);
     try (CompactRangeOptions options =
         new CompactRangeOptions().setExclusiveManualCompaction(false)) {
       for (FileRewriter.Part part : rewriter.parts()) {
-        if (usableBytes() < rewriter.roomBytes()) {
+        if (freeBytes.getAsLong() < rewriter.roomBytes()) {
           return false;
         }
         options.setBottommostLevelCompaction(BottommostLevelCompaction.kIfHaveCompactionFilter);
@@ -340,7 +345,7 @@ final class RocksDatabase implements AutoCloseable {
     }
   }
 
-  private long usableBytes() {
+  long usableBytes() {
     try {
       return Files.getFileStore(directory).getUsableSpace();
     } catch (IOException e) {

@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.LongSupplier;
 
 /**
  * A state store on RocksDB, with the latest changes in memory: see {@link MemTables}. RocksDB
@@ -300,25 +301,35 @@ public final class RocksStateStore implements StateStore {
   /**
    * Rewrites the database's files without the rows that were deleted and reclaimed: see {@link
    * SpaceReclaimer}. Needs some free space meanwhile. Blocks for long; one thread at a time.
-   *
-   * @return the argument for {@link #isReadBefore}, if somebody read an older state meanwhile and
-   *     so kept deleted rows in the files; call this again once nobody does
    */
-  OptionalLong giveBack(Throttle pace) throws InterruptedException {
+  Rewrite giveBack(Throttle pace, LongSupplier freeBytes) throws InterruptedException {
     uses.beginOrThrow(NAME);
     try {
       flush();
       if (!pruner.prune(pace)) {
-        return OptionalLong.empty();
+        return new Rewrite(false, OptionalLong.empty());
       }
       long number = memTables.current().base().number();
       boolean kept = database.isReadBefore(number);
-      database.rewrite(ColumnFamily.HISTORY, null, null, pace);
-      database.rewrite(ColumnFamily.FACTS, null, null, pace);
-      return kept ? OptionalLong.of(number) : OptionalLong.empty();
+      // Either family may free the space that the other one needs, so both are tried.
+      boolean history = database.rewrite(ColumnFamily.HISTORY, null, null, pace, freeBytes);
+      boolean facts = database.rewrite(ColumnFamily.FACTS, null, null, pace, freeBytes);
+      return new Rewrite(history && facts, kept ? OptionalLong.of(number) : OptionalLong.empty());
     } finally {
       uses.done();
     }
+  }
+
+  /**
+   * @param complete false if the disk lacked the space, or the throttle ended it
+   * @param keptForReaders the argument for {@link #isReadBefore}, if a reader of an older state
+   *     kept deleted rows in the files
+   */
+  record Rewrite(boolean complete, OptionalLong keptForReaders) {}
+
+  /** The free space that the database sees. */
+  long usableBytes() {
+    return database.usableBytes();
   }
 
   /** See {@link FileMerger#merge}. For the thread of the {@link SpaceReclaimer}. */

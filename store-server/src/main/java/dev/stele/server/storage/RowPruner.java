@@ -62,7 +62,8 @@ final class RowPruner {
     }
     if (oldestPruned.isPresent() && !database.isReadBefore(prunedAt)) {
       byte[] from = ChangeCodec.key(oldestPruned.get());
-      if (database.rewrite(ColumnFamily.HISTORY, from, ChangeCodec.key(next), pace)) {
+      if (database.rewrite(
+          ColumnFamily.HISTORY, from, ChangeCodec.key(next), pace, database::usableBytes)) {
         oldestPruned = Optional.empty();
       }
     }

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,7 +25,8 @@ import org.slf4j.LoggerFactory;
  * <p>RocksDB keeps deleted rows in its files until it has a reason to rewrite them, and without
  * writes it has none. So while the disk is low, this thread rewrites the files too, and deletes
  * more history between two of them. Rows that somebody still reads in an older state stay; the
- * files are rewritten again once nobody does.
+ * files are rewritten again once nobody does. A rewrite needs some free space itself, and is
+ * retried with backoff if there is too little.
  *
  * <p>Close it before the store. Closing waits for the present step.
  */
@@ -41,6 +43,9 @@ public final class SpaceReclaimer implements AutoCloseable {
   /** How often it checks whether the disk is low. */
   static final Duration DISK_PAUSE = Duration.ofSeconds(1);
 
+  /** The longest backoff after a rewrite that lacked disk space. */
+  private static final Duration RETRY_MAX = Duration.ofMinutes(1);
+
   /** The most disk space for history below the floor that is no longer needed. */
   private static final long ALLOWANCE_MAX_BYTES = 256L << 20;
 
@@ -53,6 +58,7 @@ public final class SpaceReclaimer implements AutoCloseable {
   private final ReclaimHolds holds;
   private final long allowanceBytes;
   private final BooleanSupplier diskIsLow;
+  private final LongSupplier freeBytes;
   private final Ticker ticker;
   private final WorkerThread thread;
 
@@ -67,14 +73,21 @@ public final class SpaceReclaimer implements AutoCloseable {
 
   private long stepBeganNanos;
 
+  /** The backoff since {@link #skippedNanos}; 0 if the last rewrite was complete. */
+  private long backoffNanos;
+
+  private long skippedNanos;
+
   private SpaceReclaimer(
       RocksStateStore store,
       ReclaimHolds holds,
       long keepBytes,
       BooleanSupplier diskIsLow,
+      LongSupplier freeBytes,
       Ticker ticker,
       FaultPolicy faults) {
     this.store = store;
+    this.freeBytes = freeBytes;
     this.holds = holds;
     allowanceBytes =
         keepBytes == 0
@@ -100,8 +113,20 @@ public final class SpaceReclaimer implements AutoCloseable {
       BooleanSupplier diskIsLow,
       Ticker ticker,
       FaultPolicy faults) {
+    return start(store, holds, keepBytes, diskIsLow, store::usableBytes, ticker, faults);
+  }
+
+  /** The same with another measure of the free disk space. */
+  static SpaceReclaimer start(
+      RocksStateStore store,
+      ReclaimHolds holds,
+      long keepBytes,
+      BooleanSupplier diskIsLow,
+      LongSupplier freeBytes,
+      Ticker ticker,
+      FaultPolicy faults) {
     SpaceReclaimer reclaimer =
-        new SpaceReclaimer(store, holds, keepBytes, diskIsLow, ticker, faults);
+        new SpaceReclaimer(store, holds, keepBytes, diskIsLow, freeBytes, ticker, faults);
     store.onFloor(reclaimer.thread::wake);
     reclaimer.thread.start();
     return reclaimer;
@@ -156,6 +181,9 @@ public final class SpaceReclaimer implements AutoCloseable {
   }
 
   private boolean canFreeFiles() {
+    if (backoffNanos > 0) {
+      return ticker.nanos() - skippedNanos >= backoffNanos;
+    }
     return store.reclaimed() > rewrittenThrough
         || (keptForReaders.isPresent() && !store.isReadBefore(keptForReaders.getAsLong()));
   }
@@ -164,13 +192,30 @@ public final class SpaceReclaimer implements AutoCloseable {
     long reclaimed = store.reclaimed();
     long bytesBefore = store.sizeBytes();
     stepBeganNanos = ticker.nanos();
-    keptForReaders = store.giveBack(this::betweenFiles);
+    RocksStateStore.Rewrite rewrite = store.giveBack(this::betweenFiles, freeBytes);
+    if (!rewrite.complete()) {
+      retryLater();
+      return;
+    }
+    backoffNanos = 0;
+    keptForReaders = rewrite.keptForReaders();
     rewrittenThrough = reclaimed;
     LOG.atInfo()
         .addKeyValue("reclaimed", reclaimed)
         .addKeyValue("bytesBefore", bytesBefore)
         .addKeyValue("bytes", store.sizeBytes())
         .log("disk space is low; reclaimed the space of deleted rows");
+  }
+
+  private void retryLater() {
+    if (backoffNanos == 0 && !thread.isClosing()) {
+      LOG.atWarn()
+          .addKeyValue("freeBytes", freeBytes.getAsLong())
+          .log(
+              "too little disk space to reclaim the space of deleted rows, which needs up to 512 MiB. Free some space; the node keeps retrying");
+    }
+    skippedNanos = ticker.nanos();
+    backoffNanos = Math.min(RETRY_MAX.toNanos(), Math.max(DISK_PAUSE.toNanos(), 2 * backoffNanos));
   }
 
   /** Takes half of one thread's time for the files. Returns false when the thread is to end. */

@@ -19,6 +19,7 @@ import dev.stele.server.port.ReclaimHolds;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -26,6 +27,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -73,6 +75,30 @@ final class LowDiskTest {
       await().until(() -> store.sizeBytes() < MIB);
     }
     assertThat(store.latest().fact(Key.of("config/kept"))).isPresent();
+  }
+
+  @Test
+  void aRewriteThatLackedSpaceIsRetried() {
+    putMany("desired/");
+    store.flush();
+    writer.apply(deletePrefix("desired/"));
+    reclaim(store);
+    // Both families find the disk full at the first attempt.
+    AtomicLong asked = new AtomicLong();
+    LongSupplier free = () -> asked.incrementAndGet() <= 2 ? 0 : Long.MAX_VALUE;
+
+    try (SpaceReclaimer reclaimer =
+        SpaceReclaimer.start(
+            store,
+            ReclaimHolds.NONE,
+            0,
+            () -> true,
+            free,
+            Ticker.SYSTEM,
+            (what, cause) -> fault.set(cause))) {
+      assertThat(reclaimer).isNotNull();
+      await().atMost(Duration.ofSeconds(30)).until(() -> store.sizeBytes() < MIB);
+    }
   }
 
   /** Some snapshots stay open for minutes, for instance while the store is checked for damage. */
@@ -157,7 +183,7 @@ final class LowDiskTest {
         reclaimThroughFloor(twin);
         try (StateStore.Snapshot before = store.snapshot()) {
           List<Optional<Row>> past = past(before);
-          store.giveBack(() -> true);
+          store.giveBack(() -> true, store::usableBytes);
           assertThat(past(before)).as("a state that was open").isEqualTo(past);
         }
         assertSame(twin);
