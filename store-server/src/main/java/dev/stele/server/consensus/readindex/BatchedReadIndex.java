@@ -28,11 +28,11 @@ public final class BatchedReadIndex implements ReadIndex {
   /** Reads that may wait to be confirmed; as many again may wait for this node to apply. */
   public static final int MAX_WAITING = RequestCoalescer.MAX_WAITING;
 
-  /** How long one question may take: a round at the leader, and the way there and back. */
+  /** When a question is asked again: after a round at the leader, and the way there and back. */
   public static final long QUESTION_TIMEOUT_MILLIS = 2 * LeadershipConfirmer.ROUND_TIMEOUT_MILLIS;
 
-  private static final long QUESTION_TIMEOUT_NANOS =
-      TimeUnit.MILLISECONDS.toNanos(QUESTION_TIMEOUT_MILLIS);
+  private static final long ANSWER_TIMEOUT_NANOS =
+      TimeUnit.MILLISECONDS.toNanos(LeadershipConfirmer.ANSWER_TIMEOUT_MILLIS);
 
   private final String memberId;
   private final RaftView raft;
@@ -129,7 +129,7 @@ public final class BatchedReadIndex implements ReadIndex {
     }
     LeaderQuestions way = leader.get().equals(memberId) ? self : others;
     CompletableFuture<Void> unused =
-        way.confirmedIndex(leader.get(), batch.begunNanos() + QUESTION_TIMEOUT_NANOS)
+        way.confirmedIndex(leader.get(), batch.begunNanos() + ANSWER_TIMEOUT_NANOS)
             .thenAccept(answer -> answered(batch, answer));
   }
 

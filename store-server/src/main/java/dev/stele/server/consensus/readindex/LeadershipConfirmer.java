@@ -26,15 +26,18 @@ import java.util.concurrent.TimeUnit;
  * LeadershipConfirmer.RoundRule} proves why a round's answer can be trusted.
  *
  * <p>No clock is needed for safety, only to end a round. One that gets no majority within {@link
- * #ROUND_TIMEOUT_MILLIS} is followed by the next one. Those who waited in it wait for that one,
- * until their own deadlines. Any thread.
+ * #ROUND_TIMEOUT_MILLIS} is followed by the next one. Those who waited in it wait for that one, or
+ * for a late majority in their own, until their deadlines. Any thread.
  */
 public final class LeadershipConfirmer {
   /** The most callers that may wait for a round. */
   public static final int MAX_WAITING = RequestCoalescer.MAX_WAITING;
 
-  /** How long a round may take. Longer than a round trip around the earth. */
+  /** How long the next round waits for a round. Longer than a round trip around the earth. */
   public static final long ROUND_TIMEOUT_MILLIS = 500;
+
+  /** How long a peer has to answer, which may wait in the queue of a saturated link. */
+  static final long ANSWER_TIMEOUT_MILLIS = 5_000;
 
   private final String memberId;
   private final String groupId;
@@ -106,7 +109,7 @@ public final class LeadershipConfirmer {
     }
     Round round = new Round(rule, start, memberId, groupId);
     conclude(batch, round, round.state());
-    long deadline = batch.begunNanos() + TimeUnit.MILLISECONDS.toNanos(ROUND_TIMEOUT_MILLIS);
+    long deadline = batch.begunNanos() + TimeUnit.MILLISECONDS.toNanos(ANSWER_TIMEOUT_MILLIS);
     for (String member : round.asked()) {
       if (!batch.isOpen()) {
         return;
@@ -122,7 +125,9 @@ public final class LeadershipConfirmer {
   }
 
   private void conclude(RequestCoalescer<IndexAnswer>.Batch batch, Round round, Round.State state) {
-    if (state == Round.State.OPEN || !batch.isOpen()) {
+    boolean lateMajority =
+        state == Round.State.CARRIED && batch.isOverdue() && raft.term() == round.start().term();
+    if (state == Round.State.OPEN || !(batch.isOpen() || lateMajority)) {
       return;
     }
     long nanos = ticker.nanos() - batch.begunNanos();

@@ -20,6 +20,7 @@ import java.util.function.Supplier;
  * <p>A batch has exactly the callers who came before its question was asked. Later callers wait for
  * the next one, because the answer to an earlier question says nothing of what happened in between.
  * When a batch fails, or takes too long, its callers join the next one, until their own deadlines.
+ * They still accept a late answer, or nothing would succeed on a link slower than the timeout.
  */
 final class RequestCoalescer<T> {
   /** The most callers at a time. */
@@ -89,6 +90,7 @@ final class RequestCoalescer<T> {
     if (batch != null && batch.started) {
       batch.tellLate(nowNanos);
       if (nowNanos - batch.begunNanos >= timeoutNanos) {
+        batch.timedOut = true;
         batch.failed();
       }
     }
@@ -141,6 +143,8 @@ final class RequestCoalescer<T> {
     /** Set last: a thread that sees it as true also sees the fields above. */
     private volatile boolean started;
 
+    private volatile boolean timedOut;
+
     /**
      * Takes all callers who wait. This comes before the first step of the question, and nobody
      * joins afterwards.
@@ -173,15 +177,21 @@ final class RequestCoalescer<T> {
       return current.get() == this;
     }
 
-    /** Ends it with an answer for all; nothing when it has ended before. */
+    /** Whether it ended only because it took too long, so that an answer is still of use. */
+    boolean isOverdue() {
+      return timedOut && !isOpen();
+    }
+
+    /** Ends it with an answer for all. Does nothing if it has ended, unless it is overdue. */
     void answered(T answer) {
       answered().forEach(one -> one.complete(answer));
     }
 
-    /** Ends it, and returns the callers who still wait; none when it has ended before. */
+    /** Ends it, and returns the callers who still wait; none if it has ended and is not overdue. */
     List<Waiting<T>> answered() {
       if (!current.compareAndSet(this, null)) {
-        return List.of();
+        // The callers are in a later batch by now, which counts them.
+        return timedOut ? requests.stream().filter(one -> !one.isDone()).toList() : List.of();
       }
       waiting.addAndGet(-requests.size());
       // Ask the next question before the answers of this one are worked on.

@@ -64,4 +64,22 @@ final class RequestCoalescerTest {
     assertThat(one.add(ticker.in(1_000))).isPresent();
     assertThat(one.sweep(ticker.nanos())).as("somebody waits").isTrue();
   }
+
+  @Test
+  void aLateAnswerServesItsOwnCallersButNoLaterOnes() {
+    CompletableFuture<String> early = one.add(ticker.in(10_000)).orElseThrow();
+    RequestCoalescer<String>.Batch slow = batch;
+    one.sweep(ticker.in(600));
+    CompletableFuture<String> later = one.add(ticker.in(10_000)).orElseThrow();
+    one.sweep(ticker.in(700));
+    assertThat(batch).isNotSameAs(slow);
+
+    slow.answered("slow");
+
+    assertThat(early).isCompletedWithValue("slow");
+    assertThat(later).isNotDone();
+    batch.answered("next");
+    assertThat(later).isCompletedWithValue("next");
+    assertThat(one.sweep(ticker.nanos())).as("nobody waits").isFalse();
+  }
 }
