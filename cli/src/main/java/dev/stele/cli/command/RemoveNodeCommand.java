@@ -14,6 +14,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "A running node exits with code 0, and refuses to start on its data again. A"
           + " leader transfers leadership first.",
+      "Also cancels the addition of a node that is still catching up.",
       "Fails if the remaining reachable voters would not form a quorum. For a lost"
           + " node, prefer 'stele cluster replace'."
     },

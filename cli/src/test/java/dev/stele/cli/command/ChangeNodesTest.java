@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command;
 
-import dev.stele.client.NodeStatus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.cli.CliRun;
@@ -9,6 +8,7 @@ import dev.stele.cli.ScriptedStore;
 import dev.stele.client.ClusterNode;
 import dev.stele.client.ClusterStatus;
 import dev.stele.client.NodeChange;
+import dev.stele.client.NodeStatus;
 import dev.stele.client.error.UnsafeChangeException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -70,17 +70,38 @@ final class ChangeNodesTest {
   /** A node that waits to be added lists only itself. */
   @Test
   void replaceRemovesTheOldNodeEvenIfTheNewOneAnsweredTheStatus() {
-    NodeStatus self = new NodeStatus("n3", "h:3", "h:4", NodeStatus.Role.LEARNER, false, 0, 0, 0, 0, "", 0, 0, 0, 0, "", List.of(), 0, "", "");
+    NodeStatus self =
+        new NodeStatus(
+            "n3",
+            "h:3",
+            "h:4",
+            NodeStatus.Role.LEARNER,
+            false,
+            0,
+            0,
+            0,
+            0,
+            "",
+            0,
+            0,
+            0,
+            0,
+            "",
+            List.of(),
+            0,
+            "",
+            "");
     cli.store.answer(new ClusterStatus(1, 1, List.of(self), ScriptedStore.info()));
     cli.store.answer(change(true, "", 0));
     cli.store.answer(new NodeChange(true, "", 0, List.of(N3), ScriptedStore.info()));
 
-    CliRun.Result result = cli.run("cluster", "replace", "n0", "--with", "n3", "--api", "h:3", "--raft", "h:4");
+    CliRun.Result result =
+        cli.run("cluster", "replace", "n0", "--with", "n3", "--api", "h:3", "--raft", "h:4");
 
     assertThat(result.out()).contains("n0 is removed\nnodes: n3");
   }
 
-private static NodeChange change(boolean done, String waitingFor, long lag) {
+  private static NodeChange change(boolean done, String waitingFor, long lag) {
     return new NodeChange(done, waitingFor, lag, List.of(N0, N3), ScriptedStore.info());
   }
 }

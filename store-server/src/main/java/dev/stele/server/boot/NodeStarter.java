@@ -122,6 +122,7 @@ final class NodeStarter {
             config.raft().listen(),
             () -> consensus(storage.directory(), store, identity, tls, metrics, listeners));
     opened.first(consensus::kill);
+    consensus.membership().reportTo(storage.alarms());
     storage.durable().to(consensus::durable);
     CommandLog log = guard.log(consensus.log());
     ReadIndex reads = guard.reads(consensus.reads());

@@ -35,6 +35,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -72,7 +73,9 @@ public final class CheckpointDownloader implements AutoCloseable {
   private final CountDownLatch closing = new CountDownLatch(1);
   private volatile @Nullable InstallRequest need;
   private volatile List<RemoteCheckpoint> open = List.of();
-  private volatile Optional<Progress> progress = Optional.empty();
+  private final AtomicLong steps = new AtomicLong(1);
+  private volatile Optional<String> status = Optional.empty();
+  private volatile boolean verifying;
   private Optional<String> last = Optional.empty();
   private @Nullable Thread worker;
   private boolean done;
@@ -102,9 +105,15 @@ public final class CheckpointDownloader implements AutoCloseable {
     }
   }
 
-  /** What is copied from whom, for people; empty when nothing is. */
+  /** What is copied from whom, or why that fails, for people; empty if no copy is needed. */
   public Optional<String> copying() {
-    return progress.map(Progress::toString);
+    return status;
+  }
+
+  /** A positive number that grows while the download makes progress. Any thread. */
+  public long steps() {
+    // RocksDB reports no progress while it verifies a large state.
+    return verifying ? steps.incrementAndGet() : steps.get();
   }
 
   private void run() {
@@ -117,7 +126,7 @@ public final class CheckpointDownloader implements AutoCloseable {
       if (whole) {
         setup.whole().run();
       } else {
-        progress = Optional.empty();
+        status = Optional.empty();
       }
     } catch (InterruptedException e) {
       throw new IllegalStateException("unexpected interrupt", e);
@@ -249,9 +258,17 @@ public final class CheckpointDownloader implements AutoCloseable {
 
   private boolean copyFrom(RemoteCheckpoint node) throws InterruptedException {
     try {
-      Offer offer = node.open(need().index());
+      Optional<Offer> offer = node.open(need().index());
+      while (offer.isEmpty()) {
+        if (isClosing() || !isNeeded()) {
+          return false;
+        }
+        steps.incrementAndGet();
+        status = Optional.of("waiting for " + node.source().id() + " to create a snapshot");
+        offer = node.open(need().index());
+      }
       last = Optional.of(node.source().id());
-      take(node, node.source().id(), offer);
+      take(node, node.source().id(), offer.get());
       return true;
     } catch (RefusedException e) {
       last = Optional.empty();
@@ -263,6 +280,7 @@ public final class CheckpointDownloader implements AutoCloseable {
   }
 
   private void failed(RemoteCheckpoint node, String what, Exception why) {
+    status = Optional.of("%s from %s: %s".formatted(what, node.source().id(), why.getMessage()));
     if (!isClosing()) {
       LOG.atWarn()
           .addKeyValue("node", selfId)
@@ -279,7 +297,7 @@ public final class CheckpointDownloader implements AutoCloseable {
     toldNanos = begunNanos;
     try (Staging staging = setup.intake().begin(manifest)) {
       Progress begun = Progress.of(source, manifest, staging.missing());
-      progress = Optional.of(begun);
+      status = Optional.of(begun.toString());
       tell("downloading a snapshot", manifest, begun, begun.done(), begunNanos);
       while (staging.missing().isPresent()) {
         fetch(node, source, manifest, staging, begun.done(), begunNanos);
@@ -288,6 +306,7 @@ public final class CheckpointDownloader implements AutoCloseable {
       RemoteCheckpoint.requireSound(node.status());
       // The note comes first: once the copy is complete, the next start uses it.
       setup.note().write(manifest.applied(), offer.configuration());
+      verifying = true;
       staging.complete();
       tell(
           "downloaded a snapshot",
@@ -295,6 +314,8 @@ public final class CheckpointDownloader implements AutoCloseable {
           Progress.of(source, manifest, Optional.empty()),
           begun.done(),
           begunNanos);
+    } finally {
+      verifying = false;
     }
   }
 
@@ -319,7 +340,8 @@ public final class CheckpointDownloader implements AutoCloseable {
         copied.increment(piece.length);
         Optional<Missing> next = staging.missing();
         Progress now = Progress.of(source, manifest, next);
-        progress = Optional.of(now);
+        status = Optional.of(now.toString());
+        steps.incrementAndGet();
         if (setup.ticker().nanos() - toldNanos > TELL_EVERY.toNanos()) {
           toldNanos = setup.ticker().nanos();
           tell("downloading a snapshot", manifest, now, before, begunNanos);

@@ -42,6 +42,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
@@ -136,12 +137,22 @@ public final class ConsensusNode implements AutoCloseable {
     this.metrics = new ConsensusMetrics(meters, leadership, raft::meta, store, raft::peerCommits);
   }
 
-  /** Asks over Raft's connections, and over those to the API where that fails. */
+  /**
+   * Asks over Raft's connections, and over those to the API if that fails. While a large entry
+   * occupies a Raft connection, it asks over both.
+   */
   private TermQuestions termQuestions(String groupId) {
-    return (member, term, deadlineNanos) ->
-        raft.askTerm(member)
-            .thenApply(answer -> new TermAnswer(groupId, member, answer))
-            .exceptionallyCompose(notAsked -> channels.ask(member, term, deadlineNanos));
+    return (member, term, deadlineNanos) -> {
+      CompletableFuture<TermAnswer> overRaft =
+          raft.askTerm(member).thenApply(answer -> new TermAnswer(groupId, member, answer));
+      if (!raft.isCongested(member)) {
+        return overRaft.exceptionallyCompose(failed -> channels.ask(member, term, deadlineNanos));
+      }
+      CompletableFuture<TermAnswer> overApi = channels.ask(member, term, deadlineNanos);
+      return overRaft
+          .exceptionallyCompose(failed -> overApi)
+          .applyToEither(overApi.exceptionallyCompose(failed -> overRaft), answer -> answer);
+    };
   }
 
   private Proposer proposer(Leadership leadership, Ticker ticker, MeterRegistry meters) {
@@ -311,7 +322,17 @@ public final class ConsensusNode implements AutoCloseable {
 
   /** The same checkpoints. While one is open, this node's log keeps the entries after it. */
   public Checkpoints checkpoints(Checkpoints store) {
-    return () -> raft.checkpoint(store);
+    return new Checkpoints() {
+      @Override
+      public Checkpoint take() throws IOException {
+        return take(() -> {});
+      }
+
+      @Override
+      public Checkpoint take(Runnable progress) throws IOException {
+        return raft.checkpoint(store, progress);
+      }
+    };
   }
 
   /** What to answer the other nodes. */
@@ -409,8 +430,9 @@ public final class ConsensusNode implements AutoCloseable {
     }
   }
 
-  private void copyNeeded(InstallRequest need) {
+  private long copyNeeded(InstallRequest need) {
     downloader.needed(need);
+    return downloader.steps();
   }
 
   /** Runs on threads of Ratis, some of which hold its locks. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus;
 
-import dev.stele.proto.peer.v1.BelongingResponse;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.consensus.MembershipPlan.Configure;
 import dev.stele.server.consensus.MembershipPlan.Finished;
@@ -15,11 +14,10 @@ import dev.stele.server.consensus.ratis.ConsensusSettings;
 import dev.stele.server.consensus.ratis.RaftDirectory;
 import dev.stele.server.consensus.ratis.RatisNode;
 import dev.stele.server.consensus.readindex.ConfirmationChannels;
-import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.port.Alarm;
+import dev.stele.server.port.Alarms;
 import dev.stele.server.port.FaultPolicy;
-import dev.stele.server.port.Introduction;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.Membership.Nodes;
@@ -27,25 +25,23 @@ import dev.stele.server.port.Membership.Refused;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
-import io.grpc.Status;
 import java.io.IOException;
-import java.net.InetSocketAddress;
-import java.net.Socket;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Supplier;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,6 +51,9 @@ import org.slf4j.LoggerFactory;
  * Changes which nodes the cluster has. The leader does it, step by step, one change at a time. Only
  * the configuration itself is stored. So when the leader is lost, the next one continues from there
  * once it is asked again.
+ *
+ * <p>A change that waits for a node to catch up fails when its {@link JoinMonitor} gives up,
+ * whether or not a caller is waiting. Removing that node cancels it.
  *
  * <p>One thread does all of it, and may block there for some seconds.
  */
@@ -68,8 +67,11 @@ public final class MembershipManager implements Membership, AutoCloseable {
    */
   private static final Duration GRACE = Duration.ofSeconds(10);
 
-  /** The same for a node that is joining already. */
-  private static final Duration JOINING_GRACE = Duration.ofSeconds(30);
+  /** How long the alarm stays after a failed change, unless another change follows. */
+  private static final Duration ALARM_TIME = Duration.ofMinutes(10);
+
+  /** A caller that repeats its request within this time is still waiting for the same change. */
+  private static final Duration REPEAT_GAP = Duration.ofSeconds(1);
 
   private static final Logger LOG = LoggerFactory.getLogger(MembershipManager.class);
 
@@ -89,10 +91,14 @@ public final class MembershipManager implements Membership, AutoCloseable {
   private final AtomicBoolean leaving = new AtomicBoolean();
   private final ScheduledExecutorService thread;
 
-  /** The change that somebody waits for; others are refused. */
-  private @Nullable Change current;
+  /** The callers that wait, all for the same change. */
+  private final List<Ask> asks = new ArrayList<>();
 
-  private int askers;
+  private volatile Alarms alarms = new Alarms(Alarms.Listener.NONE);
+  private @Nullable Join join;
+  private @Nullable Failed failed;
+  private long lastAnswerNanos;
+
   private CompletableFuture<RaftClientReply> configuring = CompletableFuture.completedFuture(null);
 
   /**
@@ -120,6 +126,22 @@ public final class MembershipManager implements Membership, AutoCloseable {
     this.electionTimeout = settings.electionTimeoutMax();
     this.thread =
         Executors.newSingleThreadScheduledExecutor(WorkerThread.named("stele-membership-" + self));
+    this.lastAnswerNanos = ticker.nanos() - REPEAT_GAP.toNanos();
+  }
+
+  /** A node that is catching up for {@code change}. */
+  private record Join(Change change, NodeAddress node, JoinMonitor monitor) {}
+
+  /**
+   * The last change that failed or was cancelled.
+   *
+   * @param undelivered whether that happened between two requests of its caller
+   */
+  private record Failed(Change change, Refused why, long atNanos, boolean undelivered) {}
+
+  /** Raises {@link Alarm#MEMBERSHIP} there from now on. */
+  public void reportTo(Alarms nodeAlarms) {
+    alarms = nodeAlarms;
   }
 
   /** The nodes of the cluster. */
@@ -195,7 +217,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
     final Change change;
     final long deadlineNanos;
     final CompletableFuture<Outcome> outcome = new CompletableFuture<>();
-    long graceNanos;
+    final long graceNanos;
     Waiting last = new Waiting("the membership change has not started", 0);
 
     Ask(Change change, long deadlineNanos, long graceNanos) {
@@ -206,27 +228,211 @@ public final class MembershipManager implements Membership, AutoCloseable {
   }
 
   private void begin(Ask ask) {
-    if (current != null && !current.equals(ask.change)) {
-      ask.outcome.complete(
-          new Refused(
-              Reason.LIMIT_REACHED,
-              "id",
-              "a membership change for %s is in progress. Retry when it has finished"
-                  .formatted(current.id())));
+    Optional<Outcome> outcome;
+    try {
+      outcome = settledAtOnce(ask.change);
+    } catch (RuntimeException e) {
+      outcome = Optional.of(broken(e));
+    }
+    if (outcome.isPresent()) {
+      ask.outcome.complete(outcome.get());
       return;
     }
-    current = ask.change;
-    askers++;
+    asks.add(ask);
     CompletableFuture<Outcome> unused =
         ask.outcome.whenComplete(
-            (outcome, never) -> {
-              askers--;
-              current = askers == 0 ? null : current;
+            (result, never) -> {
+              asks.remove(ask);
+              lastAnswerNanos = ticker.nanos();
             });
     look(ask);
   }
 
+  private Optional<Outcome> settledAtOnce(Change change) {
+    boolean removal = change instanceof Remove;
+    if (removal && join != null && join.node().id().equals(change.id())) {
+      String why =
+          "the membership change for %s was cancelled by its removal".formatted(change.id());
+      end(join, new Refused(Reason.UNSAFE_CHANGE, "id", why));
+    }
+    Failed last = failed;
+    if (last != null && last.change().id().equals(change.id())) {
+      if (removal && !cluster.members().lists(change.id()) && isLeader()) {
+        alarms.clear(Alarm.MEMBERSHIP);
+        return Optional.of(new Done());
+      }
+      boolean recent = ticker.nanos() - last.atNanos() < REPEAT_GAP.toNanos();
+      if (last.undelivered() && recent && last.change().equals(change)) {
+        failed = new Failed(change, last.why(), last.atNanos(), false);
+        return Optional.of(last.why());
+      }
+    }
+    if (!asks.isEmpty() && !asks.get(0).change.equals(change)) {
+      return Optional.of(
+          new Refused(
+              Reason.LIMIT_REACHED,
+              "id",
+              inProgress(asks.get(0).change) + ". Retry when it has finished"));
+    }
+    return Optional.empty();
+  }
+
+  private String inProgress(Change change) {
+    String text = "a membership change for %s is in progress".formatted(change.id());
+    return join == null
+        ? text
+        : "%s (`stele cluster remove %s` cancels it)".formatted(text, join.node().id());
+  }
+
+  private boolean isLeader() {
+    return leadership.role() == Leadership.Role.LEADER;
+  }
+
+  /** Starts to monitor {@code node}, unless that has been done for this change. */
+  private Join follow(Change change, NodeAddress node, boolean learner) {
+    if (join != null && join.change().equals(change)) {
+      return join;
+    }
+    Duration round =
+        Collections.max(List.of(Duration.ofSeconds(1), electionTimeout.multipliedBy(2)));
+    Join begun = new Join(change, node, new JoinMonitor(learner, round, ticker.nanos()));
+    join = begun;
+    failed = null;
+    alarms.clear(Alarm.MEMBERSHIP);
+    supervise(begun);
+    return begun;
+  }
+
+  /** Runs until the node has caught up, the change has ended, or this node no longer leads. */
+  private void supervise(Join followed) {
+    if (!followed.equals(join)) {
+      return;
+    }
+    ScheduledFuture<?> unused =
+        thread.schedule(() -> supervise(followed), LOOK_EVERY_MILLIS, TimeUnit.MILLISECONDS);
+    Leadership.Standing standing = leadership.standing();
+    if (standing.role() != Leadership.Role.LEADER || isUnwanted(followed)) {
+      join = null;
+      alarms.clear(Alarm.MEMBERSHIP);
+      return;
+    }
+    Situation now = situation(standing);
+    if (!hasQuorum(now)) {
+      // Ratis does not step down while a new node catches up.
+      cluster.abortAddition();
+    }
+    String id = followed.node().id();
+    ClusterConfiguration.Progress progress = cluster.progress();
+    JoinMonitor monitor = followed.monitor();
+    monitor.observe(
+        new JoinMonitor.Sample(
+            progress.silentMillis().getOrDefault(id, Long.MAX_VALUE) < electionTimeout.toMillis(),
+            progress.commits().getOrDefault(id, -1L),
+            standing.commitIndex(),
+            raft.snapshotProgress(id)),
+        ticker.nanos());
+    monitor
+        .warning(ticker.nanos())
+        .ifPresentOrElse(
+            cause ->
+                alarms.raise(
+                    Alarm.MEMBERSHIP,
+                    "the membership change is stalled: " + describe(cause, followed.node())),
+            () -> alarms.clear(Alarm.MEMBERSHIP));
+    monitor.failure(ticker.nanos()).ifPresent(cause -> fail(followed, cause));
+  }
+
+  /** Whether nothing is left to wait for, in Ratis or for a caller. */
+  private boolean isUnwanted(Join followed) {
+    if (cluster.members().voters().contains(followed.node())) {
+      return true;
+    }
+    boolean asked =
+        asks.stream().anyMatch(ask -> ask.change.equals(followed.change())) || isBetweenRequests();
+    if (!configuring.isDone() || asked) {
+      return false;
+    }
+    return !cluster.members().lists(followed.node().id()) || followed.monitor().isCaughtUp();
+  }
+
+  private boolean isBetweenRequests() {
+    return asks.isEmpty() && ticker.nanos() - lastAnswerNanos < REPEAT_GAP.toNanos();
+  }
+
+  private static String describe(JoinMonitor.Cause cause, NodeAddress node) {
+    return switch (cause) {
+      case NEVER_RESPONDED ->
+          "%s does not answer Raft requests at %s".formatted(node.id(), node.raft());
+      case SILENT -> "%s has stopped responding at %s".formatted(node.id(), node.raft());
+      case STALLED -> node.id() + " responds, but does not gain on the leader";
+    };
+  }
+
+  private void fail(Join followed, JoinMonitor.Cause cause) {
+    NodeAddress node = followed.node();
+    String advice =
+        switch (cause) {
+          case NEVER_RESPONDED -> ". Check that this address leads to its raft.listen";
+          case SILENT -> ". Check its process and the network";
+          case STALLED ->
+              joinCheck.detail(node).map(detail -> " (it reports: " + detail + ")").orElse("")
+                  + ". Check its log and disk, and that its link carries more than the write rate";
+        };
+    String state =
+        cluster.members().lists(node.id())
+            ? "It stays a learner: repeat the change, or run `stele cluster remove %s`"
+                .formatted(node.id())
+            : "The cluster is unchanged";
+    String why = "%s%s. %s".formatted(describe(cause, node), advice, state);
+    end(
+        followed,
+        cause == JoinMonitor.Cause.NEVER_RESPONDED
+            ? new Refused(Reason.INVALID_FIELD, "raft", why)
+            : new Refused(Reason.UNSAFE_CHANGE, "id", why));
+    alarms.raise(Alarm.MEMBERSHIP, "the membership change failed: " + why);
+    expireAlarm(ticker.nanos());
+  }
+
+  /** Clears the alarm of a failed change when it is old, or another node leads. */
+  private void expireAlarm(long raisedNanos) {
+    if (failed == null || failed.atNanos() - raisedNanos > 0) {
+      return;
+    }
+    if (!isLeader() || ticker.nanos() - raisedNanos >= ALARM_TIME.toNanos()) {
+      failed = null;
+      alarms.clear(Alarm.MEMBERSHIP);
+    } else {
+      ScheduledFuture<?> unused =
+          thread.schedule(() -> expireAlarm(raisedNanos), 1, TimeUnit.SECONDS);
+    }
+  }
+
+  private void end(Join followed, Refused why) {
+    cluster.abortAddition();
+    join = null;
+    failed = new Failed(followed.change(), why, ticker.nanos(), isBetweenRequests());
+    alarms.clear(Alarm.MEMBERSHIP);
+    LOG.atWarn()
+        .addKeyValue("node", self)
+        .addKeyValue("change", followed.change())
+        .log("gave up a membership change: {}", why.message());
+    for (Ask ask : List.copyOf(asks)) {
+      if (ask.change.equals(followed.change())) {
+        ask.outcome.complete(why);
+      }
+    }
+  }
+
+  private static boolean hasQuorum(Situation now) {
+    List<NodeAddress> voters = now.members().voters();
+    return 2 * voters.stream().filter(node -> now.alive().contains(node.id())).count()
+        > voters.size();
+  }
+
   private void look(Ask ask) {
+    if (ask.outcome.isDone()) {
+      return;
+    }
     try {
       Optional<Outcome> outcome = advance(ask);
       if (outcome.isPresent()) {
@@ -240,11 +446,14 @@ public final class MembershipManager implements Membership, AutoCloseable {
     } catch (InterruptedException | RejectedExecutionException e) {
       ask.outcome.complete(stopping());
     } catch (RuntimeException e) {
-      // Ratis may close meanwhile because the node stops. Whatever it is, the caller gets an
-      // answer.
-      LOG.atWarn().addKeyValue("node", self).setCause(e).log("a membership change failed");
-      ask.outcome.complete(new Refused(Reason.NO_QUORUM, "", "the membership change failed: " + e));
+      ask.outcome.complete(broken(e));
     }
+  }
+
+  /** Ratis may close at any time, because the node stops. The caller still gets an answer. */
+  private Refused broken(RuntimeException e) {
+    LOG.atWarn().addKeyValue("node", self).setCause(e).log("a membership change failed");
+    return new Refused(Reason.NO_QUORUM, "", "the membership change failed: " + e);
   }
 
   /** Takes the next step of a change. Returns the outcome, or empty when the change has to wait. */
@@ -258,13 +467,27 @@ public final class MembershipManager implements Membership, AutoCloseable {
     }
     Situation now = situation(standing);
     if (!configuring.isDone() || cluster.isChanging()) {
-      long behind = now.behind().getOrDefault(ask.change.id(), 0L);
-      return later(ask, "a membership change is in progress", behind);
+      Join adding = join;
+      return adding != null && !now.members().lists(adding.node().id())
+          ? awaitAddition(ask, adding, now)
+          : later(ask, "a membership change is in progress", 0);
     }
     Step step = MembershipPlan.next(ask.change, now);
     if (step instanceof Finished) {
+      if (join != null && join.change().equals(ask.change)) {
+        join = null;
+      }
+      if (join == null) {
+        failed = null;
+        alarms.clear(Alarm.MEMBERSHIP);
+      }
       return Optional.of(new Done());
     }
+    Optional<NodeAddress> learner = promoted(ask.change, step, now);
+    if (learner.isPresent() && !follow(ask.change, learner.get(), true).monitor().isCaughtUp()) {
+      return catchingUp(ask, learner.get().id(), now);
+    }
+
     if (step instanceof Wait wait) {
       return later(ask, wait.why(), wait.lagEntries());
     }
@@ -275,6 +498,25 @@ public final class MembershipManager implements Membership, AutoCloseable {
       return handOver(ask, handOver);
     }
     return configure(ask, now, (Configure) step);
+  }
+
+  private Optional<Outcome> awaitAddition(Ask ask, Join adding, Situation now) {
+    return adding.node().id().equals(ask.change.id())
+        ? catchingUp(ask, ask.change.id(), now)
+        : later(ask, inProgress(adding.change()), 0);
+  }
+
+  private static Optional<Outcome> catchingUp(Ask ask, String id, Situation now) {
+    return now.alive().contains(id)
+        ? later(ask, id + " is catching up", now.behind().getOrDefault(id, 0L))
+        : later(ask, id + " is not responding", 0);
+  }
+
+  /** The learner that {@code change} waits for, or is about to promote. */
+  private static Optional<NodeAddress> promoted(Change change, Step step, Situation now) {
+    return change instanceof Remove || step instanceof Refuse
+        ? Optional.empty()
+        : now.members().learners().stream().filter(node -> node.id().equals(change.id())).findAny();
   }
 
   private Situation situation(Leadership.Standing standing) {
@@ -325,14 +567,16 @@ public final class MembershipManager implements Membership, AutoCloseable {
   }
 
   private Optional<Outcome> configure(Ask ask, Situation now, Configure step) {
+    if (!hasQuorum(now)) {
+      return later(ask, "the leader has no quorum", 0);
+    }
     if (step.newcomer().isPresent()) {
       Optional<Refused> objection = joinCheck.objection(step.newcomer().get());
       if (objection.isPresent()) {
         return refusedAfterGrace(ask, objection.get());
       }
     }
-    // A node that joins may copy a state and open again. It must not be refused for that.
-    ask.graceNanos = ticker.nanos() + JOINING_GRACE.toNanos();
+
     LOG.atInfo()
         .addKeyValue("node", self)
         .addKeyValue("change", ask.change)
@@ -353,149 +597,11 @@ public final class MembershipManager implements Membership, AutoCloseable {
                     .log("membership change {} failed", ask.change);
               }
             });
+    step.newcomer().ifPresent(node -> follow(ask.change, node, false));
     return later(ask, "a membership change is in progress", 0);
   }
 
   private static Refused stopping() {
     return new Refused(Reason.NOT_LEADER, "", "this node is stopping");
-  }
-
-  /**
-   * Checks that a node that is to be added is the right one, before the configuration names it.
-   * Blocks.
-   */
-  static final class JoinCheck {
-    private static final Duration PATIENCE = Duration.ofSeconds(1);
-
-    private final String cluster;
-    private final PeerIdentity identity;
-    private final ConfirmationChannels channels;
-    private final Supplier<StoreMeta> meta;
-    private final Ticker ticker;
-
-    /**
-     * @param cluster its name
-     */
-    JoinCheck(
-        String cluster,
-        PeerIdentity identity,
-        ConfirmationChannels channels,
-        Supplier<StoreMeta> meta,
-        Ticker ticker) {
-      this.cluster = cluster;
-      this.identity = identity;
-      this.channels = channels;
-      this.meta = meta;
-      this.ticker = ticker;
-    }
-
-    /** Why {@code node} can't be added; empty when it can. */
-    Optional<Refused> objection(NodeAddress node) {
-      BelongingResponse answer;
-      try {
-        Optional<Refused> stranger = introduced(node);
-        if (stranger.isPresent()) {
-          return stranger;
-        }
-        answer = channels.belonging(node, cluster, ticker.nanos() + PATIENCE.toNanos()).join();
-      } catch (CompletionException e) {
-        return Optional.of(unreached(node, Status.fromThrowable(e)));
-      }
-      String own = meta.get().identity().map(ClusterIdentity::clusterId).orElse("");
-      if (!answer.getClusterId().isEmpty() && !answer.getClusterId().equals(own)) {
-        return refuse(
-            "api",
-            "%s has data from another cluster, %s. Start it with an empty node.data-dir"
-                .formatted(node.id(), answer.getClusterId()));
-      }
-      return answer.getJoins() ? raftListens(node) : notWaiting(node);
-    }
-
-    /**
-     * Has the process at the given address prove that it is {@code node} and knows the cluster's
-     * secret, before this node tells it anything.
-     */
-    private Optional<Refused> introduced(NodeAddress node) {
-      String challenge = Introduction.challenge();
-      Optional<String> said =
-          channels.introduction(node, challenge, ticker.nanos() + PATIENCE.toNanos()).join();
-      if (said.isEmpty()) {
-        return refuse(
-            "api",
-            "%s at %s runs an older release, or is not a Stele node. Upgrade it before you add it"
-                .formatted(node.id(), node.api()));
-      }
-      if (said.get().equals(Introduction.NOT_WAITING)) {
-        return notWaiting(node);
-      }
-      Optional<NodeAddress> proved =
-          Introduction.read(said.get())
-              .filter(
-                  introduction ->
-                      identity.secrets().stream()
-                          .anyMatch(secret -> introduction.isProved(secret, challenge)))
-              .map(Introduction::node);
-      return proved.isEmpty()
-          ? refuse(
-              "api", "%s at %s has a different cluster.secret".formatted(node.id(), node.api()))
-          : isMeant(node, proved.get());
-    }
-
-    /**
-     * Compares the given id and addresses with the node's own: wrong ones would stay in the
-     * configuration.
-     */
-    private static Optional<Refused> isMeant(NodeAddress node, NodeAddress proved) {
-      if (!proved.id().equals(node.id())) {
-        return refuse("id", "%s is the API address of %s".formatted(node.api(), proved.id()));
-      }
-      if (!proved.api().equals(node.api())) {
-        return refuse("api", otherAddress(node.id(), proved.api(), node.api()));
-      }
-      return proved.raft().equals(node.raft())
-          ? Optional.empty()
-          : refuse("raft", otherAddress(node.id(), proved.raft(), node.raft()));
-    }
-
-    private static String otherAddress(String id, String own, String given) {
-      return ("%s has the addresses %s in its own cluster.nodes, not %s. Correct that"
-              + " setting or this request")
-          .formatted(id, own, given);
-    }
-
-    private static Optional<Refused> notWaiting(NodeAddress node) {
-      return refuse(
-          "api",
-          ("%s is not waiting to be added. Start it with cluster.join: true and an empty"
-                  + " node.data-dir")
-              .formatted(node.id()));
-    }
-
-    private static Refused unreached(NodeAddress node, Status status) {
-      String why =
-          switch (status.getCode()) {
-            case UNAUTHENTICATED -> "has a different cluster.secret";
-            case INVALID_ARGUMENT -> "has a different cluster.name";
-            default -> "is unreachable (%s). Check that it is running".formatted(status.getCode());
-          };
-      return new Refused(
-          Reason.INVALID_FIELD, "api", "%s at %s %s".formatted(node.id(), node.api(), why));
-    }
-
-    private static Optional<Refused> raftListens(NodeAddress node) {
-      int colon = node.raft().lastIndexOf(':');
-      String host = node.raft().substring(0, colon).replaceAll("[\\[\\]]", "");
-      int port = Integer.parseInt(node.raft().substring(colon + 1));
-      try (Socket socket = new Socket()) {
-        socket.connect(new InetSocketAddress(host, port), (int) PATIENCE.toMillis());
-        return Optional.empty();
-      } catch (IOException e) {
-        return refuse("raft", "cannot connect to %s (%s)".formatted(node.raft(), e.getMessage()));
-      }
-    }
-
-    private static Optional<Refused> refuse(String field, String message) {
-      return Optional.of(new Refused(Reason.INVALID_FIELD, field, message));
-    }
   }
 }

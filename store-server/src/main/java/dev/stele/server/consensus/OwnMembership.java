@@ -40,8 +40,10 @@ public final class OwnMembership {
    */
   static final Duration PATIENCE = Duration.ofSeconds(20);
 
-  /** How often the others are asked, and how long they have to answer. */
   private static final Duration ASK_EVERY = Duration.ofSeconds(1);
+
+  /** Each question needs a new connection, which takes several round trips. */
+  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
   private final String self;
   private final RatisNode raft;
@@ -167,8 +169,8 @@ public final class OwnMembership {
     if (!asking.compareAndSet(false, true)) {
       return;
     }
-    long deadline = ticker.nanos() + ASK_EVERY.toNanos();
-    askAgainNanos = deadline;
+    long deadline = ticker.nanos() + ASK_TIMEOUT.toNanos();
+    askAgainNanos = ticker.nanos() + ASK_EVERY.toNanos();
     List<CompletableFuture<Boolean>> answers = new ArrayList<>();
     for (NodeAddress node : raft.cluster().nodes()) {
       if (!node.id().equals(self)) {

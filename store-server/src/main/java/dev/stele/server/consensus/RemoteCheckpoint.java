@@ -16,6 +16,7 @@ import dev.stele.server.consensus.readindex.PeerCredentials;
 import dev.stele.server.consensus.readindex.PeerHeaders;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.port.Alarm;
+import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Manifest;
 import dev.stele.server.port.NodeAddress;
@@ -48,7 +49,7 @@ import org.jspecify.annotations.Nullable;
  * the nodes don't wait behind the copy.
  */
 final class RemoteCheckpoint implements AutoCloseable {
-  /** The other node may have to read all of its state first. */
+  /** Without a report of progress. Older releases send none. */
   private static final long OPEN_SECONDS = 60;
 
   /** How a node is takes it no time to say. */
@@ -60,6 +61,11 @@ final class RemoteCheckpoint implements AutoCloseable {
   private static final long KEEP_ALIVE_TIMEOUT_SECONDS = 3;
 
   private static final int MANIFEST_MAX_BYTES = 4 << 20;
+
+  /**
+   * Fixed, because gRPC would raise it until a slow link's queue delays Raft's messages by seconds.
+   */
+  private static final int WINDOW_BYTES = 512 << 10;
 
   private final NodeAddress source;
   private final String groupId;
@@ -75,6 +81,7 @@ final class RemoteCheckpoint implements AutoCloseable {
             .directExecutor()
             .disableRetry()
             .maxInboundMessageSize(MANIFEST_MAX_BYTES)
+            .flowControlWindow(WINDOW_BYTES)
             .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
             .keepAliveTimeout(KEEP_ALIVE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
             .build();
@@ -140,18 +147,23 @@ final class RemoteCheckpoint implements AutoCloseable {
   /**
    * Asks for a state that includes entry {@code index}; blocks.
    *
+   * @return empty if the node is still creating it, and has made progress since the last call
    * @throws IOException when the node gives none; the message has its reason
    */
-  Offer open(long index) throws IOException {
+  Optional<Offer> open(long index) throws IOException {
     OpenCheckpointRequest request =
         OpenCheckpointRequest.newBuilder().setGroupId(groupId).setIndex(index).build();
     try {
-      return offer(
-          PeerGrpc.newBlockingStub(channel)
-              .withInterceptors(headers)
-              .withDeadlineAfter(OPEN_SECONDS, TimeUnit.SECONDS)
-              .openCheckpoint(request));
+      return Optional.of(
+          offer(
+              PeerGrpc.newBlockingStub(channel)
+                  .withInterceptors(headers)
+                  .withDeadlineAfter(OPEN_SECONDS, TimeUnit.SECONDS)
+                  .openCheckpoint(request)));
     } catch (StatusRuntimeException e) {
+      if (String.valueOf(e.getStatus().getDescription()).contains(Checkpoints.IN_PROGRESS)) {
+        return Optional.empty();
+      }
       throw new IOException(e.getMessage(), e);
     } catch (IllegalArgumentException e) {
       throw new IOException("the peer sent an invalid manifest: " + e.getMessage(), e);

@@ -11,6 +11,7 @@ import dev.stele.proto.peer.v1.ReadCheckpointResponse;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Alarm;
+import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.Checkpoints.Checkpoint;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Manifest;
@@ -28,7 +29,9 @@ import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -54,6 +57,9 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
   /** A node that restarts can go on with its copy if it asks within this time. */
   private static final Duration IDLE_MAX = Duration.ofMinutes(10);
 
+  /** How often callers hear that their checkpoint is still being created. */
+  public static final Duration REPORT_EVERY = Duration.ofSeconds(20);
+
   private static final Duration LOOK_EVERY = Duration.ofSeconds(10);
   private static final long CLOSE_TIMEOUT_SECONDS = 30;
   private static final Logger LOG = LoggerFactory.getLogger(CheckpointSender.class);
@@ -61,6 +67,8 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
   private final ServerContext context;
   private final ScheduledThreadPoolExecutor thread;
   private final RateLimiter rate;
+
+  private final Set<Opening> opening = ConcurrentHashMap.newKeySet();
 
   // The rest belongs to the thread.
   private @Nullable Kept kept;
@@ -93,14 +101,22 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
    */
   private record Kept(Checkpoint checkpoint, Bytes configuration) {}
 
+  /** A call that waits for a checkpoint. */
+  private record Opening(
+      CompletableFuture<CallResult<OpenCheckpointResponse>> answer, long sinceNanos) {}
+
   /**
-   * Makes a checkpoint, or finds the one that is kept, and tells which files it has. If this takes
-   * longer than the call, the next call finds the checkpoint ready.
+   * Makes a checkpoint, or finds the one that is kept, and tells which files it has. If that takes
+   * long, the call fails with {@link Checkpoints#IN_PROGRESS} while the work advances, and the
+   * caller repeats it. So the call times out only if the work is stuck.
    */
   public CompletableFuture<CallResult<OpenCheckpointResponse>> open(
       Call call, OpenCheckpointRequest request) {
     checkGroup(request.getGroupId());
     CompletableFuture<CallResult<OpenCheckpointResponse>> answer = new CompletableFuture<>();
+    Opening waiting = new Opening(answer, context.ticker().nanos());
+    opening.add(waiting);
+    CompletableFuture<?> unused = answer.whenComplete((result, thrown) -> opening.remove(waiting));
     boolean accepted =
         run(
             () -> {
@@ -214,6 +230,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
           .addKeyValue("bytes", made.checkpoint().manifest().bytes())
           .addKeyValue("tookMillis", (context.ticker().nanos() - lastUseNanos) / 1_000_000)
           .log("created a checkpoint for another node");
+      lastUseNanos = context.ticker().nanos();
       return made;
     } catch (StoreFault e) {
       context.faults().fatal("cannot create a checkpoint of the store", e);
@@ -224,12 +241,23 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
   /** Fails if a new configuration was applied meanwhile: it may or may not be in the checkpoint. */
   private Kept make() throws IOException {
     Bytes before = context.checkpoints().configuration().get();
-    Checkpoint checkpoint = context.checkpoints().checkpoints().take();
+    Checkpoint checkpoint = context.checkpoints().checkpoints().take(this::reportProgress);
     if (!before.equals(context.checkpoints().configuration().get())) {
       checkpoint.close();
       throw new IOException("the cluster's nodes have just changed");
     }
     return new Kept(checkpoint, before);
+  }
+
+  private void reportProgress() {
+    long now = context.ticker().nanos();
+    for (Opening call : opening) {
+      if (now - call.sinceNanos() >= REPORT_EVERY.toNanos()) {
+        call.answer()
+            .complete(
+                new CallResult.Failed<>(Failure.of(Reason.OVERLOADED, Checkpoints.IN_PROGRESS)));
+      }
+    }
   }
 
   /**

@@ -10,6 +10,7 @@ import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Leadership;
+import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerStateHashes;
@@ -121,7 +122,12 @@ public final class NodeStatusReader implements PeerStateHashes {
       status.setDetail("corrupt, not serving");
     } else {
       // A node that copies another's state is not ready for that reason, so this is told first.
-      context.checkpoints().copying().get().or(() -> obstacle).ifPresent(status::setDetail);
+      context
+          .checkpoints()
+          .copying()
+          .get()
+          .or(() -> obstacle.map(why -> why + emptyLog(standing)))
+          .ifPresent(status::setDetail);
     }
     context
         .alarms()
@@ -134,6 +140,17 @@ public final class NodeStatusReader implements PeerStateHashes {
         .setStatus(status)
         .setCommitIndex(Math.max(0, standing.commitIndex()))
         .build();
+  }
+
+  /** Such a node cannot be told from one that has lost entries which it acknowledged. */
+  private String emptyLog(Leadership.Standing standing) {
+    Membership membership = context.membership();
+    return standing.leader().isEmpty()
+            && !membership.isNewcomer()
+            && membership.members().index() < 0
+        ? "; its log is empty, so its vote does not count once the cluster has data. Start a"
+            + " quorum of the nodes that have run before"
+        : "";
   }
 
   private void addresses(NodeAddress self, NodeStatus.Builder status) {

@@ -23,5 +23,8 @@ public enum Alarm {
    */
   CERTIFICATE,
   /** The file of the cluster's secrets can't be used. The node goes on with those that it has. */
-  SECRET
+  SECRET,
+
+  /** At the leader: a node that is being added or promoted is stalled, or the change has failed. */
+  MEMBERSHIP
 }

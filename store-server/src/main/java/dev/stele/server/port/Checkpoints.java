@@ -9,6 +9,9 @@ import java.io.IOException;
  * readers.
  */
 public interface Checkpoints {
+  /** Tells a peer to repeat its request. The text is part of the protocol. */
+  String IN_PROGRESS = "the checkpoint is still being created";
+
   /**
    * Copies the durable state. The copy shares disk space with the store's own files.
    *
@@ -16,6 +19,11 @@ public interface Checkpoints {
    * @throws IOException if the copy can't be made; the store may still be fine
    */
   Checkpoint take() throws IOException;
+
+  /** The same. Runs {@code progress} on this thread whenever a part of the work is done. */
+  default Checkpoint take(Runnable progress) throws IOException {
+    return take();
+  }
 
   /** One copy. It takes up disk space until it is closed. */
   interface Checkpoint extends AutoCloseable {

@@ -80,6 +80,11 @@ final class CheckpointWriter implements Checkpoints {
    */
   @Override
   public Checkpoint take() throws IOException {
+    return take(() -> {});
+  }
+
+  @Override
+  public Checkpoint take(Runnable progress) throws IOException {
     if (!free.tryAcquire()) {
       throw new IOException("the maximum of " + MAX_OPEN + " checkpoints is already open");
     }
@@ -88,14 +93,14 @@ final class CheckpointWriter implements Checkpoints {
     try {
       Files.createDirectories(layout.copies());
       store.copyTo(folder);
-      return new Copy(manifest(id, folder), folder);
+      return new Copy(manifest(id, folder, progress), folder);
     } catch (IOException | RuntimeException e) {
       remove(folder);
       throw e;
     }
   }
 
-  private Manifest manifest(String id, Path folder) throws IOException {
+  private Manifest manifest(String id, Path folder, Runnable progress) throws IOException {
     // The position of the copy. The store itself may already be further.
     MetaCodec.Standing standing = CopiedState.standing(folder);
     ClusterIdentity identity =
@@ -103,7 +108,7 @@ final class CheckpointWriter implements Checkpoints {
             .meta()
             .identity()
             .orElseThrow(() -> new IOException("the cluster has not been formed yet"));
-    List<Manifest.File> files = files(folder);
+    List<Manifest.File> files = files(folder, progress);
     hashed =
         files.stream()
             .filter(file -> file.name().endsWith(TABLE))
@@ -118,7 +123,7 @@ final class CheckpointWriter implements Checkpoints {
         files);
   }
 
-  private List<Manifest.File> files(Path folder) throws IOException {
+  private List<Manifest.File> files(Path folder, Runnable progress) throws IOException {
     List<Manifest.File> files = new ArrayList<>();
     Map<String, Manifest.File> known = hashed;
     try (Stream<Path> found = Files.list(folder)) {
@@ -128,7 +133,7 @@ final class CheckpointWriter implements Checkpoints {
         files.add(
             before != null
                 ? before
-                : new Manifest.File(name, Files.size(file), fileHash.sha256(file)));
+                : new Manifest.File(name, Files.size(file), fileHash.sha256(file, progress)));
       }
     }
     return files;

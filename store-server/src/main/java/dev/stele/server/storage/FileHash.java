@@ -38,6 +38,11 @@ final class FileHash {
 
   /** The hash of {@code file} in lower-case hexadecimal. */
   String sha256(Path file) throws IOException {
+    return sha256(file, () -> {});
+  }
+
+  /** The same. Runs {@code progress} after each part. */
+  String sha256(Path file, Runnable progress) throws IOException {
     MessageDigest digest = sha256();
     byte[] piece = new byte[PIECE_BYTES];
     try (InputStream in = Files.newInputStream(file)) {
@@ -45,6 +50,7 @@ final class FileHash {
         long began = ticker.nanos();
         int length = in.readNBytes(piece, 0, PIECE_BYTES);
         digest.update(piece, 0, length);
+        progress.run();
         if (length < PIECE_BYTES) {
           return HexFormat.of().formatHex(digest.digest());
         }

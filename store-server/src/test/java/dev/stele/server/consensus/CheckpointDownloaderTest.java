@@ -108,6 +108,17 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
+  void aNodeThatIsStillCreatingItsCheckpointIsWaitedFor() {
+    follower.reports.set(100);
+
+    need(90);
+
+    awaitCopy();
+    assertThat(leader.readFrom).isEmpty();
+    assertThat(downloader.steps()).isGreaterThan(100);
+  }
+
+  @Test
   void aFollowerThatIsNotFarEnoughIsPassedOver() {
     follower.index = 80;
     need(90);

@@ -12,6 +12,7 @@ import dev.stele.proto.peer.v1.ReadCheckpointRequest;
 import dev.stele.proto.peer.v1.ReadCheckpointResponse;
 import dev.stele.proto.v1.NodeAlarm;
 import dev.stele.proto.v1.NodeStatus;
+import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.NodeAddress;
 import io.grpc.Server;
 import io.grpc.Status;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** A node whose state has one file and can be copied. */
 final class Giver extends PeerGrpc.PeerImplBase implements AutoCloseable {
@@ -61,6 +63,9 @@ final class Giver extends PeerGrpc.PeerImplBase implements AutoCloseable {
   /** After how many bytes its streams break, once. */
   volatile long breaksAt = Long.MAX_VALUE;
 
+  /** How often it reports that it is still creating its checkpoint. */
+  final AtomicInteger reports = new AtomicInteger();
+
   Giver(String id, byte[] state) throws IOException {
     this.id = id;
     this.state = state;
@@ -96,6 +101,11 @@ final class Giver extends PeerGrpc.PeerImplBase implements AutoCloseable {
   @Override
   public void openCheckpoint(
       OpenCheckpointRequest request, StreamObserver<OpenCheckpointResponse> response) {
+    if (reports.getAndDecrement() > 0) {
+      response.onError(
+          Status.RESOURCE_EXHAUSTED.withDescription(Checkpoints.IN_PROGRESS).asRuntimeException());
+      return;
+    }
     if (index < request.getIndex()) {
       response.onError(Status.NOT_FOUND.withDescription("not that far").asRuntimeException());
       return;

@@ -202,6 +202,18 @@ public final class ClusterConfiguration implements Nodes {
     }
   }
 
+  /**
+   * Fails the change that waits for a new node to catch up, if there is one. It is not in the log
+   * yet.
+   */
+  public void abortAddition() {
+    try {
+      RatisInternals.get().abortStaging(division);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   private void admitLearners() {
     try {
       RatisInternals.get().admitLearners(division);

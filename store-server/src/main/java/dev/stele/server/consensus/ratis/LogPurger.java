@@ -54,6 +54,10 @@ import org.slf4j.LoggerFactory;
  */
 final class LogPurger {
   private static final Logger LOG = LoggerFactory.getLogger(LogPurger.class);
+
+  /** The most that is kept for nodes that install a snapshot, unless raft.keep-log is larger. */
+  private static final long HELD_BYTES = 4L << 30;
+
   private static final Pattern CLOSED_FILE = Pattern.compile("log_(\\d+)-(\\d+)");
 
   private final RaftServer.Division division;
@@ -78,7 +82,8 @@ final class LogPurger {
         needed < durable.index() || needed - 1 > considered ? files() : List.of();
     long beyond = lastBeyond(files, laggardBytes, laggardEntries);
     long last = Math.min(durable.index() - 1, Math.max(needed - 1, beyond));
-    last = Math.min(last, holds.first() - 1);
+    long beyondHolds = lastBeyond(files, Math.max(laggardBytes, HELD_BYTES), 2 * laggardEntries);
+    last = Math.min(last, Math.max(holds.first() - 1, beyondHolds));
     if (last <= considered) {
       return;
     }
@@ -162,11 +167,10 @@ final class LogPurger {
   /**
    * Keeps entries that nodes which copy a state will need after it: in the log of the leader, and
    * in that of the node that gives the state. That ends when the node that copies is silent or
-   * takes too long, so that the log can't grow without bound. One thread reports for each follower;
-   * any thread may call the rest.
+   * makes no progress. One thread reports for each follower; any thread may call the rest.
    */
   static final class CopyHolds {
-    /** For how long entries are kept for one copy. */
+    /** For how long entries are kept for a copy that makes no progress. */
     static final Duration LONGEST = Duration.ofMinutes(15);
 
     /** Longer than a node takes to open its parts again. */
@@ -182,21 +186,33 @@ final class LogPurger {
       this.ticker = ticker;
     }
 
-    private record Hold(long first, long sinceNanos, long heardNanos) {}
+    /**
+     * @param sinceNanos the time of the last progress
+     */
+    private record Hold(long first, long progress, long sinceNanos, long heardNanos) {}
 
     /** {@code follower} says that it is copying, and will need entry {@code first}. */
-    void copying(String follower, long first) {
+    void copying(String follower, long first, long progress) {
       long now = ticker.nanos();
       Hold before = holds.get(follower);
-      if (before != null && before.first() == first) {
-        holds.put(follower, new Hold(first, before.sinceNanos(), now));
-        return;
+      boolean same = before != null && before.first() == first && before.progress() == progress;
+      holds.put(follower, new Hold(first, progress, same ? before.sinceNanos() : now, now));
+      if (before == null) {
+        LOG.atInfo()
+            .addKeyValue("follower", follower)
+            .addKeyValue("from", first)
+            .log(
+                "keeping the Raft log from index {} while {} installs a snapshot", first, follower);
       }
-      holds.put(follower, new Hold(first, now, now));
-      LOG.atInfo()
-          .addKeyValue("follower", follower)
-          .addKeyValue("from", first)
-          .log("keeping the Raft log from index {} while {} installs a snapshot", first, follower);
+    }
+
+    /** Changes while {@code follower} advances with its copy. An older release is assumed to. */
+    long progress(String follower) {
+      Hold hold = holds.get(follower);
+      if (hold == null) {
+        return 0;
+      }
+      return hold.progress() == 0 ? hold.heardNanos() : hold.progress();
     }
 
     /**
@@ -205,21 +221,27 @@ final class LogPurger {
      * them, and this node may lead by then: without them, the other one would have to copy a state
      * again.
      */
-    Checkpoint take(Checkpoints store, long first) throws IOException {
+    Checkpoint take(Checkpoints store, long first, Runnable progress) throws IOException {
       Object copy = new Object();
       long now = ticker.nanos();
-      given.put(copy, new Hold(first, now, now));
+      given.put(copy, new Hold(first, 0, now, now));
       try {
-        return new HeldCheckpoint(store.take(), () -> read(copy), () -> given.remove(copy));
+        Checkpoint taken =
+            store.take(
+                () -> {
+                  renew(copy);
+                  progress.run();
+                });
+        return new HeldCheckpoint(taken, () -> renew(copy), () -> given.remove(copy));
       } catch (IOException | RuntimeException e) {
         given.remove(copy);
         throw e;
       }
     }
 
-    private void read(Object copy) {
-      given.computeIfPresent(
-          copy, (same, hold) -> new Hold(hold.first(), hold.sinceNanos(), ticker.nanos()));
+    private void renew(Object copy) {
+      long now = ticker.nanos();
+      given.computeIfPresent(copy, (same, hold) -> new Hold(hold.first(), 0, now, now));
     }
 
     private record HeldCheckpoint(Checkpoint copy, Runnable used, Runnable closed)

@@ -48,6 +48,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.ToLongFunction;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
@@ -107,7 +108,8 @@ public final class RatisNode implements EntryLog {
    * @param identity what this node proves to its peers
    * @param onLeadership run when a leader was elected, became ready or was lost. Runs on threads of
    *     Ratis, sometimes while they hold its locks, so it must neither block nor call Ratis
-   * @param copyNeeded told when a leader no longer has the entries that this node needs
+   * @param copyNeeded told when a leader no longer has the entries that this node needs. Returns
+   *     the download's progress
    * @param hooks for tests
    * @throws IOException when the directory can't be used
    */
@@ -120,7 +122,7 @@ public final class RatisNode implements EntryLog {
       MeterRegistry meters,
       FaultPolicy faults,
       Runnable onLeadership,
-      Consumer<InstallRequest> copyNeeded,
+      ToLongFunction<InstallRequest> copyNeeded,
       Hooks hooks)
       throws IOException {
     leaveTheProcessAlone();
@@ -251,6 +253,11 @@ public final class RatisNode implements EntryLog {
     return TransportType.askTerm(server, member);
   }
 
+  /** Whether requests to {@code member} have lately had to wait behind a large entry. */
+  public boolean isCongested(String member) {
+    return TransportType.isCongested(server, member);
+  }
+
   public Leadership leadership() {
     return status;
   }
@@ -345,8 +352,13 @@ public final class RatisNode implements EntryLog {
    * Takes a copy of this node's state for another node. While the copy is open, the log keeps the
    * entries after it.
    */
-  public Checkpoint checkpoint(Checkpoints checkpoints) throws IOException {
-    return holds.take(checkpoints, store.durable().index());
+  public Checkpoint checkpoint(Checkpoints checkpoints, Runnable progress) throws IOException {
+    return holds.take(checkpoints, store.durable().index(), progress);
+  }
+
+  /** At the leader: a number that changes while {@code follower} makes progress on a snapshot. */
+  public long snapshotProgress(String follower) {
+    return holds.progress(follower);
   }
 
   /** Saves a note that the store may be a copy of another node's state when it is opened next. */
@@ -383,6 +395,8 @@ public final class RatisNode implements EntryLog {
    */
   public void handOver() throws InterruptedException {
     if (started && !closing) {
+      // Ratis refuses a transfer while a node is being added. The next leader resumes that.
+      cluster.abortAddition();
       transfer.run(settings.handoverTimeout());
     }
   }

@@ -64,8 +64,9 @@ final class RatisProperties {
         properties, TimeDuration.valueOf(2, TimeUnit.SECONDS));
     // A node that returns from a partition must not depose the leader by its high term.
     RaftServerConfigKeys.LeaderElection.setPreVote(properties, true);
-    // A node that joins may be away for a while, when it opens itself again on a copied state.
-    RaftServerConfigKeys.setStagingTimeout(properties, TimeDuration.valueOf(10, TimeUnit.SECONDS));
+    // MembershipManager gives up on a new node. Ratis checks only while the log is idle.
+    RaftServerConfigKeys.setStagingTimeout(properties, TimeDuration.valueOf(1, TimeUnit.DAYS));
+
     // By default a server closes itself after a pause of a minute. A pause is no fault: afterwards
     // the node continues as a follower.
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(1, TimeUnit.DAYS));

@@ -5,8 +5,8 @@ import dev.stele.server.consensus.ratis.LogPurger.CopyHolds;
 import dev.stele.server.consensus.ratis.transport.TransportSettings.SnapshotInstalls;
 import dev.stele.server.port.NodeAddress;
 import java.util.List;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
@@ -26,16 +26,16 @@ import org.apache.ratis.statemachine.SnapshotInfo;
 public final class SnapshotInstallHandler implements SnapshotInstalls {
   private final Supplier<RaftServer.Division> division;
   private final CopyHolds holds;
-  private final Consumer<InstallRequest> copyNeeded;
+  private final ToLongFunction<InstallRequest> copyNeeded;
 
   /**
    * @param division known by the time at which somebody asks
-   * @param copyNeeded told of each notice; must not block
+   * @param copyNeeded told of each notice; returns the progress of the download, and must not block
    */
   SnapshotInstallHandler(
       Supplier<RaftServer.Division> division,
       CopyHolds holds,
-      Consumer<InstallRequest> copyNeeded) {
+      ToLongFunction<InstallRequest> copyNeeded) {
     this.division = division;
     this.holds = holds;
     this.copyNeeded = copyNeeded;
@@ -53,14 +53,17 @@ public final class SnapshotInstallHandler implements SnapshotInstalls {
     if (committed + 1 > first || (committed + 1 == first && durable() == committed)) {
       return reply(request, term, InstallSnapshotResult.ALREADY_INSTALLED, committed);
     }
+    // Ratis has no use for the index in this response, so it carries the progress.
+    long progress = 0;
     if (committed + 1 < first) {
-      copyNeeded.accept(
-          new InstallRequest(
-              first - 1,
-              request.getServerRequest().getRequestorId().toStringUtf8(),
-              nodes(request)));
+      progress =
+          copyNeeded.applyAsLong(
+              new InstallRequest(
+                  first - 1,
+                  request.getServerRequest().getRequestorId().toStringUtf8(),
+                  nodes(request)));
     }
-    return reply(request, term, InstallSnapshotResult.IN_PROGRESS, 0);
+    return reply(request, term, InstallSnapshotResult.IN_PROGRESS, progress);
   }
 
   /**
@@ -105,7 +108,7 @@ public final class SnapshotInstallHandler implements SnapshotInstalls {
   }
 
   @Override
-  public void copying(String follower, long first) {
-    holds.copying(follower, first);
+  public void copying(String follower, long first, long progress) {
+    holds.copying(follower, first, progress);
   }
 }

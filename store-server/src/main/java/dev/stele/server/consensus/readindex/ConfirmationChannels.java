@@ -7,6 +7,8 @@ import dev.stele.proto.peer.v1.ConfirmTermRequest;
 import dev.stele.proto.peer.v1.ConfirmTermResponse;
 import dev.stele.proto.peer.v1.ConfirmedIndexRequest;
 import dev.stele.proto.peer.v1.ConfirmedIndexResponse;
+import dev.stele.proto.peer.v1.NodeRequest;
+import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.proto.peer.v1.PeerGrpc.PeerStub;
 import dev.stele.server.common.NodeTls;
@@ -207,6 +209,14 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
               Metadata trailers = failure == null ? null : Status.trailersFromThrowable(failure);
               return Optional.ofNullable(trailers).map(given -> given.get(INTRODUCTION));
             });
+  }
+
+  /** Asks a node for its status. It need not be in the configuration yet. */
+  public CompletableFuture<NodeResponse> status(NodeAddress node, long deadlineNanos) {
+    NodeRequest request = NodeRequest.newBuilder().setGroupId(groupId).build();
+    PeerLink link = link(node);
+    return link.<NodeResponse>call(deadlineNanos, (peer, observer) -> peer.node(request, observer))
+        .whenComplete((answer, failure) -> link.drop());
   }
 
   private PeerLink link(NodeAddress node) {

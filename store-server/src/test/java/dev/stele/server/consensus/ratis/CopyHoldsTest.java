@@ -26,14 +26,14 @@ final class CopyHoldsTest {
   @Test
   void whatTheSlowestCopierWillNeedIsKept() {
     assertThat(holds.first()).isEqualTo(Long.MAX_VALUE);
-    holds.copying("n2", 100);
-    holds.copying("n3", 70);
+    holds.copying("n2", 100, 1);
+    holds.copying("n3", 70, 1);
     assertThat(holds.first()).isEqualTo(70);
   }
 
   @Test
   void aCopierThatIsNotHeardOfHasNoHold() {
-    holds.copying("n2", 100);
+    holds.copying("n2", 100, 1);
     pass(CopyHolds.SILENCE_MAX);
     assertThat(holds.first()).isEqualTo(100);
     pass(Duration.ofNanos(1));
@@ -41,18 +41,29 @@ final class CopyHoldsTest {
   }
 
   @Test
-  void aCopierThatTakesTooLongLosesItsHoldUntilItBeginsAnew() {
+  void aStalledDownloadLosesItsHoldUntilItRestarts() {
     for (Duration past = Duration.ZERO;
         past.compareTo(CopyHolds.LONGEST) <= 0;
         past = past.plusSeconds(30)) {
-      holds.copying("n2", 100);
+      holds.copying("n2", 100, 1);
       assertThat(holds.first()).isEqualTo(100);
       pass(Duration.ofSeconds(30));
     }
-    holds.copying("n2", 100);
+    holds.copying("n2", 100, 1);
     assertThat(holds.first()).isEqualTo(Long.MAX_VALUE);
-    holds.copying("n2", 500);
+    holds.copying("n2", 500, 1);
     assertThat(holds.first()).isEqualTo(500);
+  }
+
+  @Test
+  void aDownloadThatAdvancesKeepsItsHoldForHours() {
+    for (long step = 1; step < 500; step++) {
+      holds.copying("n2", 100, step);
+      pass(Duration.ofSeconds(30));
+
+      assertThat(holds.first()).isEqualTo(100);
+      assertThat(holds.progress("n2")).isEqualTo(step);
+    }
   }
 
   /** The node that gives the state may lead by the time the copy is complete. */
@@ -65,7 +76,8 @@ final class CopyHoldsTest {
               keptWhileTaken.add(holds.first());
               return new EmptyCheckpoint();
             },
-            70)) {
+            70,
+            () -> {})) {
       pass(CopyHolds.SILENCE_MAX);
       assertThat(copy.read("a", 0, 1)).isEmpty();
       pass(CopyHolds.SILENCE_MAX);
@@ -73,7 +85,7 @@ final class CopyHoldsTest {
       pass(Duration.ofNanos(1));
       assertThat(holds.first()).as("nobody reads the copy").isEqualTo(Long.MAX_VALUE);
     }
-    try (Checkpoint another = holds.take(EmptyCheckpoint::new, 80)) {
+    try (Checkpoint another = holds.take(EmptyCheckpoint::new, 80, () -> {})) {
       assertThat(another.manifest().files()).isEmpty();
       assertThat(holds.first()).isEqualTo(80);
     }
@@ -89,7 +101,8 @@ final class CopyHoldsTest {
                     () -> {
                       throw new IOException("no room");
                     },
-                    70))
+                    70,
+                    () -> {}))
         .hasMessage("no room");
     assertThat(holds.first()).isEqualTo(Long.MAX_VALUE);
   }

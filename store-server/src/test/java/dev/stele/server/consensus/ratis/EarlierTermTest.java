@@ -78,7 +78,7 @@ final class EarlierTermTest {
         new SimpleMeterRegistry(),
         NO_FAULTS,
         () -> {},
-        need -> {},
+        need -> 0,
         RatisNode.Hooks.NONE);
   }
 }

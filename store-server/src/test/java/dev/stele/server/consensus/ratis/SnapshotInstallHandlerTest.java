@@ -34,7 +34,13 @@ final class SnapshotInstallHandlerTest {
   private long durable;
 
   private final SnapshotInstallHandler desk =
-      new SnapshotInstallHandler(this::division, new CopyHolds(() -> 0), needs::add);
+      new SnapshotInstallHandler(
+          this::division,
+          new CopyHolds(() -> 0),
+          need -> {
+            needs.add(need);
+            return needs.size();
+          });
 
   private InstallSnapshotReplyProto told(long term, long first) {
     return desk.told(

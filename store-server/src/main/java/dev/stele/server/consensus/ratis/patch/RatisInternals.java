@@ -256,18 +256,13 @@ public final class RatisInternals {
     }
   }
 
-  /**
-   * Fails a change whose new node is still catching up, and so has not reached the log.
-   *
-   * @return whether there was one
-   */
-  public boolean abortStaging(Division division) throws IOException {
+  /** Fails a change whose new node is still catching up, and which has not reached the log. */
+  public void abortStaging(Division division) throws IOException {
     synchronized (division) {
       Optional<Object> staging = leader(division).map(leader -> read(stagingState, leader));
       if (staging.isPresent()) {
         call(failStaging, staging.get(), read(noProgress, staging.get()));
       }
-      return staging.isPresent();
     }
   }
 

@@ -209,6 +209,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     if (installing) {
       notifier.send();
     } else {
+      notifier.keepBacklog();
       reader.readBack(next());
     }
     getLeaderState().checkHealth(getFollower());

@@ -238,6 +238,11 @@ final class RaftTransport implements RaftServerRpc {
     }
   }
 
+  boolean isCongested(String peer) {
+    OutboundConnection connection = outbound.get(RaftPeerId.valueOf(peer));
+    return connection != null && connection.isCongested();
+  }
+
   /** Where a peer listens. */
   HostPort address(RaftPeerId id) throws IOException {
     String address = addresses.get(id);

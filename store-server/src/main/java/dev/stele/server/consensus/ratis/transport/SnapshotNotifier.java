@@ -3,6 +3,7 @@ package dev.stele.server.consensus.ratis.transport;
 
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.util.OptionalLong;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.server.leader.FollowerInfo;
@@ -24,6 +25,11 @@ final class SnapshotNotifier {
   private final RaftTransport transport;
   private final TransportSettings settings;
   private long dueNanos;
+  private long heldFrom = RaftLog.INVALID_LOG_INDEX;
+
+  /** What the follower last reported of its download; empty once it has caught up afterwards. */
+  private OptionalLong progress = OptionalLong.empty();
+
   private volatile long installed = RaftLog.INVALID_LOG_INDEX;
 
   SnapshotNotifier(LogAppender appender, RaftTransport transport, TransportSettings settings) {
@@ -83,11 +89,28 @@ final class SnapshotNotifier {
     }
   }
 
+  /**
+   * Keeps the log for a follower that works through the entries after its snapshot. They may be
+   * more than the log keeps otherwise, and it would then need one snapshot after another.
+   */
+  void keepBacklog() {
+    long match = appender.getFollower().getMatchIndex();
+    if (match >= appender.getRaftLog().getLastCommittedIndex()) {
+      progress = OptionalLong.empty();
+    } else if (progress.isPresent() && match > heldFrom) {
+      heldFrom = match;
+      settings
+          .installs()
+          .copying(appender.getFollowerId().toString(), match, Math.max(1, progress.getAsLong()));
+    }
+  }
+
   private void answered(FollowerInfo follower, InstallSnapshotReplyProto reply, long first) {
     switch (reply.getResult()) {
       case IN_PROGRESS -> {
         dueNanos = settings.ticker().nanos() + PAUSE_NANOS;
-        settings.installs().copying(follower.getId().toString(), first);
+        progress = OptionalLong.of(reply.getSnapshotIndex());
+        settings.installs().copying(follower.getId().toString(), first, reply.getSnapshotIndex());
       }
       case ALREADY_INSTALLED -> installed(follower, reply.getSnapshotIndex());
       case NOT_LEADER -> appender.onFollowerTerm(reply.getTerm());

@@ -96,8 +96,10 @@ public record TransportSettings(
     /**
      * This node leads, and {@code follower} copies a state that includes everything before entry
      * {@code first}. Afterwards it will need the entries from there on.
+     *
+     * @param progress changes while the copy advances; 0 if the follower does not report it
      */
-    void copying(String follower, long first);
+    void copying(String follower, long first, long progress);
   }
 
   /**

@@ -41,6 +41,11 @@ public final class TransportType implements RpcType {
     return ((RaftTransport) server.getServerRpc()).askTerm(peer);
   }
 
+  /** Whether requests of {@code server} to a peer have lately waited behind a large entry. */
+  public static boolean isCongested(RaftServer server, String peer) {
+    return ((RaftTransport) server.getServerRpc()).isCongested(peer);
+  }
+
   @Override
   public String name() {
     return TransportType.class.getName();

@@ -75,7 +75,7 @@ final class RaftTransportTest {
         }
 
         @Override
-        public void copying(String follower, long first) {}
+        public void copying(String follower, long first, long progress) {}
       };
 
   /** Of other tests in this process. */

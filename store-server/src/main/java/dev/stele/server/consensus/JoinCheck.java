@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus;
+
+import dev.stele.proto.peer.v1.BelongingResponse;
+import dev.stele.server.consensus.readindex.ConfirmationChannels;
+import dev.stele.server.core.model.ClusterIdentity;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.port.Introduction;
+import dev.stele.server.port.Membership.Refused;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.port.Ticker;
+import io.grpc.Status;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletionException;
+import java.util.function.Supplier;
+
+/**
+ * Checks that a node that is to be added is the right one, before the configuration names it.
+ * Blocks.
+ */
+final class JoinCheck {
+  /** A new connection with TLS takes five round trips. */
+  private static final Duration PATIENCE = Duration.ofSeconds(3);
+
+  private final String cluster;
+  private final PeerIdentity identity;
+  private final ConfirmationChannels channels;
+  private final Supplier<StoreMeta> meta;
+  private final Ticker ticker;
+
+  /**
+   * @param cluster its name
+   */
+  JoinCheck(
+      String cluster,
+      PeerIdentity identity,
+      ConfirmationChannels channels,
+      Supplier<StoreMeta> meta,
+      Ticker ticker) {
+    this.cluster = cluster;
+    this.identity = identity;
+    this.channels = channels;
+    this.meta = meta;
+    this.ticker = ticker;
+  }
+
+  /** Why {@code node} can't be added; empty when it can. */
+  Optional<Refused> objection(NodeAddress node) {
+    BelongingResponse answer;
+    try {
+      Optional<Refused> stranger = introduced(node);
+      if (stranger.isPresent()) {
+        return stranger;
+      }
+      answer = channels.belonging(node, cluster, ticker.nanos() + PATIENCE.toNanos()).join();
+    } catch (CompletionException e) {
+      return Optional.of(unreached(node, Status.fromThrowable(e)));
+    }
+    String own = meta.get().identity().map(ClusterIdentity::clusterId).orElse("");
+    if (!answer.getClusterId().isEmpty() && !answer.getClusterId().equals(own)) {
+      return refuse(
+          "api",
+          "%s has data from another cluster, %s. Start it with an empty node.data-dir"
+              .formatted(node.id(), answer.getClusterId()));
+    }
+    return answer.getJoins() ? raftListens(node) : notWaiting(node);
+  }
+
+  /** What {@code node} says about its own state, if it answers. */
+  Optional<String> detail(NodeAddress node) {
+    return channels
+        .status(node, ticker.nanos() + PATIENCE.toNanos())
+        .handle((answer, failure) -> Optional.ofNullable(answer))
+        .join()
+        .map(answer -> answer.getStatus().getDetail())
+        .filter(detail -> !detail.isEmpty());
+  }
+
+  /**
+   * Has the process at the given address prove that it is {@code node} and knows the cluster's
+   * secret, before this node tells it anything.
+   */
+  private Optional<Refused> introduced(NodeAddress node) {
+    String challenge = Introduction.challenge();
+    Optional<String> said =
+        channels.introduction(node, challenge, ticker.nanos() + PATIENCE.toNanos()).join();
+    if (said.isEmpty()) {
+      return refuse(
+          "api",
+          "%s at %s runs an older release, or is not a Stele node. Upgrade it before you add it"
+              .formatted(node.id(), node.api()));
+    }
+    if (said.get().equals(Introduction.NOT_WAITING)) {
+      return notWaiting(node);
+    }
+    Optional<NodeAddress> proved =
+        Introduction.read(said.get())
+            .filter(
+                introduction ->
+                    identity.secrets().stream()
+                        .anyMatch(secret -> introduction.isProved(secret, challenge)))
+            .map(Introduction::node);
+    return proved.isEmpty()
+        ? refuse("api", "%s at %s has a different cluster.secret".formatted(node.id(), node.api()))
+        : isMeant(node, proved.get());
+  }
+
+  /**
+   * Compares the given id and addresses with the node's own: wrong ones would stay in the
+   * configuration.
+   */
+  private static Optional<Refused> isMeant(NodeAddress node, NodeAddress proved) {
+    if (!proved.id().equals(node.id())) {
+      return refuse("id", "%s is the API address of %s".formatted(node.api(), proved.id()));
+    }
+    if (!proved.api().equals(node.api())) {
+      return refuse("api", otherAddress(node.id(), proved.api(), node.api()));
+    }
+    return proved.raft().equals(node.raft())
+        ? Optional.empty()
+        : refuse("raft", otherAddress(node.id(), proved.raft(), node.raft()));
+  }
+
+  private static String otherAddress(String id, String own, String given) {
+    return ("%s has the addresses %s in its own cluster.nodes, not %s. Correct that"
+            + " setting or this request")
+        .formatted(id, own, given);
+  }
+
+  private static Optional<Refused> notWaiting(NodeAddress node) {
+    return refuse(
+        "api",
+        ("%s is not waiting to be added. Start it with cluster.join: true and an empty"
+                + " node.data-dir")
+            .formatted(node.id()));
+  }
+
+  private static Refused unreached(NodeAddress node, Status status) {
+    String why =
+        switch (status.getCode()) {
+          case UNAUTHENTICATED -> "has a different cluster.secret";
+          case INVALID_ARGUMENT -> "has a different cluster.name";
+          default -> "is unreachable (%s). Check that it is running".formatted(status.getCode());
+        };
+    return new Refused(
+        Reason.INVALID_FIELD, "api", "%s at %s %s".formatted(node.id(), node.api(), why));
+  }
+
+  private static Optional<Refused> raftListens(NodeAddress node) {
+    int colon = node.raft().lastIndexOf(':');
+    String host = node.raft().substring(0, colon).replaceAll("[\\[\\]]", "");
+    int port = Integer.parseInt(node.raft().substring(colon + 1));
+    try (Socket socket = new Socket()) {
+      socket.connect(new InetSocketAddress(host, port), (int) PATIENCE.toMillis());
+      return Optional.empty();
+    } catch (IOException e) {
+      return refuse("raft", "cannot connect to %s (%s)".formatted(node.raft(), e.getMessage()));
+    }
+  }
+
+  private static Optional<Refused> refuse(String field, String message) {
+    return Optional.of(new Refused(Reason.INVALID_FIELD, field, message));
+  }
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.testing;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+
+/** A TCP proxy on loopback. All its connections share one bandwidth towards the target. */
+final class SlowLink implements AutoCloseable {
+  private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+  private final ExecutorService threads = Executors.newCachedThreadPool();
+  private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
+  private final AtomicLong carried = new AtomicLong();
+  private final AtomicLong freeNanos = new AtomicLong(System.nanoTime());
+  private final long bytesPerSecond;
+
+  SlowLink(int targetPort, long bytesPerSecond) throws IOException {
+    this.bytesPerSecond = bytesPerSecond;
+    threads.execute(() -> accept(targetPort));
+  }
+
+  String address() {
+    return "127.0.0.1:" + listener.getLocalPort();
+  }
+
+  /** Bytes that were sent towards the target. */
+  long carried() {
+    return carried.get();
+  }
+
+  private void accept(int targetPort) {
+    while (!listener.isClosed()) {
+      try {
+        connect(listener.accept(), targetPort);
+      } catch (IOException | RejectedExecutionException e) {
+        // The target is down, or this link is closed.
+      }
+    }
+  }
+
+  private void connect(Socket near, int targetPort) throws IOException {
+    Socket far;
+    try {
+      far = new Socket(InetAddress.getLoopbackAddress(), targetPort);
+    } catch (IOException e) {
+      near.close();
+      throw e;
+    }
+    sockets.add(near);
+    sockets.add(far);
+    threads.execute(() -> pump(near, far, true));
+    threads.execute(() -> pump(far, near, false));
+  }
+
+  private void pump(Socket from, Socket to, boolean slow) {
+    try (from;
+        to) {
+      to.setTcpNoDelay(true);
+      InputStream in = from.getInputStream();
+      byte[] buffer = new byte[256];
+      for (int length = in.read(buffer); length >= 0; length = in.read(buffer)) {
+        if (slow) {
+          pace(length);
+        }
+        to.getOutputStream().write(buffer, 0, length);
+      }
+    } catch (IOException e) {
+      // One end has closed the connection, and now both are closed.
+    }
+  }
+
+  private void pace(int bytes) {
+    carried.addAndGet(bytes);
+    long nanos = bytes * 1_000_000_000L / bytesPerSecond;
+    long due = freeNanos.updateAndGet(free -> Math.max(free, System.nanoTime()) + nanos);
+    LockSupport.parkNanos(due - System.nanoTime());
+  }
+
+  @Override
+  public void close() throws IOException {
+    listener.close();
+    threads.shutdownNow();
+    for (Socket socket : sockets) {
+      socket.close();
+    }
+  }
+}
