@@ -53,7 +53,8 @@ node:
   # STELE_NODE_ID: 1 to 63 characters of a-z, 0-9 and -, not starting with -
   id: n0
 
-  # The data directory. It must be on a local disk, and each node needs its own.
+  # The data directory. It must be on a local disk, and each node needs its own. Use an absolute
+  # path: a relative one starts at the working directory.
   # STELE_NODE_DATA_DIR: a directory path
   data-dir: data
 

@@ -37,7 +37,11 @@ public final class ConfigLoader {
   private final List<ConfigProblem> problems = new ArrayList<>();
   private final Map<String, Assigned> assigned = new HashMap<>();
 
-  private ConfigLoader() {}
+  private final Ambiguities ambiguities;
+
+  private ConfigLoader(Ambiguities ambiguities) {
+    this.ambiguities = ambiguities;
+  }
 
   /**
    * The configuration that {@code sources} make.
@@ -45,11 +49,12 @@ public final class ConfigLoader {
    * @throws ConfigException with everything that is wrong
    */
   public static LoadedConfig load(ConfigSources sources) {
-    ConfigLoader loader = new ConfigLoader();
+    Optional<Path> regular = sources.file().filter(file -> !isPipe(file));
+    ConfigLoader loader = new ConfigLoader(new Ambiguities(regular, sources.environment()));
     sources.file().ifPresent(file -> ConfigFile.read(file, loader.assigned, loader.problems));
     loader.environment(sources.environment());
     sources.overrides().forEach(loader::override);
-    return loader.finish(sources.file().filter(file -> !isPipe(file)));
+    return loader.finish(regular);
   }
 
   /** A pipe has no directory, so relative paths in it start at the working directory. */
@@ -121,7 +126,10 @@ public final class ConfigLoader {
       throw new ConfigException(problems);
     }
     StoreConfig whole = config.orElseThrow();
-    return new LoadedConfig(whole, effective, ConfigRules.warnings(whole));
+    ambiguities.checkDataDirectory(whole.node().dataDir());
+    List<String> warnings = new ArrayList<>(ambiguities.warnings());
+    warnings.addAll(ConfigRules.warnings(whole));
+    return new LoadedConfig(whole, effective, warnings);
   }
 
   /**
@@ -146,14 +154,17 @@ public final class ConfigLoader {
       return true;
     }
     try {
-      T value = setting.parse(given.text());
+      T value = setting.parse(ambiguities.expandHome(setting, given.text()));
+      ambiguities.check(setting, given);
       values.put(setting, value);
       effective.add(shown(setting, value, given.origin()));
       return true;
     } catch (BadValue bad) {
       String text = setting.isSecret() ? Setting.MASK : given.text();
       ConfigProblem wrong = setting.wrong(text, bad);
-      problems.add(new ConfigProblem(wrong.keys(), "(" + given.origin() + ") " + wrong.message()));
+      String hint = Ambiguities.placeholder(setting, given.text()).map("; "::concat).orElse("");
+      problems.add(
+          new ConfigProblem(wrong.keys(), "(" + given.origin() + ") " + wrong.message() + hint));
       values.put(setting, setting.defaultValue());
       return false;
     }

@@ -62,7 +62,9 @@ public final class SecretFile {
       throw new IOException("cluster.secret-file " + file + " cannot be read: " + e, e);
     }
     // Not UTF-8: a secret is ASCII, and any other byte is to be found in its line.
-    List<String> lines = new String(content, StandardCharsets.ISO_8859_1).lines().toList();
+    String text = new String(content, StandardCharsets.ISO_8859_1);
+    // Editors add a byte-order mark, and empty lines at the end.
+    List<String> lines = text.replaceFirst("^\\xef\\xbb\\xbf", "").stripTrailing().lines().toList();
     if (content.length > BYTES_MAX || lines.isEmpty() || lines.size() > SECRETS_MAX) {
       throw new IOException(
           "cluster.secret-file "

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot.config;
 
+import com.google.common.base.Ascii;
 import dev.stele.server.port.NodeAddress;
 import java.net.URI;
 import java.net.URISyntaxException;
@@ -75,6 +76,10 @@ public final class Setting<T> {
     return secret;
   }
 
+  boolean isPath() {
+    return type == ValueTypes.DIRECTORY || type == ValueTypes.FILE;
+  }
+
   /** Its value when nobody sets it. */
   public T defaultValue() {
     return defaultValue;
@@ -141,6 +146,9 @@ public final class Setting<T> {
 
   /** The types that keys have. */
   static final class ValueTypes {
+    static final ValueType<Path> DIRECTORY = path();
+    static final ValueType<String> FILE = text("[^\0]*", "a file path, or empty");
+
     private ValueTypes() {}
 
     /** Reads a text, or refuses it. */
@@ -177,13 +185,19 @@ public final class Setting<T> {
           accepts, text -> text, Function.identity(), text -> text.matches(pattern));
     }
 
-    /** Only {@code true} and {@code false}. */
+    /** The same in any case. The value is in lower case. */
+    static ValueType<String> word(String pattern, String accepts) {
+      return new Simple<>(
+          accepts, Ascii::toLowerCase, Function.identity(), text -> text.matches(pattern));
+    }
+
+    /** Only {@code true} and {@code false}, in any case. */
     static ValueType<Boolean> flag() {
       String accepts = "true or false";
       return new Simple<>(
           accepts,
           text ->
-              switch (text) {
+              switch (Ascii.toLowerCase(text)) {
                 case "true" -> true;
                 case "false" -> false;
                 default -> throw new BadValue(accepts);
@@ -225,7 +239,7 @@ public final class Setting<T> {
           value -> value.compareTo(min) >= 0 && value.compareTo(max) <= 0);
     }
 
-    /** The constants of an enum, in lower case. */
+    /** The constants of an enum, read in any case and printed in lower case. */
     static <E extends Enum<E>> ValueType<E> choice(Class<E> type) {
       E[] constants = type.getEnumConstants();
       Function<E, String> printer = constant -> constant.name().toLowerCase(Locale.ROOT);
@@ -235,15 +249,14 @@ public final class Setting<T> {
           accepts,
           text ->
               Arrays.stream(constants)
-                  .filter(constant -> printer.apply(constant).equals(text))
+                  .filter(constant -> Ascii.equalsIgnoreCase(constant.name(), text))
                   .findFirst()
                   .orElseThrow(() -> new BadValue(accepts)),
           printer,
           value -> true);
     }
 
-    /** A folder. */
-    static ValueType<Path> path() {
+    private static ValueType<Path> path() {
       return new Simple<>(
           "a directory path",
           text -> {

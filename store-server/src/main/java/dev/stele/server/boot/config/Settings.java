@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot.config;
 
+import static dev.stele.server.boot.config.Setting.ValueTypes.DIRECTORY;
+import static dev.stele.server.boot.config.Setting.ValueTypes.FILE;
 import static dev.stele.server.boot.config.Setting.ValueTypes.choice;
 import static dev.stele.server.boot.config.Setting.ValueTypes.duration;
 import static dev.stele.server.boot.config.Setting.ValueTypes.flag;
@@ -8,9 +10,9 @@ import static dev.stele.server.boot.config.Setting.ValueTypes.list;
 import static dev.stele.server.boot.config.Setting.ValueTypes.listener;
 import static dev.stele.server.boot.config.Setting.ValueTypes.number;
 import static dev.stele.server.boot.config.Setting.ValueTypes.optionalListener;
-import static dev.stele.server.boot.config.Setting.ValueTypes.path;
 import static dev.stele.server.boot.config.Setting.ValueTypes.size;
 import static dev.stele.server.boot.config.Setting.ValueTypes.text;
+import static dev.stele.server.boot.config.Setting.ValueTypes.word;
 
 import dev.stele.server.admission.ReportSettings;
 import dev.stele.server.boot.config.Setting.NodesType;
@@ -73,7 +75,7 @@ public final class Settings {
   static final Setting<String> CLUSTER_SECRET_FILE =
       new Setting<>(
           "cluster.secret-file",
-          file(),
+          FILE,
           "",
           "A file to use instead of cluster.secret, with one secret per line. The node uses"
               + " the first and accepts all. The file is reloaded when it changes, so the secret"
@@ -100,7 +102,7 @@ public final class Settings {
   static final Setting<String> CLUSTER_KINDS_FILE =
       new Setting<>(
           "cluster.kinds-file",
-          file(),
+          FILE,
           "",
           "A file of initial kind policies, such as kinds.yaml. It is validated at every"
               + " start, but applied only when the cluster forms; afterwards use `stele kind"
@@ -109,7 +111,7 @@ public final class Settings {
   static final Setting<String> CLUSTER_AUTH =
       new Setting<>(
           "cluster.auth",
-          text("|open|observe|enforce", "open, observe or enforce, or empty"),
+          word("|open|observe|enforce", "open, observe or enforce, or empty"),
           "",
           "The initial authorization mode, for requests that no role allows: open or empty"
               + " serves them, observe serves and counts them, and enforce rejects them. Applied"
@@ -125,9 +127,10 @@ public final class Settings {
   static final Setting<Path> NODE_DATA_DIR =
       new Setting<>(
           "node.data-dir",
-          path(),
+          DIRECTORY,
           Path.of("data"),
-          "The data directory. It must be on a local disk, and each node needs its own.");
+          "The data directory. It must be on a local disk, and each node needs its own."
+              + " Use an absolute path: a relative one starts at the working directory.");
 
   static final Setting<Duration> NODE_STOP_TIMEOUT =
       new Setting<>(
@@ -264,18 +267,18 @@ public final class Settings {
   static final Setting<String> ETCD_CERT =
       new Setting<>(
           "etcd.cert",
-          file(),
+          FILE,
           "",
           "A certificate (PEM) that etcd.listen presents instead of tls.cert, such as the one"
               + " that etcd used. Reloaded when it changes, like all TLS files.");
 
   static final Setting<String> ETCD_KEY =
-      new Setting<>("etcd.key", file(), "", "The private key of etcd.cert.");
+      new Setting<>("etcd.key", FILE, "", "The private key of etcd.cert.");
 
   static final Setting<String> ETCD_CLIENT_CA =
       new Setting<>(
           "etcd.client-ca",
-          file(),
+          FILE,
           "",
           "CA certificates for clients that are named by their common name, as etcd's are."
               + " Such a client is the caller cn:NAME, and is accepted on etcd.listen only.");
@@ -316,7 +319,7 @@ public final class Settings {
   static final Setting<String> TLS_CERT =
       new Setting<>(
           "tls.cert",
-          file(),
+          FILE,
           "",
           "This node's certificate (PEM), followed by any intermediate CAs. Its only URI"
               + " SAN must be spiffe://CLUSTER/node/ID. All TLS files are reloaded when they"
@@ -324,13 +327,13 @@ public final class Settings {
 
   static final Setting<String> TLS_KEY =
       new Setting<>(
-          "tls.key", file(), "", "The certificate's private key (PEM: PKCS #8, PKCS #1 or SEC 1).");
+          "tls.key", FILE, "", "The certificate's private key (PEM: PKCS #8, PKCS #1 or SEC 1).");
 
   static final Setting<String> TLS_CA =
-      new Setting<>("tls.ca", file(), "", "CA certificates to trust for nodes and clients.");
+      new Setting<>("tls.ca", FILE, "", "CA certificates to trust for nodes and clients.");
 
   static final Setting<String> TLS_CLIENT_CA =
-      new Setting<>("tls.client-ca", file(), "", "More CA certificates, trusted for clients only.");
+      new Setting<>("tls.client-ca", FILE, "", "More CA certificates, trusted for clients only.");
 
   static final Setting<Long> STORAGE_BLOCK_CACHE =
       new Setting<>(
@@ -588,10 +591,6 @@ public final class Settings {
           TRACE_ENDPOINT);
 
   private Settings() {}
-
-  private static Setting.ValueType<String> file() {
-    return text("[^\0]*", "a file path, or empty");
-  }
 
   /** Every key, in the order in which they are shown. */
   public static List<Setting<?>> all() {

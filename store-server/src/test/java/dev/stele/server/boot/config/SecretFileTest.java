@@ -25,6 +25,7 @@ final class SecretFileTest {
   @Test
   void eachLineIsASecret() throws IOException {
     assertThat(with(OLD).read()).containsExactly(OLD);
+    assertThat(with("\uFEFF" + OLD + "\r\n\r\n").read()).containsExactly(OLD);
     assertThat(with(OLD + "\n" + NEW + "\n").read()).containsExactly(OLD, NEW);
     assertThat(with(NEW + "\r\n" + OLD + "\r\n").read()).containsExactly(NEW, OLD);
     List<String> most = Collections.nCopies(SecretFile.SECRETS_MAX, NEW);

@@ -36,7 +36,7 @@ final class SettingsTest {
         row("node.id", List.of("n0"), List.of("", "-n", "N0", "n".repeat(64))),
         row("cluster.secret-file", List.of("", "a/secrets"), List.of("a\0b")),
         // ConfigRulesTest checks what enforce needs.
-        row("cluster.auth", List.of("", "open", "observe"), List.of("Open", "on", "enforced")),
+        row("cluster.auth", List.of("", "open", "observe"), List.of("on", "enforced")),
         row("node.data-dir", List.of("/var/lib/stele", "."), List.of("", "a\0b")),
         row(
             "node.stop-timeout",
@@ -62,7 +62,7 @@ final class SettingsTest {
             List.of("127.0.0.1:1", "127.0.0.1:65535"),
             List.of("127.0.0.1:0", "127.0.0.1:65536")),
         // ConfigRulesTest checks which files the other modes need.
-        row("tls.mode", List.of("off"), List.of("on", "", "OFF")),
+        row("tls.mode", List.of("off"), List.of("on", "")),
         row("tls.cert", List.of("", "a/n0.crt"), List.of("a\0b")),
         row("tls.key", List.of("", "a/n0.key"), List.of("a\0b")),
         row("tls.ca", List.of("", "a/ca.crt"), List.of("a\0b")),
@@ -88,7 +88,7 @@ final class SettingsTest {
         row(
             "raft.allow-unauthenticated-network",
             List.of("true", "false"),
-            List.of("yes", "", "True", "1")),
+            List.of("yes", "", "1")),
         row("raft.election-timeout-min", List.of("50ms", "599ms"), List.of("49ms", "30001ms")),
         row(
             "raft.election-timeout-max",
@@ -144,7 +144,7 @@ final class SettingsTest {
                 "http://a?k=v",
                 "http://a:65536",
                 "http://a b")),
-        row("log.format", List.of("text", "json"), List.of("TEXT", "xml", "")),
+        row("log.format", List.of("text", "json"), List.of("xml", "")),
         row("log.level", List.of("error", "trace"), List.of("verbose")));
   }
 

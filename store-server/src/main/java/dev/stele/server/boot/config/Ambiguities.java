@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.boot.config;
+
+import dev.stele.server.boot.config.ConfigFile.Assigned;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * Finds the values that probably do not mean what their author thinks. Released configurations have
+ * them and must still start, so they cause warnings instead of errors.
+ */
+final class Ambiguities {
+  /** The variables of shells, Spring, Compose, Kubernetes, Helm, Ansible and ERB. */
+  private static final Pattern PLACEHOLDER =
+      Pattern.compile("\\$\\{.+}|\\$\\(\\w+\\)|\\{\\{.+}}|<%.+%>|(^|/)\\$[A-Z][A-Z0-9_]*(/|$)");
+
+  private final List<String> warnings = new ArrayList<>();
+  private final Optional<Path> file;
+  private final String home;
+
+  /**
+   * @param file the configuration file, if it has a directory
+   */
+  Ambiguities(Optional<Path> file, Map<String, String> environment) {
+    this.file = file;
+    this.home = environment.getOrDefault("HOME", System.getProperty("user.home"));
+  }
+
+  List<String> warnings() {
+    return warnings;
+  }
+
+  /** What to tell the author of a value with a placeholder. It does not repeat the value. */
+  static Optional<String> placeholder(Setting<?> setting, String text) {
+    return PLACEHOLDER.matcher(text).find()
+        ? Optional.of(
+            "placeholders are not expanded: render the file first, or set the variable "
+                + setting.environmentVariable())
+        : Optional.empty();
+  }
+
+  /** Checks a valid value. */
+  void check(Setting<?> setting, Assigned given) {
+    placeholder(setting, given.text())
+        .ifPresent(
+            advice ->
+                warnings.add(
+                    "%s (%s) looks like a placeholder and is used literally, because %s"
+                        .formatted(setting.name(), given.origin(), advice)));
+  }
+
+  /** Expands {@code ~/} in a path, unless that path exists: earlier releases took it literally. */
+  String expandHome(Setting<?> setting, String text) {
+    if (!setting.isPath() || !text.startsWith("~/")) {
+      return text;
+    }
+    Path start = setting == Settings.NODE_DATA_DIR ? Path.of("") : file.orElse(Path.of(""));
+    try {
+      Path literal = start.resolveSibling(text).toAbsolutePath();
+      if (!Files.exists(literal)) {
+        return home + text.substring(1);
+      }
+      warnings.add(
+          "%s is %s, in a directory that is named ~, because that exists: set an absolute path"
+              .formatted(setting.name(), literal));
+    } catch (InvalidPathException e) {
+      // The setting's type reports it.
+    }
+    return text;
+  }
+
+  /** The other paths of a file start at its directory, which makes this one surprising. */
+  void checkDataDirectory(Path data) {
+    if (data.isAbsolute() || file.isEmpty()) {
+      return;
+    }
+    Path used = data.toAbsolutePath().normalize();
+    Path beside = file.get().toAbsolutePath().resolveSibling(data).normalize();
+    warnings.add(
+        "node.data-dir is relative to the working directory, so this node uses "
+            + used
+            + (Files.exists(used) ? "" : ", which does not exist yet")
+            + (Files.exists(beside) && !beside.equals(used) ? ", and not " + beside : "")
+            + ". Set an absolute path: started from another directory, the node has no data");
+  }
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.boot.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+final class AmbiguitiesTest {
+  private static final String ABSOLUTE = "node: {data-dir: /var/lib/stele}\n";
+
+  @TempDir private Path directory;
+
+  private LoadedConfig load(String yaml) throws IOException {
+    return ConfigLoader.load(
+        ConfigSources.none()
+            .withFile(Files.writeString(directory.resolve("server.yaml"), yaml))
+            .withEnvironment(Map.of("HOME", "/home/alice")));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "${CLUSTER_SECRET_OF_PROD}",
+        "$CLUSTER_SECRET_OF_PROD",
+        "$(CLUSTER_SECRET_OF_PROD)",
+        "{{.Values.clusterSecret}}"
+      })
+  void placeholderAsSecretStaysTheSecretAndWarnsWithoutShowingIt(String secret) throws IOException {
+    LoadedConfig loaded = load(ABSOLUTE + "cluster: {secret: '" + secret + "'}");
+    assertThat(loaded.config().cluster().secret()).isEqualTo(secret);
+    assertThat(loaded.warnings())
+        .singleElement()
+        .asString()
+        .contains("cluster.secret", "line 2", "placeholder", "STELE_CLUSTER_SECRET")
+        .doesNotContain(secret);
+  }
+
+  @Test
+  void invalidPlaceholderIsRefusedWithTheVariableToSet() {
+    assertThatThrownBy(() -> load("node: {id: '${HOSTNAME}'}"))
+        .hasMessageContainingAll("placeholders are not expanded", "STELE_NODE_ID");
+  }
+
+  @Test
+  void relativeDataDirectoryWarnsAndNamesTheDataBesideTheFile() throws IOException {
+    Path beside = Files.createDirectory(directory.resolve("store"));
+    LoadedConfig loaded = load("node: {data-dir: store}");
+    assertThat(loaded.config().node().dataDir()).isEqualTo(Path.of("store"));
+    assertThat(loaded.warnings())
+        .singleElement()
+        .asString()
+        .contains(Path.of("store").toAbsolutePath() + ", which does not exist", "not " + beside);
+    assertThat(load(ABSOLUTE).warnings()).isEmpty();
+  }
+
+  @Test
+  void tildeIsTheHomeDirectoryUnlessTheLiteralPathExists() throws IOException {
+    assertThat(load("node: {data-dir: ~/stele}").config().node().dataDir())
+        .isEqualTo(Path.of("/home/alice/stele"));
+    String yaml = ABSOLUTE + "cluster: {secret-file: ~/secret}";
+    assertThat(load(yaml).config().cluster().secretFile()).isEqualTo("/home/alice/secret");
+
+    Path literal =
+        Files.createFile(Files.createDirectory(directory.resolve("~")).resolve("secret"));
+    assertThat(load(yaml).config().cluster().secretFile()).isEqualTo(literal.toString());
+    assertThat(load(yaml).warnings()).singleElement().asString().contains(literal.toString());
+  }
+
+  @Test
+  void wordsAreReadInAnyCase() throws IOException {
+    assertThat(
+            load("log: {level: WARN, format: Json}\ncluster: {join: FALSE, auth: OPEN}").config())
+        .isEqualTo(load("log: {level: warn, format: json}\ncluster: {auth: open}").config());
+  }
+}
