@@ -145,6 +145,12 @@ public final class PutCommand extends StoreCommand {
       bytes = BodyFormat.replicas(body.replicas);
       return;
     }
+    if (body.file != null && kind.equals(BodyFormat.PERMISSIONS)) {
+      // The store takes no empty lines and no carriage returns, which editors leave.
+      String lines = Inputs.read(terminal(), "--file", body.file).replaceAll("\r\n?", "\n");
+      bytes = lines.replaceAll("(?m)^[ \t]*(\n|\\z)", "").getBytes(StandardCharsets.UTF_8);
+      return;
+    }
     if (body.file != null && !BodyFormat.isBuiltIn(kind)) {
       bytes = Inputs.readBytes(terminal(), "--file", body.file);
       return;

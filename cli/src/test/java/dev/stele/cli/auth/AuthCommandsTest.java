@@ -429,7 +429,9 @@ final class AuthCommandsTest {
   @Test
   void limitsAreListedWithTheirCallers() throws IOException {
     did(NODE, "auth grant admin alice");
-    Files.writeString(folder.resolve("small"), "name token:ci\nlimit writes 100\nlimit watches 20");
+    Files.writeString(
+        folder.resolve("small"), // As an editor on Windows saves it.
+        "\uFEFFname token:ci\r\n\r\nlimit writes 100\r\nlimit watches 20\r\n\r\n");
     did("alice", "put stele-auth/grant/small --file small");
     assertThat(did("alice", "auth list"))
         .endsWith("\nCALLER    AT MOST\ntoken:ci  watches 20, writes 100\n");
