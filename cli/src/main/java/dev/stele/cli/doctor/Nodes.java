@@ -30,6 +30,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -38,6 +39,12 @@ import java.util.stream.Stream;
  * behind its retries.
  */
 final class Nodes implements AutoCloseable {
+  /** How gRPC reports a response in plain HTTP/2, and one in HTTP/1.1 ("HTTP/" in hexadecimal). */
+  private static final Pattern NOT_GRPC = Pattern.compile("HTTP status code|485454502f");
+
+  /** How the etcd listener and etcd itself refuse a method of Stele's API. */
+  private static final Pattern ETCD = Pattern.compile("stele: the method|unknown service");
+
   private final List<String> endpoints;
   private final Duration timeout;
   private final NettyChannels transport;
@@ -107,13 +114,23 @@ final class Nodes implements AutoCloseable {
 
   private static SteleException failure(Throwable thrown, String endpoint) {
     Status status = Status.fromThrowable(thrown);
-    if (status.getCode() == Status.Code.UNIMPLEMENTED) {
+    String said = String.valueOf(status.getDescription());
+    if (NOT_GRPC.matcher(said).find()) {
+      status = wrongPort("HTTP, as web.listen and http.listen do");
+    } else if (status.getCode() == Status.Code.UNIMPLEMENTED) {
       status =
-          Status.UNAVAILABLE.withDescription("runs an older release, which has no diagnostics");
+          ETCD.matcher(said).lookingAt()
+              ? wrongPort("etcd's protocol, as etcd.listen does")
+              : Status.UNAVAILABLE.withDescription(
+                  "runs an older release, which has no diagnostics");
     }
     return CallFailure.Parser.read(
             status, Status.trailersFromThrowable(thrown), false, true, endpoint)
         .exception();
+  }
+
+  private static Status wrongPort(String protocol) {
+    return Status.UNAVAILABLE.withDescription("is the wrong port: it serves " + protocol);
   }
 
   /** The response of the first endpoint that has one. */
@@ -151,7 +168,9 @@ final class Nodes implements AutoCloseable {
     String causes =
         failures.stream().map(SteleException::getMessage).collect(Collectors.joining("; "));
     return CliException.unavailable("no node answered: " + causes)
-        .withAdvice("Check the endpoints, and that the nodes are running this release.");
+        .withAdvice(
+            "Check that the nodes are running this release, and that the endpoints have the port of"
+                + " api.listen (7400 by default), not that of raft.listen or another listener.");
   }
 
   @Override

@@ -9,6 +9,7 @@ import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
 import java.time.Clock;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -124,6 +125,11 @@ public final class EtcdTls implements ServerTls {
       problem = Optional.of(e);
       return false;
     }
+  }
+
+  /** When the listener's own certificate expires; empty if it presents the node's. */
+  public Optional<Instant> ownExpiry() {
+    return loaded.own().map(own -> own.getNotAfter().toInstant());
   }
 
   /** What an operator should fix: unusable new files, or a certificate that expires soon. */

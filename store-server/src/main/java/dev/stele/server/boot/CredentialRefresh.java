@@ -169,6 +169,9 @@ final class CredentialRefresh implements AutoCloseable {
               gauge("node", own::ownExpiry, meters);
               gauge("ca", own::authorityExpiry, meters);
             });
+    tls.etcd()
+        .filter(etcd -> etcd.ownExpiry().isPresent())
+        .ifPresent(etcd -> gauge("etcd", () -> etcd.ownExpiry().orElseThrow(), meters));
   }
 
   private static void gauge(String certificate, Supplier<Instant> expiry, MeterRegistry meters) {
@@ -176,7 +179,7 @@ final class CredentialRefresh implements AutoCloseable {
     Gauge.builder(
             "stele.certificate.expiry",
             () -> Duration.between(Instant.now(), expiry.get()).toSeconds() / secondsPerDay)
-        .description("Days until the node's certificate, or the first trusted CA, expires")
+        .description("Days until the node's certificate, etcd.cert or the first trusted CA expires")
         .baseUnit("days")
         .tag("certificate", certificate)
         .register(meters);

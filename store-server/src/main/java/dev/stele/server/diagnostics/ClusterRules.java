@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /** The rules that compare nodes. */
@@ -27,6 +28,9 @@ final class ClusterRules {
 
   private static final long SKEW_MAX_MILLIS = 1_000;
   private static final Duration BACKUP_MAX_AGE = Duration.ofHours(26);
+
+  /** How a failed handshake and the readiness check report an expired certificate. */
+  private static final Pattern EXPIRED = Pattern.compile("the certificate of .+ expired at ");
 
   private final List<Inspection> nodes;
   private final List<ClusterNode> members;
@@ -66,6 +70,11 @@ final class ClusterRules {
 
   private void reachability(ClusterNode member, String failure) {
     String id = member.getId();
+    if (EXPIRED.matcher(failure).find()) {
+      // It also explains why the peers cannot call the node.
+      found.add(Problem.CERTIFICATE_EXPIRED, id + ": " + failure, id);
+      return;
+    }
     if (!isRunning(member)) {
       found.add(Problem.NODE_DOWN, id + ": " + failure + ", and no responding node reaches it", id);
       return;
@@ -104,7 +113,9 @@ final class ClusterRules {
       boolean explained =
           node.status().getAlarmsList().stream()
               .anyMatch(alarm -> List.of("CORRUPT", "DISPUTED").contains(alarm.getName()));
-      if (!node.status().getHealthy() && !explained) {
+      if (EXPIRED.matcher(node.status().getDetail()).find()) {
+        found.at(node, Problem.CERTIFICATE_EXPIRED, node.status().getDetail());
+      } else if (!node.status().getHealthy() && !explained) {
         found.at(
             node, hasLeader ? Problem.NOT_READY : Problem.NO_LEADER, node.status().getDetail());
       }

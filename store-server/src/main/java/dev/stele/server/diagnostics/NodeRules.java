@@ -114,7 +114,8 @@ final class NodeRules {
     long used = node.value(Measure.STORE_BYTES);
     long quota = node.value(Measure.STORE_LIMIT_BYTES);
     if (exceeds(used, quota, QUOTA_SHARE)) {
-      found.add(Problem.STORE_FULL, "keys and bodies take " + mebibytes(used, quota));
+      found.quota(
+          Problem.STORE_FULL, "keys and bodies take " + mebibytes(used, quota), used >= quota);
     }
     Map<String, Long> limits = node.byLabel(Measure.FACTS_LIMIT);
     node.byLabel(Measure.FACTS)
@@ -122,9 +123,10 @@ final class NodeRules {
             (kind, facts) -> {
               long limit = limits.getOrDefault(kind, 0L);
               if (exceeds(facts, limit, QUOTA_SHARE)) {
-                found.add(
+                found.quota(
                     Problem.KIND_FULL,
-                    "kind " + kind + " has " + facts + " of " + limit + " facts");
+                    "kind " + kind + " has " + facts + " of " + limit + " facts",
+                    facts >= limit);
               }
             });
   }

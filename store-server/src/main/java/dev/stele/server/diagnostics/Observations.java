@@ -4,6 +4,7 @@ package dev.stele.server.diagnostics;
 import dev.stele.proto.v1.Finding;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -18,9 +19,19 @@ final class Observations {
   private final Map<Problem, List<String>> evidence = new EnumMap<>(Problem.class);
   private final Map<Problem, Set<String>> affected = new EnumMap<>(Problem.class);
 
+  private final Set<Problem> atLimit = EnumSet.noneOf(Problem.class);
+
   void add(Problem problem, String observation, String... nodes) {
     evidence.computeIfAbsent(problem, first -> new ArrayList<>()).add(observation);
     affected.computeIfAbsent(problem, first -> new TreeSet<>()).addAll(List.of(nodes));
+  }
+
+  /** Adds an observation about a quota, which may be used up. */
+  void quota(Problem problem, String observation, boolean isFull) {
+    add(problem, observation + (isFull ? ", so new facts are rejected" : ""));
+    if (isFull) {
+      atLimit.add(problem);
+    }
   }
 
   /** Adds an observation about one node. */
@@ -34,9 +45,13 @@ final class Observations {
         (problem, all) -> {
           int more = all.size() - SHOWN_MAX;
           String shown = all.stream().limit(SHOWN_MAX).collect(Collectors.joining("; "));
-          findings.add(
+          Finding finding =
               problem.finding(
-                  affected.get(problem), more > 0 ? shown + "; and " + more + " more" : shown));
+                  affected.get(problem), more > 0 ? shown + "; and " + more + " more" : shown);
+          findings.add(
+              atLimit.contains(problem)
+                  ? finding.toBuilder().setSummary(problem.summaryAtLimit()).build()
+                  : finding);
         });
     return findings;
   }

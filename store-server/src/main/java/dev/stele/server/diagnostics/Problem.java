@@ -21,6 +21,11 @@ enum Problem {
       "The nodes' states differ, and no majority agrees",
       "Start any nodes that are down, then compare the states with 'stele hash'.",
       "corruption.md#the-cluster-is-disputed"),
+  CERTIFICATE_EXPIRED(
+      CRITICAL,
+      "The certificate has expired on %s",
+      "Renew it with 'stele cert node', or check the clocks. The node reloads it without a restart.",
+      "troubleshoot.md#certificate-expiry"),
   NO_LEADER(
       CRITICAL,
       "No responding node has a leader",
@@ -177,6 +182,11 @@ enum Problem {
   /** Scripts depend on it, so constants are never renamed. */
   String rule() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
+  }
+
+  /** The summary once the limit is reached. */
+  String summaryAtLimit() {
+    return summary.replace("nearly full", "full");
   }
 
   Finding finding(Collection<String> nodes, String evidence) {

@@ -184,4 +184,25 @@ final class DoctorTest {
     String page = Files.readString(Path.of("..", link[0])).toLowerCase(Locale.ROOT);
     assertThat(page).contains(link.length == 1 ? "# " : "# " + link[1].replace('-', ' ') + "\n");
   }
+
+  @Test
+  void expiredCertificateIsTheFindingForANodeThatCannotBeInspected() {
+    String why = "h2:7400: the certificate of spiffe://c/node/n2 expired at 2027-01-01T00:00:00Z";
+    List<Inspection> others =
+        nodes.stream().limit(2).map(node -> new Inspection(node.build(), NOW, NOW)).toList();
+    assertThat(Doctor.findings(others, Map.of("n2", why)))
+        .singleElement()
+        .returns("certificate-expired", Finding::getRule)
+        .returns("n2: " + why, Finding::getEvidence);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"99, A kind is nearly full", "100, A kind is full"})
+  void kindAtItsLimitIsCalledFull(int facts, String summary) {
+    nodes
+        .get(0)
+        .addReadings(Measure.FACTS.of("config", facts))
+        .addReadings(Measure.FACTS_LIMIT.of("config", 100));
+    assertThat(findings()).extracting(Finding::getSummary).containsExactly(summary);
+  }
 }
