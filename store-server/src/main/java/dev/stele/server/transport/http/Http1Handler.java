@@ -8,13 +8,20 @@ import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.ChannelDuplexHandler;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
+import io.grpc.netty.shaded.io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.grpc.netty.shaded.io.netty.channel.socket.DuplexChannel;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultHttpContent;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultHttpResponse;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultLastHttpContent;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpContent;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpDecoderConfig;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpHeaderNames;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpMessage;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpMethod;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpObject;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpRequest;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpRequestDecoder;
@@ -26,10 +33,12 @@ import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpVersion;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.LastHttpContent;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.TooLongHttpLineException;
+import io.grpc.netty.shaded.io.netty.util.AsciiString;
 import io.grpc.netty.shaded.io.netty.util.ReferenceCountUtil;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ScheduledFuture;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +51,25 @@ final class Http1Handler extends ChannelDuplexHandler {
   static final Duration IDLE = Duration.ofSeconds(60);
 
   /** The connection is not read while its call has not asked for this much of the body. */
-  private static final int UNCONSUMED_MAX_BYTES = 64 << 10;
+  private static final int UNCONSUMED_MAX_BYTES = 16 << 10;
+
+  /** Decoded requests take many times their size, so no more than this is decoded in advance. */
+  private static final int DECODE_AHEAD_BYTES = 1 << 10;
+
+  private static final int HEADER_LINES_MAX = 100;
+
+  /**
+   * A client that stops sending this soon after its request has half-closed, and still reads (RFC
+   * 9112, 9.6). One that does so later has given up, and its call is cancelled. Unlike a clock,
+   * ticks do not count the pauses of the event loop.
+   */
+  private static final int HALF_CLOSE_WITHIN_TICKS = 2;
+
+  /** How long the input after a refused request is discarded before the connection is closed. */
+  private static final Duration LINGER = Duration.ofSeconds(2);
+
+  /** How often the stream of a half-closed connection is probed, after its first two probes. */
+  private static final int PROBE_EVERY_TICKS = 60;
 
   private static final Logger log = LoggerFactory.getLogger(Http1Handler.class);
 
@@ -52,8 +79,13 @@ final class Http1Handler extends ChannelDuplexHandler {
   /** Pipelined requests. The connection is not read while there are any. */
   private final Queue<HttpObject> queued = new ArrayDeque<>();
 
+  private final Input input = new Input();
+  private boolean advancing;
+
   private @Nullable Turn current;
   private boolean closing;
+  private boolean refused;
+  private boolean inputEnded;
 
   /** How long the connection may go without an exchange, from {@link #idleSinceNanos} on. */
   private Duration patience = CallLimits.REQUEST_TIME;
@@ -71,9 +103,10 @@ final class Http1Handler extends ChannelDuplexHandler {
     HttpDecoderConfig limits =
         new HttpDecoderConfig().setMaxInitialLineLength(maxBytes).setMaxHeaderSize(maxBytes);
     Http1Handler handler = new Http1Handler(link, dispatcher);
+    link.channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
     link.channel
         .pipeline()
-        .addLast(new HttpRequestDecoder(limits), new HttpResponseEncoder(), handler);
+        .addLast(handler.input, new Decoder(limits), new HttpResponseEncoder(), handler);
     ScheduledFuture<?> unused = link.every(handler::tick);
   }
 
@@ -81,27 +114,43 @@ final class Http1Handler extends ChannelDuplexHandler {
   public void channelRead(ChannelHandlerContext context, Object message) {
     if (message instanceof HttpObject part) {
       queued.add(part);
-      advance();
     } else {
       ReferenceCountUtil.release(message);
     }
   }
 
+  /** Decodes and serves the input, up to the end of a request that awaits its response. */
   private void advance() {
-    while (!queued.isEmpty() && (current == null || !current.requestEnded)) {
-      HttpObject part = queued.remove();
-      try {
-        handle(part);
-      } finally {
-        ReferenceCountUtil.release(part);
+    if (advancing) {
+      return;
+    }
+    advancing = true;
+    try {
+      while ((current == null || !current.requestEnded)
+          && (!queued.isEmpty() || input.decodeMore())) {
+        HttpObject part = queued.remove();
+        try {
+          handle(part);
+        } finally {
+          ReferenceCountUtil.release(part);
+        }
       }
+    } finally {
+      advancing = false;
     }
     readOrNot();
+    if (inputEnded && current == null) {
+      ChannelFuture unused = link.channel.close();
+    } else if (inputEnded && !current.requestEnded && (!current.isFinished() || current.isOver())) {
+      Link.cut(link.channel);
+    }
   }
 
   private void readOrNot() {
     link.connection.holdReads(
-        !queued.isEmpty() || (current != null && current.unconsumed > UNCONSUMED_MAX_BYTES));
+        !queued.isEmpty()
+            || !input.undecoded.isEmpty()
+            || (current != null && current.unconsumed > UNCONSUMED_MAX_BYTES));
   }
 
   private void handle(HttpObject part) {
@@ -118,42 +167,66 @@ final class Http1Handler extends ChannelDuplexHandler {
   }
 
   private void begin(HttpRequest request) {
-    Turn turn = new Turn(request.protocolVersion().equals(HttpVersion.HTTP_1_1));
+    boolean isHead = request.method().equals(HttpMethod.HEAD);
+    Optional<Reply> refusal = Http1Requests.refusal(request);
+    if (refusal.isPresent()) {
+      refuse(refusal.get(), isHead);
+      return;
+    }
+    Turn turn = new Turn(Http1Requests.isHttp11(request));
     current = turn;
     closing |= !turn.canChunk || !HttpUtil.isKeepAlive(request);
-    if (HttpUtil.is100ContinueExpected(request)) {
-      ChannelFuture unused =
-          link.channel.writeAndFlush(
-              new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
+    turn.awaitsContinue = HttpUtil.is100ContinueExpected(request);
+    String target = Http1Requests.toOriginForm(request);
+    dispatcher.dispatch(turn, request.method().name(), target, request.headers());
+    if (turn.awaitsContinue) {
+      // After the refusals of the interceptors, which are queued by now.
+      link.execute(turn::sendContinue);
     }
-    dispatcher.dispatch(turn, request.method().name(), request.uri(), request.headers());
   }
 
   /** The decoder discards everything that follows, so the connection ends. */
   private void malformed(Throwable cause) {
-    link.rejected(Reason.INVALID_FIELD);
-    if (current != null) {
-      Link.cut(link.channel);
-      return;
-    }
-    Turn turn = new Turn(true);
-    turn.requestEnded = true;
-    current = turn;
-    closing = true;
     int max = link.runtime.settings.maxMetadataBytes();
     Reply reply;
     if (cause instanceof TooLongHttpHeaderException) {
-      reply = Reply.text(431, "the request's headers have more than " + max + " bytes");
+      reply =
+          Reply.text(
+              431,
+              "the request's headers have more than "
+                  + max
+                  + " bytes or "
+                  + HEADER_LINES_MAX
+                  + " lines");
     } else if (cause instanceof TooLongHttpLineException) {
       reply = Reply.text(414, "the request line has more than " + max + " bytes");
     } else {
-      reply = Reply.text(400, "not a valid HTTP/1.1 request");
+      reply =
+          Reply.text(
+              400, "not a valid HTTP/1.1 request: check its first line, headers and framing");
     }
-    turn.respond(reply, Map.of(), false);
+    refuse(reply, false);
+  }
+
+  /** Responds, if that is still possible, and serves no further request. */
+  private void refuse(Reply reply, boolean isHead) {
+    link.rejected(Reason.INVALID_FIELD);
+    if (current != null && current.hasBegun()) {
+      Link.cut(link.channel);
+      return;
+    }
+    Turn turn = current == null ? new Turn(true) : current;
+    turn.requestEnded = true;
+    current = turn;
+    closing = true;
+    refused = true;
+    turn.respond(reply, Map.of(), isHead);
   }
 
   private void tick() {
     if (current != null && !current.isOver()) {
+      current.quietTicks++;
+      current.probe();
       current.tick();
     } else if (link.hasPassed(patience, idleSinceNanos)) {
       Link.cut(link.channel);
@@ -169,7 +242,11 @@ final class Http1Handler extends ChannelDuplexHandler {
   private void next() {
     current = null;
     idle(IDLE);
-    if (closing) {
+    if (refused && !link.connection.isEncrypted() && link.channel instanceof DuplexChannel socket) {
+      // Closing with unread input would reset the connection, and could destroy the response.
+      idle(LINGER);
+      ChannelFuture unused = socket.shutdownOutput();
+    } else if (closing) {
       ChannelFuture unused = link.channel.close();
     }
   }
@@ -192,6 +269,8 @@ final class Http1Handler extends ChannelDuplexHandler {
     }
     queued.forEach(ReferenceCountUtil::release);
     queued.clear();
+    input.undecoded.forEach(ByteBuf::release);
+    input.undecoded.clear();
   }
 
   @Override
@@ -200,12 +279,86 @@ final class Http1Handler extends ChannelDuplexHandler {
     Link.cut(link.channel);
   }
 
+  /** Keeps the bytes from the decoder until {@link #advance} needs them. */
+  private final class Input extends ChannelInboundHandlerAdapter {
+    private final Queue<ByteBuf> undecoded = new ArrayDeque<>();
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object bytes) {
+      if (!link.channel.isActive() || (refused && current == null)) {
+        ReferenceCountUtil.release(bytes);
+        return;
+      }
+      undecoded.add((ByteBuf) bytes);
+      advance();
+    }
+
+    /** Returns whether that has queued a part of a request. */
+    boolean decodeMore() {
+      while (queued.isEmpty() && !undecoded.isEmpty()) {
+        ByteBuf next = undecoded.element();
+        link.channel
+            .pipeline()
+            .context(this)
+            .fireChannelRead(
+                next.readableBytes() > DECODE_AHEAD_BYTES
+                    ? next.readRetainedSlice(DECODE_AHEAD_BYTES)
+                    : undecoded.remove());
+      }
+      return !queued.isEmpty();
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext context, Object event) {
+      if (!(event instanceof ChannelInputShutdownEvent)) {
+        context.fireUserEventTriggered(event);
+      } else if (current != null
+          && !current.isFinished()
+          && current.quietTicks > HALF_CLOSE_WITHIN_TICKS) {
+        Link.cut(link.channel);
+      } else {
+        inputEnded = true;
+        advance();
+      }
+    }
+  }
+
+  /** Also limits the number of header lines, each of which takes far more memory than its text. */
+  private static final class Decoder extends HttpRequestDecoder {
+    private int lines;
+
+    Decoder(HttpDecoderConfig limits) {
+      super(limits);
+    }
+
+    @Override
+    protected HttpMessage createMessage(String[] requestLine) throws Exception {
+      lines = 0;
+      return super.createMessage(requestLine);
+    }
+
+    @Override
+    protected AsciiString splitHeaderName(byte[] line, int start, int length) {
+      if (++lines > HEADER_LINES_MAX) {
+        throw new TooLongHttpHeaderException();
+      }
+      return super.splitHeaderName(line, start, length);
+    }
+  }
+
   /** The exchange that has the connection. */
   private final class Turn extends Exchange {
     /** HTTP/1.0 ends a streamed body by closing the connection. */
     private final boolean canChunk;
 
     private boolean requestEnded;
+    private boolean awaitsContinue;
+    private boolean isStreaming;
+    private int probeTicks;
+
+    /** Since the last part of the request was read. */
+    private long quietTicks;
+
     private int unconsumed;
 
     Turn(boolean canChunk) {
@@ -213,7 +366,34 @@ final class Http1Handler extends ChannelDuplexHandler {
       this.canChunk = canChunk;
     }
 
+    void sendContinue() {
+      if (awaitsContinue && !hasBegun() && !isOver()) {
+        awaitsContinue = false;
+        ChannelFuture unused =
+            link.channel.writeAndFlush(
+                new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE));
+      }
+    }
+
+    /**
+     * Only a write tells a closed connection from a half-closed one: the first causes a reset, and
+     * the second fails. Readers of streams skip the empty line.
+     */
+    void probe() {
+      if (inputEnded
+          && isStreaming
+          && !isFinished()
+          && link.channel.isWritable()
+          && (++probeTicks <= 2 || probeTicks % PROBE_EVERY_TICKS == 0)) {
+        ChannelFuture unused =
+            link.channel.writeAndFlush(
+                new DefaultHttpContent(Unpooled.wrappedBuffer(new byte[] {'\n'})));
+      }
+    }
+
     void receive(HttpContent content) {
+      quietTicks = 0;
+      awaitsContinue = false;
       unconsumed += content.content().readableBytes();
       onData(content.content());
       if (content instanceof LastHttpContent) {
@@ -245,9 +425,13 @@ final class Http1Handler extends ChannelDuplexHandler {
               ? new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, code, Unpooled.EMPTY_BUFFER)
               : new DefaultHttpResponse(HttpVersion.HTTP_1_1, code);
       headers.forEach(response.headers()::set);
-      if (!last && canChunk && !headers.containsKey(Reply.CONTENT_LENGTH)) {
+      response.headers().set(HttpHeaderNames.DATE, Reply.date());
+      isStreaming = !last && !headers.containsKey(Reply.CONTENT_LENGTH);
+      if (isStreaming && canChunk) {
         HttpUtil.setTransferEncodingChunked(response, true);
       }
+      // A client that got no 100 Continue may or may not send its body.
+      closing |= awaitsContinue || !HttpUtil.isKeepAlive(response);
       HttpUtil.setKeepAlive(response, !closing);
       ChannelFuture unused = link.channel.write(response, done);
     }

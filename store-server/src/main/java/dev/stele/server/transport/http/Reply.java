@@ -3,8 +3,11 @@ package dev.stele.server.transport.http;
 
 import dev.stele.server.core.model.Bytes;
 import io.grpc.Status;
+import io.grpc.netty.shaded.io.netty.handler.codec.DateFormatter;
+import java.util.Date;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * A complete HTTP response. The transport adds {@code content-length}.
@@ -24,6 +27,17 @@ public record Reply(int status, Map<String, String> headers, Bytes body) {
   public static Reply text(int status, String line) {
     return new Reply(
         status, Map.of(CONTENT_TYPE, "text/plain; charset=utf-8"), Bytes.utf8(line + "\n"));
+  }
+
+  /** The response to a readiness probe. {@code obstacle} is empty if the node is ready. */
+  public static Reply readiness(Optional<String> obstacle) {
+    return obstacle.map(why -> text(503, "not ready: " + why)).orElseGet(() -> text(200, "ok"));
+  }
+
+  /** The value of {@code Date} for a response that is sent now. */
+  @SuppressWarnings("JavaUtilDate") // Netty's formatter takes nothing else.
+  static String date() {
+    return DateFormatter.format(new Date());
   }
 
   /** Returns a copy with one more header. */

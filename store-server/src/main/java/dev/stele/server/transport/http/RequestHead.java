@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
  * An HTTP request without its body, in either version of HTTP.
@@ -23,6 +24,19 @@ public record RequestHead(
     Map<String, List<String>> query,
     Map<String, String> headers,
     boolean encrypted) {
+
+  /** What a proxy that asks for a password passes on. No such credential is meant for a node. */
+  private static final Pattern OF_A_PROXY = Pattern.compile("(?i)(Basic|Digest|Negotiate|NTLM) .*");
+
+  /** The value of {@code Authorization}, unless it is a proxy's. */
+  public Optional<String> authorization() {
+    return header("authorization").filter(value -> !OF_A_PROXY.matcher(value).matches());
+  }
+
+  /** Whether the method is GET or HEAD. */
+  public boolean isRead() {
+    return method.equals("GET") || method.equals("HEAD");
+  }
 
   /**
    * @param name in lower case
