@@ -247,7 +247,7 @@ final class ArchitectureTest {
 
   @ArchTest static final ArchRule etcdKnowsNoOtherProtocol = nothingIn(ETCD, GRPC, JSON, CONSOLE);
 
-  @ArchTest static final ArchRule jsonKnowsOnlyGrpc = nothingIn(JSON, ETCD);
+  @ArchTest static final ArchRule jsonKnowsOnlyGrpc = nothingIn(JSON, ETCD, CONSOLE);
 
   @ArchTest static final ArchRule consoleKnowsOnlyJson = nothingIn(CONSOLE, GRPC, ETCD);
 

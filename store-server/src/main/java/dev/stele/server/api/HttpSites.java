@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api;
 
+import dev.stele.server.api.console.ConsoleFiles;
 import dev.stele.server.api.etcd.EtcdGateway;
 import dev.stele.server.api.json.JsonApi;
 import dev.stele.server.request.Readiness;
@@ -67,7 +68,8 @@ final class HttpSites {
 
   /** Opens the JSON listener, and returns its port. */
   int json(WebSettings settings, List<ServerServiceDefinition> services) throws IOException {
-    Site site = JsonApi.site(services, requests, settings.hosts(), settings.origins());
+    Site site = JsonApi.site(services, requests, settings, readiness::obstacle);
+    ConsoleFiles.addTo(site.routes(), requests.readers());
     return listen("JSON", settings.host(), settings.port(), site, context.tls().context());
   }
 

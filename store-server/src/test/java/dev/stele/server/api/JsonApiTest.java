@@ -15,11 +15,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The JSON API as HTTP clients see it. Single quotes stand for double ones. */
 final class JsonApiTest {
@@ -100,13 +102,13 @@ final class JsonApiTest {
   void theErrorsOfServicesHaveJsonNamesAndTypes() throws IOException {
     JsonNode zero =
         refused(
-            post("facts/put", "{'key':'desired/a','ifRevision':0}"),
+            post("facts/put", "{'key':'desired/a','body':{},'ifRevision':0}"),
             400,
             "INVALID_FIELD",
             "ifRevision");
     assertThat(zero.get("message").asText()).startsWith("ifRevision ");
     served(post("facts/put", PUT));
-    Response stale = post("facts/put", "{'key':'desired/a','ifRevision':9}");
+    Response stale = post("facts/put", "{'key':'desired/a','body':{},'ifRevision':9}");
     assertThat(stale.status()).isEqualTo(409);
     assertThat(json(stale.body()).get("revision").toString()).isEqualTo("1");
   }
@@ -155,8 +157,8 @@ final class JsonApiTest {
 
   @Test
   void aListOfKeysHasNoBodiesAndItsPagesTurnByQuery() throws IOException {
-    served(post("facts/put", "{'key':'desired/a;b'}"));
-    served(post("facts/put", "{'key':'desired/é'}"));
+    served(post("facts/put", "{'key':'desired/a;b','body':{}}"));
+    served(post("facts/put", "{'key':'desired/é','body':{}}"));
     JsonNode first = served(get("facts/list?prefix=desired/&limit=1&keysOnly=true"));
     assertThat(first.at("/facts/0").has("body")).isFalse();
     JsonNode second =
@@ -294,5 +296,63 @@ final class JsonApiTest {
         .doesNotContainKey("access-control-allow-credentials");
     assertThat(send("OPTIONS", "facts/put", Map.of("Origin", "https://other.test"), "").status())
         .isEqualTo(403);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"production", "staging", "yes", "my-value", "two words"})
+  void plainTextInABytesFieldIsRefused(String text) throws IOException {
+    Response put = post("facts/put", "{'key':'config/a','body':{'document':'" + text + "'}}");
+    assertThat(refused(put, 400, "INVALID_FIELD", "body.document").get("message").asText())
+        .contains("base64", "aGk=");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"aGk=, aGk=", "aGk, aGk=", "Pz8_Pj4-, Pz8/Pj4+", "yes=, yes=", "aGk=\\n, aGk="})
+  void everyEncodersBase64IsAccepted(String sent, String stored) throws IOException {
+    served(post("facts/put", "\uFEFF{'key':'config/a','body':{'document':'" + sent + "'}}"));
+    assertThat(served(get("facts/get?key=config/a")).at("/fact/body/document").asText())
+        .isEqualTo(stored);
+  }
+
+  @Test
+  void putWithoutABodyIsRefusedWhereTheKindHasOne() throws IOException {
+    JsonNode error =
+        refused(post("facts/put", "{'key':'desired/a'}"), 400, "INVALID_FIELD", "body");
+    assertThat(error.get("message").asText()).contains("{\"replicas\":0");
+    refused(
+        post("facts/txn", "{'then':[{'put':{'key':'desired/a'}}]}"),
+        400,
+        "INVALID_FIELD",
+        "then[0].put.body");
+    served(post("facts/put", "{'key':'kind/blob','body':{'bodyType':'BYTES'}}"));
+    served(post("facts/put", "{'key':'blob/empty'}"));
+  }
+
+  @Test
+  void hintsNameRequestsInsteadOfCommands() throws IOException {
+    assertThat(json(post("facts/put", "{'key':'doc/a','body':1}").body()).get("message").asText())
+        .contains("`PUT /v1/kv/kind/doc` with {\"bodyType\":\"JSON\"}")
+        .doesNotContain("stele ");
+  }
+
+  @Test
+  void browserVouchesForItsOwnOriginBehindAProxy() throws IOException {
+    Map<String, String> headers = new HashMap<>(JSON);
+    headers.put("Origin", "https://proxy.test");
+    headers.put("Sec-Fetch-Site", "same-origin");
+    served(send("POST", "facts/put", headers, PUT));
+    headers.put("Sec-Fetch-Site", "same-site");
+    refused(send("POST", "facts/put", headers, PUT), 403, "FORBIDDEN", "Origin");
+  }
+
+  @Test
+  void loadBalancersProbeWithAnyHost() throws IOException {
+    try (RawHttp http = RawHttp.connect(node.webPort())) {
+      Map<String, String> host = Map.of("Host", "balancer.test");
+      assertThat(http.exchange("GET", "/readyz", host, "").status()).isEqualTo(200);
+      node.standing = TestNode.following(Optional.empty());
+      assertThat(http.exchange("GET", "/readyz", host, "").status()).isEqualTo(503);
+      assertThat(http.exchange("GET", "/healthz", host, "").status()).isEqualTo(200);
+    }
   }
 }

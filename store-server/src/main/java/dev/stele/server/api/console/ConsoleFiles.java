@@ -62,10 +62,9 @@ public final class ConsoleFiles implements Route.Resource {
   }
 
   /** Whether the request is for a static file, which contains nothing about the cluster. */
-  public static boolean serves(RequestHead head) {
+  static boolean serves(RequestHead head) {
     String path = head.path();
-    return (head.method().equals("GET") || head.method().equals("HEAD"))
-        && (path.startsWith(PATH) || path.equals("/") || path.equals("/ui"));
+    return head.isRead() && (path.startsWith(PATH) || path.equals("/") || path.equals("/ui"));
   }
 
   @Override

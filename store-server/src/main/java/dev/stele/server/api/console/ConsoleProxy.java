@@ -119,7 +119,8 @@ public final class ConsoleProxy implements AutoCloseable {
         services,
         List.of(),
         false,
-        JsonApi.routes(Runnable::run).post(ProxySession.PATH, new Route.Rpc(ProxySession.OPEN)),
+        ConsoleFiles.addTo(JsonApi.routes(), Runnable::run)
+            .post(ProxySession.PATH, new Route.Rpc(ProxySession.OPEN)),
         new SteleDialect(
             new BrowserGuard(new TrustedHosts(List.of(), List::of), List.of()),
             // The user may not be allowed to read kind policies, so other bodies go by their looks.

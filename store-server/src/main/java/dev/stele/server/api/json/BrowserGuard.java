@@ -3,7 +3,6 @@ package dev.stele.server.api.json;
 
 import com.google.common.base.Ascii;
 import com.google.common.collect.ImmutableMap;
-import dev.stele.server.api.console.ConsoleFiles;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
@@ -40,6 +39,10 @@ public record BrowserGuard(TrustedHosts hosts, List<String> origins) {
 
   /** The refusal of a request, or the answer to an allowed preflight; empty if it may go on. */
   Optional<Reply> check(RequestHead head) {
+    if (JsonApi.PROBES.contains(head.path())) {
+      // Load balancers send any Host.
+      return Optional.empty();
+    }
     Optional<Failure> foreign = foreignHost(head).or(() -> foreignPage(head));
     if (foreign.isPresent()) {
       return foreign.map(failure -> JsonErrors.reply(403, failure));
@@ -77,14 +80,18 @@ public record BrowserGuard(TrustedHosts hosts, List<String> origins) {
   }
 
   private Optional<Failure> foreignPage(RequestHead head) {
-    if (ConsoleFiles.serves(head)) {
-      // Any page may link to the console.
+    if (head.isRead() && !head.path().startsWith(JsonApi.PATH)) {
+      // Any page may link to a static file, such as the console.
+      return Optional.empty();
+    }
+    if (head.header("sec-fetch-site").equals(Optional.of("same-origin"))) {
+      // No page can set it, and it stays true behind a proxy that changes the scheme or Host.
       return Optional.empty();
     }
     Optional<String> origin = head.header("origin");
     if (origin.isEmpty()) {
       return head.header("sec-fetch-site")
-          .filter(site -> !site.equals("same-origin") && !site.equals("none"))
+          .filter(site -> !site.equals("none"))
           .map(
               site ->
                   forbidden(

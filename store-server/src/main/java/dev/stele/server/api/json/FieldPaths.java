@@ -65,11 +65,6 @@ final class FieldPaths {
         .replaceAll(name -> JsonNames.BY_NAME.getOrDefault(name.group(), name.group()));
   }
 
-  /** The same for the path within an error's message. */
-  static String inJson(String message, String path) {
-    return message.replace(path, inJson(path));
-  }
-
   static RefusedException invalid(String path, String problem) {
     String field = path.isEmpty() ? REQUEST : path;
     return new RefusedException(Reason.INVALID_FIELD, field, field + " " + problem);

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.json;
 
+import com.google.common.collect.ImmutableSet;
 import com.google.common.io.Resources;
-import dev.stele.server.api.console.ConsoleFiles;
 import dev.stele.server.api.grpc.WatchService;
 import dev.stele.server.core.kind.BodyType;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.transport.TrustedHosts;
+import dev.stele.server.transport.WebSettings;
 import dev.stele.server.transport.http.Reply;
 import dev.stele.server.transport.http.Route;
 import dev.stele.server.transport.http.Routes;
@@ -23,39 +24,50 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Executor;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /** Assembles what the listener {@code web.listen} serves. */
 public final class JsonApi {
-  static final String OPENAPI_PATH = "/v1/openapi.json";
+  /** The start of every path that leads to the store. */
+  static final String PATH = "/v1/";
+
+  static final String OPENAPI_PATH = PATH + "openapi.json";
+
+  static final ImmutableSet<String> PROBES = ImmutableSet.of("/healthz", "/livez", "/readyz");
 
   private JsonApi() {}
 
   /**
    * @param services those of the API listener, so that both protocols run the same handlers
-   * @param hosts the setting {@code web.hosts}
-   * @param origins the setting {@code web.origins}
+   * @param obstacle why the node is not ready; empty if it is
    */
   public static Site site(
       List<ServerServiceDefinition> services,
       RequestLayer requests,
-      List<String> hosts,
-      List<String> origins) {
+      WebSettings settings,
+      Supplier<Optional<String>> obstacle) {
     MessageWriter writer =
         new MessageWriter(
             kind ->
                 requests.writes().admission().bodyType(kind).equals(Optional.of(BodyType.BYTES)));
-    TrustedHosts trusted = new TrustedHosts(hosts, requests.context().cluster());
+    TrustedHosts trusted = new TrustedHosts(settings.hosts(), requests.context().cluster());
+    Routes routes = routes();
+    Route.Resource ready =
+        head -> CompletableFuture.completedFuture(Reply.readiness(obstacle.get()));
+    Route.Resource alive = Route.Resource.of(Reply.text(200, "ok"));
+    PROBES.forEach(path -> routes.get(path, path.equals("/readyz") ? ready : alive));
     return new Site(
         services,
         List.of(new LastingWatches()),
         false,
-        routes(requests.readers()),
-        new SteleDialect(new BrowserGuard(trusted, origins), writer, head -> Optional.empty()));
+        routes,
+        new SteleDialect(
+            new BrowserGuard(trusted, settings.origins()), writer, head -> Optional.empty()));
   }
 
-  /** The RPCs, their description, and the console. */
-  public static Routes routes(Executor readers) {
+  /** The RPCs and their description. */
+  public static Routes routes() {
     Routes routes = new Routes().get(OPENAPI_PATH, Route.Resource.of(openApi()));
     for (JsonRoutes.Route route : JsonRoutes.ALL) {
       Route rpc = new Route.Rpc(route.rpc());
@@ -64,7 +76,7 @@ public final class JsonApi {
         routes.get(route.path(), rpc);
       }
     }
-    return ConsoleFiles.addTo(routes, readers);
+    return routes;
   }
 
   /** {@code OpenApiTest} generates the file. */

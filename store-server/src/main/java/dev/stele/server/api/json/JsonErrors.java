@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.json;
 
+import com.google.common.collect.ImmutableMap;
 import com.google.protobuf.Any;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -18,12 +19,31 @@ import io.grpc.Status;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
+import java.util.regex.Pattern;
 
 /** Makes the JSON API's errors from the status and trailers that a gRPC caller would get. */
 public final class JsonErrors {
   private static final MessageWriter WRITER = new MessageWriter(kind -> false);
 
+  /** The commands that the services suggest, and the requests that do the same. */
+  private static final ImmutableMap<Pattern, String> REQUESTS =
+      ImmutableMap.of(
+          Pattern.compile("`stele kind set (\\S+) --type json`"),
+              "`PUT /v1/kv/kind/$1` with {\"bodyType\":\"JSON\"}",
+          Pattern.compile("(run )?`stele cluster level --raise`"), "`POST /v1/cluster/raiseLevel`",
+          Pattern.compile("(run )?`stele compact REVISION`"),
+              "`POST /v1/maintenance/compact` with {\"revision\":REVISION}");
+
   private JsonErrors() {}
+
+  /** A service's message with the JSON name of {@code field}, and requests instead of commands. */
+  static String translate(String message, String field) {
+    String text = field.isEmpty() ? message : message.replace(field, FieldPaths.inJson(field));
+    for (Map.Entry<Pattern, String> hint : REQUESTS.entrySet()) {
+      text = hint.getKey().matcher(text).replaceAll(hint.getValue());
+    }
+    return text;
+  }
 
   /** The response to a call that failed before it sent anything. */
   public static Reply reply(Status status, Metadata trailers) {
@@ -77,10 +97,9 @@ public final class JsonErrors {
     if (details != null) {
       details.getDetailsList().forEach(detail -> add(detail, error));
     }
+    error.setMessage(translate(error.getMessage(), error.getField()));
     if (error.hasField()) {
-      error
-          .setMessage(FieldPaths.inJson(message, error.getField()))
-          .setField(FieldPaths.inJson(error.getField()));
+      error.setField(FieldPaths.inJson(error.getField()));
     }
     return error.build();
   }

@@ -43,6 +43,14 @@ final class JsonSyntax {
     }
   }
 
+  /** The text of a request's part, without the byte-order mark that some editors write. */
+  static CharBuffer request(byte[] json, String path) {
+    CharBuffer text =
+        decode(ByteBuffer.wrap(json))
+            .orElseThrow(() -> FieldPaths.invalid(path, "is not valid UTF-8"));
+    return text.hasRemaining() && text.get(0) == '\uFEFF' ? text.position(1).slice() : text;
+  }
+
   /** A parser of all of {@code text}, whose locations count from the start of {@code text}. */
   static JsonParser parser(CharBuffer text) throws IOException {
     return FACTORY.createParser(

@@ -10,11 +10,12 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.OneofDescriptor;
 import com.google.protobuf.Message;
 import dev.stele.proto.v1.JsonForm;
+import dev.stele.proto.v1.Operation;
+import dev.stele.proto.v1.PutRequest;
 import dev.stele.server.api.json.Scalars.BadValue;
 import dev.stele.server.request.RefusedException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.util.BitSet;
 
@@ -44,10 +45,7 @@ public final class MessageReader {
    * @throws RefusedException with INVALID_FIELD and the field's path
    */
   public static Message read(Message prototype, byte[] json) {
-    CharBuffer text =
-        JsonSyntax.decode(ByteBuffer.wrap(json))
-            .orElseThrow(() -> FieldPaths.invalid("", "is not valid UTF-8"));
-    return read(prototype.newBuilderForType(), text, "");
+    return read(prototype.newBuilderForType(), JsonSyntax.request(json, ""), "");
   }
 
   /** The same for a part of a request, whose path is {@code root}. */
@@ -121,6 +119,8 @@ public final class MessageReader {
     if (bodyField != null) {
       String path = FieldPaths.child(path(), bodyField.getJsonName());
       message.setField(bodyField, JsonBodies.read(JsonBodies.kindOf(message), body, path));
+    } else if (message instanceof PutRequest.Builder || message instanceof Operation.Put.Builder) {
+      JsonBodies.refuseIfNeeded(JsonBodies.kindOf(message), FieldPaths.child(path(), "body"));
     }
     return message.build();
   }

@@ -84,7 +84,7 @@ public final class MessageWriter {
   private static WatchProblem withJsonNames(WatchProblem problem) {
     return problem.toBuilder()
         .setField(FieldPaths.inJson(problem.getField()))
-        .setMessage(FieldPaths.inJson(problem.getMessage(), problem.getField()))
+        .setMessage(JsonErrors.translate(problem.getMessage(), problem.getField()))
         .build();
   }
 

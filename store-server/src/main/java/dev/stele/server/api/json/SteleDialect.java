@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.json;
 
-import com.google.common.collect.ImmutableList;
+import com.google.common.primitives.Longs;
 import com.google.protobuf.Message;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
+import dev.stele.server.transport.CallLimits;
+import dev.stele.server.transport.call.MessageBytes;
 import dev.stele.server.transport.http.JsonDialect;
 import dev.stele.server.transport.http.Reply;
 import dev.stele.server.transport.http.RequestHead;
@@ -17,8 +19,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.function.Function;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * How the JSON API maps HTTP requests to calls, and their results to responses.
@@ -28,17 +28,24 @@ import java.util.regex.Pattern;
 public record SteleDialect(
     BrowserGuard guard, MessageWriter writer, Function<RequestHead, Optional<Reply>> gate)
     implements JsonDialect {
-  /** No other header reaches a call, so a caller cannot pass for a node. */
-  private static final ImmutableList<Metadata.Key<String>> PASSED =
-      ImmutableList.of(
-          Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER),
-          Metadata.Key.of("traceparent", Metadata.ASCII_STRING_MARSHALLER));
-
-  private static final Pattern TIMEOUT = Pattern.compile("([1-9][0-9]{0,7})(ms|s)");
+  private static final Metadata.Key<String> AUTHORIZATION =
+      Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
+  private static final Metadata.Key<String> TRACEPARENT =
+      Metadata.Key.of("traceparent", Metadata.ASCII_STRING_MARSHALLER);
 
   @Override
   public Optional<Reply> check(RequestHead head) {
-    return guard.check(head).or(() -> gate.apply(head));
+    return guard.check(head).or(() -> gate.apply(head)).or(() -> announcesTooMuch(head));
+  }
+
+  /** Spares a client that waits for {@code 100 Continue} the upload. */
+  private static Optional<Reply> announcesTooMuch(RequestHead head) {
+    return head.header("expect")
+        .flatMap(any -> head.header("content-length"))
+        .map(Longs::tryParse)
+        .filter(length -> length > CallLimits.TRANSPORT_MAX_BYTES)
+        .map(
+            length -> JsonErrors.reply(400, MessageBytes.tooLarge(CallLimits.TRANSPORT_MAX_BYTES)));
   }
 
   @Override
@@ -60,33 +67,24 @@ public record SteleDialect(
         .with("allow", String.join(", ", allowed));
   }
 
+  /** No other header reaches a call, so a caller cannot pass for a node. */
   @Override
   public Metadata metadata(RequestHead head) {
     Metadata metadata = new Metadata();
-    PASSED.forEach(key -> head.header(key.name()).ifPresent(value -> metadata.put(key, value)));
+    head.authorization().ifPresent(value -> metadata.put(AUTHORIZATION, value));
+    head.header("traceparent").ifPresent(value -> metadata.put(TRACEPARENT, value));
     return metadata;
   }
 
   @Override
   public Optional<Duration> timeout(RequestHead head) {
-    return head.header("stele-timeout").map(SteleDialect::duration);
-  }
-
-  private static Duration duration(String text) {
-    Matcher timeout = TIMEOUT.matcher(text);
-    if (!timeout.matches()) {
-      throw FieldPaths.invalid(
-          "Stele-Timeout",
-          "must be a duration such as 500ms or 5s, but is " + Scalars.quoted(text));
-    }
-    long amount = Long.parseLong(timeout.group(1));
-    return timeout.group(2).equals("s") ? Duration.ofSeconds(amount) : Duration.ofMillis(amount);
+    return head.header("stele-timeout").map(text -> Scalars.duration("Stele-Timeout", text));
   }
 
   /** Fields in the wrong place are refused like unknown ones: they might be a condition. */
   @Override
   public Message decode(Message prototype, RequestHead head, byte[] json) {
-    if (head.method().equals("GET")) {
+    if (head.isRead()) {
       if (json.length > 0) {
         throw FieldPaths.invalid("", "is a GET with a body: use POST, or query parameters");
       }
