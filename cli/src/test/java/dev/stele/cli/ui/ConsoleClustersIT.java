@@ -93,10 +93,8 @@ final class ConsoleClustersIT {
       browser.shows("main", "Sign-in failed");
       browser.fill("#token", reader + "\n");
       browser.shows("body", "token:reader", "alice", "\"replicas\": 3");
-      browser.click("Delete");
-      browser.click("Confirm");
-      browser.shows("dialog", "You do not have permission", "token:reader may not write");
-      assertThat(admin.facts().get(Keys.desired("web")).join().fact()).isPresent();
+      browser.has(2, "button:disabled[title='token:reader may not write desired/web']");
+      browser.has(1, "button:disabled[title='token:reader may not write any key']");
       for (String page : Browser.PAGES) {
         browser.go(page);
         browser.awaitLoaded();

@@ -174,8 +174,16 @@ final class ConsolePagesIT {
     browser.go("leases?prefix=lanes/");
     browser.shows(".lane", "lanes/job", "Not held");
     LeaseHandle second = store.leases().acquire("lanes/job", HOUR.holder(MARKUP)).join();
-    browser.shows(".track", "first", MARKUP + " #" + second.ref().token());
+    browser.shows(".track", "first", MARKUP, "#" + second.ref().token());
     browser.has(1, ".track .gap");
+    browser.resize(375, 700);
+    assertThat(
+            browser.script(
+                "return [...document.querySelectorAll('.track a > *')].some(it =>"
+                    + " it.offsetTop < it.parentNode.clientHeight"
+                    + " && it.offsetLeft + it.offsetWidth > it.parentNode.clientWidth + 1)"))
+        .as("a visible label is cut")
+        .isEqualTo("false");
   }
 
   @Test
@@ -304,5 +312,55 @@ final class ConsolePagesIT {
           browser.script("document.querySelector('dialog .primary')?.click()");
           assertThat(browser.count("dialog")).isZero();
         });
+  }
+
+  @Test
+  void retryAfterALostResponseDoesNotClaimThatNothingWasWritten() {
+    cluster.desire("unknown", 1);
+    browser.open(cluster.url(0, "facts?key=desired/unknown"));
+    // The first put is applied, but its response is lost.
+    browser.script(
+        "const real = fetch; let lost = false; window.fetch = async (url, options) => {"
+            + " const response = await real(url, options);"
+            + " if (url.endsWith('/put') && !lost) { lost = true; throw new Error('lost'); }"
+            + " return response; }");
+    browser.click("Edit");
+    browser.fill("textarea", "{\"replicas\":2}");
+    browser.click("Review change");
+    browser.click("Confirm");
+    browser.shows("dialog", "The outcome is unknown");
+    browser.click("Confirm");
+    browser.shows("dialog", "possibly by your earlier attempt");
+    browser.open(cluster.url(0, "cluster"));
+  }
+
+  @Test
+  void newFactIsCreatedInTheFormatOfItsKind() {
+    for (String key : List.of("doc/created", "raw/created", "config/created")) {
+      browser.go("facts");
+      browser.click("New fact");
+      browser.fill("#new-key", key + "\n");
+      browser.fill("textarea", "[1]");
+      browser.click("Review change");
+      browser.click("Confirm");
+      browser.shows(".path", "[");
+    }
+    assertThat(cluster.body(Keys.raw("doc/created"))).asString(UTF_8).isEqualTo("[1]");
+    assertThat(cluster.body(Keys.raw("raw/created"))).asString(UTF_8).isEqualTo("[1]");
+    assertThat(cluster.body(Keys.config("created")).text()).isEqualTo("[1]");
+  }
+
+  @Test
+  void editKeepsEachLineEnding() {
+    cluster.put("raw/endings", "a\r\nb\nc\r\nd");
+    browser.go("facts?key=raw/endings");
+    browser.click("Edit");
+    browser.fill("textarea", "a1\nb\nc\nnew\nd");
+    browser.click("Review change");
+    browser.click("Confirm");
+    browser.shows(".path ins", "a1");
+    assertThat(cluster.body(Keys.raw("raw/endings")))
+        .asString(UTF_8)
+        .isEqualTo("a1\r\nb\nc\r\nnew\r\nd");
   }
 }

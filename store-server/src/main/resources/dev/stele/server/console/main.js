@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import { asFailure, hasToken, redeem } from "./lib/api.js";
-import { connection, needsSignIn, stayConnected } from "./lib/connection.js";
+import { connection, isHeard, needsSignIn, stayConnected } from "./lib/connection.js";
 import { currentRoute } from "./lib/route.js";
 import { html, render } from "./lib/view.js";
+import { notice, text } from "./ui/parts.js";
 import { applyTheme, Shell } from "./ui/shell.js";
 import { signInForm } from "./ui/sign-in.js";
 
@@ -12,9 +13,19 @@ const oneTimeCode = () => new URLSearchParams(location.hash.slice(1)).get("code"
 /** @type {Failure | undefined} */
 let rejectedCode;
 
+/** @param {Failure} [error] why a tab without a credential is refused */
+function cause(error) {
+  const advice =
+    error?.reason === "UNAUTHENTICATED" &&
+    error.message.includes("token") &&
+    " This tab sent no token, so a proxy adds one: make it remove the Authorization header.";
+  return error && notice("info", "The node refused this tab", [text(error.message), advice && ".", advice]);
+}
+
 const signInPage = () => html`
   <main class="card sign-in">
     <img src="icon.svg" alt="" /><h1>Sign in to Stele</h1>
+    ${!rejectedCode && !hasToken() && cause(connection.error)}
     ${signInForm(rejectedCode ?? (hasToken() ? connection.error : undefined))}
   </main>`;
 
@@ -30,4 +41,6 @@ if (code) {
 }
 addEventListener("hashchange", () => (oneTimeCode() ? location.reload() : draw()));
 draw();
+// The status must also change when nothing arrives.
+setInterval(() => document.hidden || isHeard() || draw(), 500);
 void stayConnected(draw);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.grpc;
 
+import com.google.protobuf.ByteString;
 import dev.stele.proto.peer.v1.NodeResponse;
 import dev.stele.proto.v1.AddNodeRequest;
 import dev.stele.proto.v1.ChangeResponse;
@@ -21,7 +22,10 @@ import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.StatusResponse;
 import dev.stele.proto.v1.TransferLeadershipRequest;
 import dev.stele.server.api.grpc.parse.NodeParser;
+import dev.stele.server.api.grpc.parse.RequestFields;
+import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.Expect;
@@ -95,7 +99,25 @@ public final class ClusterService {
         HelloResponse.newBuilder().setHeader(headers.current()).setCaller(call.caller().name());
     context.nodes().forEach(node -> hello.addEndpoints(node.api()));
     context.tls().context().flatMap(TlsContext::cluster).ifPresent(hello::setClusterName);
+    if (request.hasWriteKey()) {
+      writeDenial(call, request.getWriteKey()).ifPresent(hello::setWriteDenial);
+    }
     return CallResult.now(hello.build());
+  }
+
+  private Optional<String> writeDenial(Call call, ByteString key) {
+    Rights rights;
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      rights = snapshot.rights(call.caller().principal());
+    }
+    Rights.Verdict verdict =
+        key.isEmpty()
+            ? rights.anyWrite()
+            : rights.key(Access.WRITE, RequestFields.key(key, "write_key"));
+    String what = key.isEmpty() ? "any key" : key.toStringUtf8();
+    return verdict == Rights.Verdict.REFUSED
+        ? Optional.of(rights.explain(call.caller().name() + " may not write " + what))
+        : Optional.empty();
   }
 
   /** The name of the caller, who may have no role: it learns nothing of the store. */

@@ -56,4 +56,8 @@ final class KeySet {
     }
     return low > 0 && key.compareTo(to[low - 1]) < 0 ? to[low - 1] : null;
   }
+
+  boolean isEmpty() {
+    return from.length == 0;
+  }
 }

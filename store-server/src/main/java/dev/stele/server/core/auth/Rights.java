@@ -179,6 +179,15 @@ public final class Rights {
     return admin || isOpen() ? Verdict.ALLOWED : unlessAllowed();
   }
 
+  /** Whether the caller may write at least one key. */
+  public Verdict anyWrite() {
+    return admin
+            || isOpen()
+            || roles.stream().anyMatch(role -> !role.reach(Access.WRITE).keys().isEmpty())
+        ? Verdict.ALLOWED
+        : unlessAllowed();
+  }
+
   /** Whether the caller has any role at all. */
   public Verdict anything() {
     return admin || backup || isOpen() || !roles.isEmpty() ? Verdict.ALLOWED : unlessAllowed();

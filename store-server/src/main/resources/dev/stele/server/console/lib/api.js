@@ -6,6 +6,8 @@ const TOKEN = "stele.token";
 const GRACE_MILLIS = 3000;
 const SILENCE_MILLIS = 10_000;
 
+export const BUFFERING = "Behind a proxy, turn off its buffering of responses (proxy_buffering off in nginx).";
+
 export class ApiError extends Error {
   /** @param {{reason?: string, message?: string, floor?: number, mayHaveHappened?: boolean}} details */
   constructor({ reason = "ERROR", message, floor = 0, mayHaveHappened = false }) {
@@ -36,10 +38,25 @@ export function setToken(token) {
 async function post(url, body, signal, headers = {}) {
   headers["Content-Type"] = "application/json";
   if (hasToken()) headers.Authorization = `Bearer ${sessionStorage.getItem(TOKEN)}`;
-  const response = await fetch(url, { method: "POST", headers, body, signal }).catch(unreachable);
+  const response = await fetch(url, { method: "POST", headers, body, signal, redirect: "manual" }).catch(unreachable);
   if (response.ok) return response;
-  const notJson = { message: `HTTP status ${response.status}`, mayHaveHappened: true };
-  throw new ApiError(await response.json().catch(() => notJson));
+  const error = await response.json().catch(() => undefined);
+  if (typeof error?.reason !== "string") throw proxyError(response.status);
+  // No credential helps against these, and the message names the setting that does.
+  if (["Host", "Origin", "Sec-Fetch-Site"].includes(error.field)) error.reason = "ADDRESS_REFUSED";
+  throw new ApiError(error);
+}
+
+/** @param {number} status of a response that is not a node's; 0 for a redirect */
+function proxyError(status) {
+  const wantsSignIn = [0, 401, 403, 407].includes(status);
+  const advice = wantsSignIn
+    ? "Reload the page to sign in to the proxy again."
+    : status === 413
+      ? "Raise its limit on request bodies (client_max_body_size in nginx)."
+      : "Check that the node is running, and that the proxy forwards /v1/ to its web.listen.";
+  const message = `A proxy answered with ${status ? `HTTP status ${status}` : "a redirect"}. ${advice}`;
+  return new ApiError({ reason: "PROXY", message, mayHaveHappened: status >= 500 });
 }
 
 /**
@@ -82,13 +99,21 @@ export async function* watch(prefix, fromRevision, signal) {
   };
   const own = new AbortController();
   const abortIfSilent = () => setTimeout(() => own.abort(), SILENCE_MILLIS);
+  /** @returns {never} */
+  function interrupted() {
+    if (!own.signal.aborted) unreachable();
+    throw new ApiError({ reason: "UNREACHABLE", message: `The stream of changes is silent. ${BUFFERING}` });
+  }
   let timer = abortIfSilent();
   try {
-    const response = await post("../v1/watch/watch", JSON.stringify({ create }), AbortSignal.any([signal, own.signal]));
+    const either = AbortSignal.any([signal, own.signal]);
+    const response = await post("../v1/watch/watch", JSON.stringify({ create }), either).catch((thrown) =>
+      own.signal.aborted ? interrupted() : Promise.reject(asFailure(thrown)),
+    );
     const reader = (response.body ?? unreachable()).pipeThrough(new TextDecoderStream()).getReader();
     for (let rest = ""; ; ) {
-      const chunk = await reader.read().catch(unreachable);
-      if (chunk.done) unreachable();
+      const chunk = await reader.read().catch(interrupted);
+      if (chunk.done) interrupted();
       clearTimeout(timer);
       timer = abortIfSilent();
       const lines = (rest + chunk.value).split("\n");

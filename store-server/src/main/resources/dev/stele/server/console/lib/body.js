@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Converts between a body in the API and the text that people read and edit.
+import { diffLines } from "./diff.js";
 import { compact, indent } from "./json.js";
 import { kindOf } from "./keys.js";
 
@@ -54,4 +55,31 @@ export function readable({ key, body }) {
   const text = kindOf(key) === "config" ? asText(fromBase64(value.document)) : undefined;
   if (text === undefined) return { format: "JSON", text: indent(body), encode: compact };
   return { format: value.contentType || "text", text, encode: (edited) => encodeConfig(value, edited) };
+}
+
+/**
+ * A textarea turns every line ending into LF. This gives each kept line its own ending back, and a new line that of the
+ * line before it.
+ * @param {string} original @param {string} draft
+ */
+export function keepLineEndings(original, draft) {
+  const endings = original.match(/\r\n?|\n/g) ?? [];
+  const [before, after] = [original, draft].map((text) => text.replace(/\r\n?/g, "\n"));
+  let [kept, ending] = [0, endings[0] ?? "\n"];
+  const own = diffLines(before, after).flatMap(({ sign }) => {
+    if (sign !== "+") ending = endings[kept++] ?? ending;
+    return sign === "-" ? [] : [ending];
+  });
+  let line = 0;
+  return after.replace(/\n/g, () => own[line++] ?? ending);
+}
+
+/**
+ * The body from which the editor starts a new fact.
+ * @param {string} key @param {string | undefined} bodyType of its kind's policy
+ */
+export function blankBody(key, bodyType) {
+  if (kindOf(key) === "config") return JSON.stringify({ contentType: "text/plain", document: "", sha256: "" });
+  if (kindOf(key) === "stele-auth") return '""';
+  return bodyType === "BYTES" ? '{"base64":""}' : "{}";
 }

@@ -16,6 +16,8 @@ export const connection = {
   floor: 0,
   /** The revision of this tab's last write, which its reads must include. */
   written: 0,
+  /** @type {{liveFrom: number, heardAt: number, failed: boolean} | undefined} the page's watch, if it has one */
+  stream: undefined,
 };
 
 /** @param {number} millis @returns {Promise<void>} */
@@ -52,6 +54,28 @@ export const ageMillis = () => Date.now() - connection.heardAt + (connection.hel
 export function hasQuorum() {
   const header = connection.hello?.header;
   return !!header?.leader && header.leaderContactAgeMillis < STALE_MILLIS;
+}
+
+/** Whether the node's responses still arrive. A request that hangs fails only later. */
+export const isHeard = () => Date.now() - connection.heardAt < STALE_MILLIS;
+
+/** Records a line of the watch. After a gap, as through a proxy that buffers, it must stay regular for as long. */
+export function noteHeartbeat() {
+  const [now, { stream }] = [Date.now(), connection];
+  if (!stream) return;
+  const gap = now - stream.heardAt;
+  if (gap > STALE_MILLIS && !stream.failed) stream.liveFrom = now + gap;
+  else if (stream.liveFrom === Infinity) stream.liveFrom = now;
+  Object.assign(stream, { heardAt: now, failed: false });
+}
+
+/** @returns {"live" | "opening" | "late" | "failed"} the state of the page's watch; live if it has none */
+export function streamState() {
+  const [now, { stream }] = [Date.now(), connection];
+  if (!stream) return "live";
+  if (stream.failed) return "failed";
+  if (now - stream.heardAt > STALE_MILLIS) return "late";
+  return stream.liveFrom === Infinity ? "opening" : now < stream.liveFrom ? "late" : "live";
 }
 
 /** @param {number} floor */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The tab's only stream. A page that draws history opens it, and a hidden tab closes it.
 import { ApiError, asFailure, watch } from "./api.js";
-import { connection, delay, noteFloor, whenVisible } from "./connection.js";
+import { connection, delay, noteFloor, noteHeartbeat, whenVisible } from "./connection.js";
 import { retryMillis } from "./query.js";
 import { useEffect, useState } from "./view.js";
 
@@ -39,8 +39,11 @@ async function follow({ prefix, span, at }, nextSignal, publish) {
     if (next < oldest) log = { events: [], from: (next = oldest) };
     // A revision that arrived in part is sent again.
     log = { ...log, events: log.events.filter((event) => event.fact.modRevision < next) };
+    if (!at && !connection.stream?.failed)
+      connection.stream = { liveFrom: Infinity, heardAt: Date.now(), failed: false };
     try {
       for await (const { events, progress } of watch(prefix, next, signal)) {
+        noteHeartbeat();
         const last = events?.events.at(-1)?.fact.modRevision ?? progress?.revision;
         if (last === undefined) continue;
         next = events?.fragment ? last : last + 1;
@@ -56,6 +59,7 @@ async function follow({ prefix, span, at }, nextSignal, publish) {
       const error = asFailure(thrown);
       noteFloor(error.floor);
       if (signal.aborted || error.floor >= next) continue;
+      if (connection.stream) Object.assign(connection.stream, { liveFrom: Infinity, failed: true });
       publish({ error });
       await delay(retryMillis(error));
     }
@@ -85,6 +89,7 @@ export function useEvents(prefix, span, at) {
     return () => {
       active = false;
       stream.abort();
+      connection.stream = undefined;
       clearInterval(painter);
       document.removeEventListener("visibilitychange", hide);
     };

@@ -5,7 +5,7 @@
  * @typedef {unknown} View anything that a template can contain
  * @typedef {{clusterId: string, epoch: number, member: string, leader: string, term: number, revision: number,
  *   leaderContactAgeMillis: number}} Header
- * @typedef {{header: Header, caller: string, clusterName: string}} Hello
+ * @typedef {{header: Header, caller: string, clusterName: string, writeDenial?: string}} Hello
  * @typedef {{name: string, token: number}} LeaseRef
  * @typedef {{key: string, body: string, createRevision: number, modRevision: number, version: number, by: string,
  *   lease?: LeaseRef}} Fact `body` is unparsed JSON: see `parseKeepingBodies`

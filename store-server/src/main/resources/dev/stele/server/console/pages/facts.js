@@ -5,6 +5,7 @@ import { folderOf, shown, stored } from "../lib/keys.js";
 import { useStore } from "../lib/query.js";
 import { link, linkHere, update } from "../lib/route.js";
 import { html } from "../lib/view.js";
+import { useEdit } from "../ui/edit.js";
 import { icon } from "../ui/icons.js";
 import { empty, footnote, loaded, path, Search } from "../ui/parts.js";
 import { FactDetail } from "./fact.js";
@@ -34,7 +35,7 @@ function breadcrumbs(prefix) {
 function entries({ prefix, prefixes, facts, more, nextPageToken, revision }, { key: selected, page }) {
   const size = prefixes.length + facts.length;
   if (!size && !more) {
-    return empty("No facts", prefix ? "No key starts with this prefix." : html`Write one with <code>stele put</code>.`);
+    return empty("No facts", prefix ? "No key starts with this prefix." : "Choose New fact to write one.");
   }
   /** @param {string} key */
   const name = (key) => path(relative(key, folderOf(prefix)));
@@ -65,6 +66,7 @@ export function FactsPage({ params, at }) {
     prefix,
     page,
   ]);
+  const [dialog, button] = useEdit();
   /** @param {string} typed */
   const search = (typed) => update({ prefix: stored(typed), page: "", key: "", revision: "", base: "" });
   const placeholder = html`
@@ -75,10 +77,13 @@ export function FactsPage({ params, at }) {
     <div class="browser">
       <section class="card">
         <${Search} label="Key prefix" value=${shown(prefix)} onChange=${search} />
-        ${breadcrumbs(prefix)}
+        <div class="row spread">
+          ${breadcrumbs(prefix)}${!at && button({ verb: "Create", key: folderOf(prefix) }, "New fact")}
+        </div>
         ${loaded(list, (data) => entries(data, params))}
         ${hint}
       </section>
       ${key ? html`<${FactDetail} key=${key} factKey=${key} params=${params} at=${at} />` : placeholder}
+      ${dialog}
     </div>`;
 }

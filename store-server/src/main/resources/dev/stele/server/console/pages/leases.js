@@ -39,7 +39,7 @@ function lane({ key, tenures }, x) {
     return html`
       <a key=${from} class=${holder ? colors.get(holder) : "gap"} href=${link("change", { key, revision: from })}
         title=${title} aria-label=${title} style=${{ left: percent(x(from)), width: percent(end - x(from)) }}>
-        ${holder && html`<span>${text(holder)} <small>#${from}</small></span>`}
+        ${holder && html`<span>${text(holder)}</span><small>#${from}</small>`}
       </a>`;
   });
   const { holder, from, ttlMillis = 0 } = tenures[tenures.length - 1];

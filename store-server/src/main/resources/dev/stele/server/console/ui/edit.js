@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Every write goes through this dialog: it shows the diff, asks for confirmation, and sends a condition.
-import { asFailure, call } from "../lib/api.js";
-import { readable } from "../lib/body.js";
+import { ApiError, asFailure, call } from "../lib/api.js";
+import { blankBody, keepLineEndings, readable } from "../lib/body.js";
 import { connection } from "../lib/connection.js";
 import { number } from "../lib/format.js";
-import { shown } from "../lib/keys.js";
+import { kindOf, shown, stored } from "../lib/keys.js";
+import { usePoll } from "../lib/query.js";
 import { link } from "../lib/route.js";
-import { html, useMemo, useState } from "../lib/view.js";
+import { html, useMemo, useRef, useState } from "../lib/view.js";
 import { Diff } from "./code.js";
 import { caller, Dialog, footnote, notice, path, problem } from "./parts.js";
 
@@ -15,7 +16,7 @@ const WRITE_MILLIS = 20_000;
 
 /**
  * @typedef {object} Edit
- * @property {string} verb "Edit" starts in the editor; any other verb starts at the confirmation
+ * @property {string} verb "Create" starts at the key, "Edit" in the editor, and any other at the confirmation
  * @property {string} key
  * @property {Fact} [base] the fact that the user saw; absent if it did not exist
  * @property {string} [body] the new body; absent for a delete
@@ -34,6 +35,39 @@ function write({ key, base, body }) {
   return call("facts/delete", request, WRITE_MILLIS);
 }
 
+/** @param {string} key empty for any key @returns {Promise<string | undefined>} why the user may not write it */
+const writeDenial = async (key) => (await call("cluster/hello", { writeKey: key })).writeDenial;
+
+/** @param {{edit: Edit, onChosen: (edit: Edit) => void, onClose: () => void}} props */
+function KeyDialog({ edit, onChosen, onClose }) {
+  const [typed, setTyped] = useState(shown(edit.key));
+  const [outcome, setOutcome] = useState(/** @type {View} */ (undefined));
+  /** @param {SubmitEvent} event */
+  async function choose(event) {
+    event.preventDefault();
+    const key = stored(typed);
+    try {
+      const denial = await writeDenial(key);
+      if (denial) throw new ApiError({ reason: "FORBIDDEN", message: denial });
+      // The user may not be allowed to read policies. JSON is the usual type then.
+      const policy = await call("facts/get", { key: `kind/${kindOf(key)}` }).catch(() => undefined);
+      onChosen({ ...edit, key, body: blankBody(key, JSON.parse(policy?.fact?.body ?? "{}").bodyType) });
+    } catch (thrown) {
+      setOutcome(problem(asFailure(thrown)));
+    }
+  }
+  return html`
+    <${Dialog} title="New fact" onClose=${onClose}><form onSubmit=${choose}>
+      <label for="new-key">Key, such as config/prod/web</label>
+      <input id="new-key" class="mono" required autofocus autocapitalize="off" spellcheck=${false} value=${typed}
+        onInput=${(/** @type {{target: HTMLInputElement}} */ event) => setTyped(event.target.value)} />
+      ${outcome}
+      <footer>
+        <button type="button" onClick=${onClose}>Cancel</button><button class="primary">Continue</button>
+      </footer>
+    </form><//>`;
+}
+
 /** @param {{fact: Fact, onReview: (body: string) => void, onClose: () => void}} props */
 function Editor({ fact, onReview, onClose }) {
   const { text, format, encode } = useMemo(() => readable(fact), []);
@@ -41,7 +75,7 @@ function Editor({ fact, onReview, onClose }) {
   const [error, setError] = useState("");
   async function review() {
     try {
-      if (encode) onReview(await encode(draft));
+      if (encode) onReview(await encode(keepLineEndings(text, draft)));
     } catch (thrown) {
       setError(/** @type {Error} */ (thrown).message);
     }
@@ -56,35 +90,42 @@ function Editor({ fact, onReview, onClose }) {
     </footer>`;
 }
 
-/** @param {Fact | undefined} fact */
-function conflict(fact) {
+/** @param {Fact | undefined} fact @param {boolean} uncertain whether an earlier attempt may have been applied */
+function conflict(fact, uncertain) {
   const what = fact ? [caller(fact.by), ` wrote revision ${number(fact.modRevision)}`] : "It was deleted";
-  return notice("warn", "The fact has changed, so nothing was written", [
-    what,
-    ". The diff now starts from that state.",
-  ]);
+  const title = uncertain
+    ? "The fact has changed, possibly by your earlier attempt"
+    : "The fact has changed, so nothing was written";
+  return notice("warn", title, [what, ". The diff now starts from that state."]);
 }
+
+/** @param {Failure} error */
+const unknownOutcome = (error) =>
+  notice("warn", "The outcome is unknown: the write may have happened", [
+    error.message,
+    " Retrying is safe: it applies at most once.",
+  ]);
 
 /** @param {{edit: Edit, onClose: () => void}} props */
 function EditDialog({ edit: initial, onClose }) {
+  const editable = ["Create", "Edit"].includes(initial.verb);
   const [edit, setEdit] = useState(initial);
-  const [step, setStep] = useState(initial.verb === "Edit" ? "edit" : "review");
+  const [step, setStep] = useState(editable ? "edit" : "review");
   const [outcome, setOutcome] = useState(/** @type {View} */ (undefined));
+  const uncertain = useRef(false);
   const { verb, key, base, body } = edit;
 
   /** @param {Failure} error */
   async function explain(error) {
-    if (error.mayHaveHappened) {
-      return notice("warn", "The write may have happened", [
-        error.message,
-        " Retrying is safe: it applies at most once.",
-      ]);
+    uncertain.current ||= error.mayHaveHappened;
+    if (["COMPARE_FAILED", "ALREADY_EXISTS"].includes(error.reason)) {
+      const now = await call("facts/get", { key }).catch(() => undefined);
+      if (now && now.fact?.modRevision !== base?.modRevision) {
+        setEdit({ ...edit, base: now.fact });
+        return conflict(now.fact, uncertain.current);
+      }
     }
-    if (!["COMPARE_FAILED", "ALREADY_EXISTS"].includes(error.reason)) return problem(error);
-    const { fact } = await call("facts/get", { key });
-    if (fact?.modRevision === base?.modRevision) return problem(error);
-    setEdit({ ...edit, base: fact });
-    return conflict(fact);
+    return uncertain.current ? unknownOutcome(error) : problem(error);
   }
   async function save() {
     setStep("saving");
@@ -94,7 +135,7 @@ function EditDialog({ edit: initial, onClose }) {
       onClose();
       if (!key.startsWith("rollout/")) location.assign(link("change", { key, revision, at: 0 }));
     } catch (thrown) {
-      setOutcome(await explain(asFailure(thrown)).catch(() => problem(asFailure(thrown))));
+      setOutcome(await explain(asFailure(thrown)));
       setStep("review");
     }
   }
@@ -113,7 +154,7 @@ function EditDialog({ edit: initial, onClose }) {
     ${condition}
     <footer>
       <button onClick=${onClose}>Cancel</button>
-      ${verb === "Edit" && html`<button onClick=${() => setStep("edit")}>Back</button>`}
+      ${editable && html`<button onClick=${() => setStep("edit")}>Back</button>`}
       <button class=${body === undefined ? "primary danger" : "primary"} onClick=${save}
         disabled=${step === "saving" || body === base?.body}>${step === "saving" ? "Saving…" : "Confirm"}</button>
     </footer>`;
@@ -123,11 +164,21 @@ function EditDialog({ edit: initial, onClose }) {
     <//>`;
 }
 
+/** @param {{writeKey: string, title: string, onClick: () => void}} props disabled if the user may not write the key */
+function WriteButton({ writeKey, title, onClick }) {
+  const { data: denial, busy } = usePoll(() => writeDenial(writeKey), [writeKey], 15_000);
+  return html`<button disabled=${busy || !!denial} title=${denial} onClick=${onClick}>${title}</button>`;
+}
+
 /** @returns {[dialog: View, button: (edit: Edit, title?: string) => View]} */
 export function useEdit() {
   const [open, setOpen] = useState(/** @type {Edit | undefined} */ (undefined));
+  const close = () => setOpen(undefined);
+  const lacksKey = open?.verb === "Create" && open.body === undefined;
   return [
-    open && html`<${EditDialog} edit=${open} onClose=${() => setOpen(undefined)} />`,
-    (edit, title = edit.verb) => html`<button onClick=${() => setOpen(edit)}>${title}</button>`,
+    open && html`<${lacksKey ? KeyDialog : EditDialog} edit=${open} onChosen=${setOpen} onClose=${close} />`,
+    (edit, title = edit.verb) => html`
+      <${WriteButton} writeKey=${edit.verb === "Create" ? "" : edit.key} title=${title}
+        onClick=${() => setOpen(edit)} />`,
   ];
 }

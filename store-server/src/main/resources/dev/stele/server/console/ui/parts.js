@@ -17,6 +17,8 @@ const PROBLEMS = {
   NO_QUORUM: "Unavailable without a quorum",
   NOT_LEADER: "Unavailable without a leader",
   UNREACHABLE: "The node is unreachable",
+  PROXY: "The request did not get through the proxy",
+  ADDRESS_REFUSED: "The node refuses the console at this address",
   COMPACTED: "This revision has been compacted",
 };
 

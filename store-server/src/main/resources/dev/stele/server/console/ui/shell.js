@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The frame around the pages: navigation, connection state and theme.
-import { hasToken } from "../lib/api.js";
-import { ageMillis, connection, hasQuorum } from "../lib/connection.js";
+import { BUFFERING, hasToken } from "../lib/api.js";
+import { ageMillis, connection, hasQuorum, isHeard, streamState } from "../lib/connection.js";
 import { duration, label } from "../lib/format.js";
 import { link } from "../lib/route.js";
 import { html, useErrorBoundary, useLayoutEffect, useState } from "../lib/view.js";
@@ -33,18 +33,22 @@ const focusMain = () => document.querySelector("main")?.focus({ preventScroll: t
 /** @param {boolean} past @returns {[status: View, banner?: View]} */
 function freshness(past) {
   const { hello, error } = connection;
-  if (!hello) return [badge("", "Connecting")];
+  if (!hello) return [error ? badge("bad", "Disconnected") : badge("", "Connecting")];
   const node = hello.header.member;
   const age = ageMillis() > UNKNOWN_AGE_MILLIS ? "of unknown age" : `up to ${duration(ageMillis())} old`;
   if (error) {
     const advice = `${error.message} Retrying. The data below is ${age}. Every node serves this console.`;
     return [badge("bad", "Disconnected"), notice("bad", `Lost the connection to ${node}`, advice)];
   }
+  if (!isHeard()) return [badge("warn", "Waiting for the node")];
   if (!hasQuorum()) {
     const advice = `You are reading its local data, which is ${age}. Edits fail until it has a leader.`;
     return [badge("warn", "No quorum"), notice("warn", `${node} cannot reach a quorum`, advice)];
   }
   if (past) return [badge("warn", "Past revision")];
+  const stream = streamState();
+  if (stream === "late") return [badge("warn", "Delayed"), notice("warn", "Changes arrive late", BUFFERING)];
+  if (stream !== "live") return [stream === "failed" ? badge("warn", "Not updating") : badge("", "Connecting")];
   return [
     [
       html`<small class="wide-only">Data on ${node} is under ${Math.floor(ageMillis() / 1000) + 2} s old</small>`,
