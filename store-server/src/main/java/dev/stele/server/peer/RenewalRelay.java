@@ -57,6 +57,9 @@ public final class RenewalRelay {
   /** Renewals wait this long for others to share their batch. */
   private static final Duration GATHER = Duration.ofMillis(1);
 
+  /** gRPC's demand is a count, which even the largest value would use up within weeks. */
+  private static final int RESPONSES_AHEAD = 16;
+
   private static final Logger log = LoggerFactory.getLogger(RenewalRelay.class);
 
   private final SynchronizationContext serial = new SynchronizationContext(this::fault);
@@ -202,7 +205,7 @@ public final class RenewalRelay {
       } finally {
         Context.ROOT.detach(callers);
       }
-      call.request(Integer.MAX_VALUE);
+      call.request(RESPONSES_AHEAD);
     }
 
     void send(List<Pending> renewals) {
@@ -236,6 +239,7 @@ public final class RenewalRelay {
 
     @Override
     public void onMessage(KeepAliveResponse response) {
+      call.request(1);
       serial.execute(() -> received(response));
     }
 

@@ -358,7 +358,7 @@ final class AppendPipeline {
   }
 
   private void pauseAfterSome() {
-    refusals++;
+    refusals = Math.min(refusals + 1, QUICK_RETRIES + 1);
     if (refusals > QUICK_RETRIES) {
       holding = true;
       holdUntilNanos = wire.nowNanos() + retryNanos;

@@ -408,7 +408,7 @@ final class OutboundConnection {
     boolean wasUp = state == State.UP;
     state = State.DOWN;
     channel = null;
-    failures++;
+    failures = Math.min(failures + 1, QUICK_ATTEMPTS + 1);
     if (!wasUp && !unreachable && failures > QUICK_ATTEMPTS) {
       unreachable = true;
       // Only the message: the stack trace is Netty's own, and helps nobody.
