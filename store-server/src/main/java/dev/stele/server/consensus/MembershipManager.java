@@ -67,6 +67,9 @@ public final class MembershipManager implements Membership, AutoCloseable {
    */
   private static final Duration GRACE = Duration.ofSeconds(10);
 
+  /** How long a leadership transfer is attempted. */
+  private static final Duration TRANSFER_TIME = Duration.ofSeconds(30);
+
   /** How long the alarm stays after a failed change, unless another change follows. */
   private static final Duration ALARM_TIME = Duration.ofMinutes(10);
 
@@ -97,6 +100,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
   private volatile Alarms alarms = new Alarms(Alarms.Listener.NONE);
   private @Nullable Join join;
   private @Nullable Failed failed;
+  private @Nullable Attempts transfer;
   private long lastAnswerNanos;
 
   private CompletableFuture<RaftClientReply> configuring = CompletableFuture.completedFuture(null);
@@ -138,6 +142,9 @@ public final class MembershipManager implements Membership, AutoCloseable {
    * @param undelivered whether that happened between two requests of its caller
    */
   private record Failed(Change change, Refused why, long atNanos, boolean undelivered) {}
+
+  /** The first and the last attempt to transfer leadership for {@code change}. */
+  private record Attempts(Change change, long firstNanos, long lastNanos) {}
 
   /** Raises {@link Alarm#MEMBERSHIP} there from now on. */
   public void reportTo(Alarms nodeAlarms) {
@@ -554,6 +561,17 @@ public final class MembershipManager implements Membership, AutoCloseable {
   }
 
   private Optional<Outcome> handOver(Ask ask, HandOver handOver) throws InterruptedException {
+    String waiting = "no other node has taken over as leader yet";
+    long firstNanos = ticker.nanos();
+    if (transfer != null && transfer.change().equals(ask.change)) {
+      // Writes wait during an attempt, so they get as much time between two.
+      long restNanos = firstNanos - transfer.lastNanos() - electionTimeout.toNanos();
+      if (restNanos < 0) {
+        return later(ask, waiting, 0);
+      }
+      firstNanos = restNanos < GRACE.toNanos() ? transfer.firstNanos() : firstNanos;
+    }
+    transfer = null;
     for (String successor : handOver.successors()) {
       if (raft.handOverTo(successor, electionTimeout)) {
         LOG.atInfo()
@@ -563,7 +581,14 @@ public final class MembershipManager implements Membership, AutoCloseable {
         return Optional.of(new Refused(Reason.NOT_LEADER, "", successor + " is now the leader"));
       }
     }
-    return later(ask, "no other node has taken over as leader yet", 0);
+    if (ticker.nanos() - firstNanos < TRANSFER_TIME.toNanos()) {
+      transfer = new Attempts(ask.change, firstNanos, ticker.nanos());
+      return later(ask, waiting, 0);
+    }
+    String why =
+        "%s did not take over as leader within %s s. Check `stele cluster status` for lag and alarms"
+            .formatted(String.join(", ", handOver.successors()), TRANSFER_TIME.toSeconds());
+    return Optional.of(new Refused(Reason.UNSAFE_CHANGE, "id", why));
   }
 
   private Optional<Outcome> configure(Ask ask, Situation now, Configure step) {

@@ -196,7 +196,7 @@ public final class ClusterConfiguration implements Nodes {
             callIds.getAsLong(),
             arguments);
     try {
-      return server.setConfigurationAsync(request).whenComplete((reply, e) -> admitLearners());
+      return server.setConfigurationAsync(request).thenApply(this::admitLearners);
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -214,9 +214,12 @@ public final class ClusterConfiguration implements Nodes {
     }
   }
 
-  private void admitLearners() {
+  private RaftClientReply admitLearners(RaftClientReply reply) {
     try {
-      RatisInternals.get().admitLearners(division);
+      if (reply.isSuccess()) {
+        RatisInternals.get().admitLearners(division);
+      }
+      return reply;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
