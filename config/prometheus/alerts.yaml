@@ -170,6 +170,15 @@ groups:
           description: The node keeps using its current secrets. Its peers will reject it once they accept none of them.
           runbook: docs/operations/rotate-credentials.md#cluster-secret
 
+      - alert: SteleMembership
+        expr: stele_alarm{alarm="MEMBERSHIP"} == 1
+        labels:
+          severity: ticket
+        annotations:
+          summary: A membership change is stalled or has failed on the leader {{ $labels.node }}
+          description: The other nodes are not affected. The leader's log and 'stele cluster status' show the new node and the cause.
+          runbook: docs/operations/change-the-cluster.md#when-a-change-cannot-finish
+
       - alert: SteleDiskLow
         expr: stele_alarm{alarm="DISK_LOW"} == 1
         labels:

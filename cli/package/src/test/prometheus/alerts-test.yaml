@@ -29,6 +29,7 @@ tests:
       - {series: 'stele_alarm{node="n0", alarm="DISPUTED"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="CERTIFICATE"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="SECRET"}', values: 0x20}
+      - {series: 'stele_alarm{node="n0", alarm="MEMBERSHIP"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="DISK_LOW"}', values: 0x20}
       - {series: 'stele_scrub_passes_total{node="n0", outcome="failed"}', values: 0x20}
       - {series: 'stele_store_used_bytes{node="n0"}', values: 80x20}
@@ -71,6 +72,7 @@ tests:
       - {series: 'stele_alarm{node="n0", alarm="DISPUTED"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="CERTIFICATE"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="SECRET"}', values: 1x20}
+      - {series: 'stele_alarm{node="n0", alarm="MEMBERSHIP"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="DISK_LOW"}', values: 1x20}
       - {series: 'stele_scrub_passes_total{node="n0", outcome="failed"}', values: 0x5 1x14}
       - {series: 'stele_store_used_bytes{node="n0"}', values: 81x20}
@@ -103,6 +105,7 @@ tests:
           - {labels: '{alertname="SteleKindFilling"}', value: 1}
           - {labels: '{alertname="SteleCertificate"}', value: 1}
           - {labels: '{alertname="SteleSecret"}', value: 1}
+          - {labels: '{alertname="SteleMembership"}', value: 1}
           - {labels: '{alertname="SteleDiskLow"}', value: 1}
           - {labels: '{alertname="SteleLeasesExpire"}', value: 1}
           - {labels: '{alertname="SteleRenewalsNotConfirmed"}', value: 1}

@@ -120,9 +120,8 @@ final class NodeStarter {
         listening(
             "raft.listen",
             config.raft().listen(),
-            () -> consensus(storage.directory(), store, identity, tls, metrics, listeners));
+            () -> consensus(storage, identity, tls, listeners));
     opened.first(consensus::kill);
-    consensus.membership().reportTo(storage.alarms());
     storage.durable().to(consensus::durable);
     CommandLog log = guard.log(consensus.log());
     ReadIndex reads = guard.reads(consensus.reads());
@@ -270,23 +269,21 @@ final class NodeStarter {
   }
 
   private ConsensusNode consensus(
-      DataDirectory directory,
-      RocksStateStore store,
-      PeerIdentity identity,
-      NodeTls tls,
-      NodeMetrics metrics,
-      List<ChangeListener> listeners)
+      StorageComponents storage, PeerIdentity identity, NodeTls tls, List<ChangeListener> listeners)
       throws IOException {
-    return ConsensusNode.start(
-        PartSettings.consensus(config, directory, tls),
-        options.applied().apply(store),
-        identity,
-        options.ticker(),
-        metrics.registry(),
-        faults,
-        listeners,
-        new CopyTarget(store.intake(), copied),
-        options.network());
+    ConsensusNode consensus =
+        ConsensusNode.start(
+            PartSettings.consensus(config, storage.directory(), tls),
+            options.applied().apply(storage.store()),
+            identity,
+            options.ticker(),
+            storage.metrics().registry(),
+            faults,
+            listeners,
+            new CopyTarget(storage.store().intake(), copied),
+            options.network());
+    consensus.membership().reportTo(storage.alarms());
+    return consensus;
   }
 
   private LeaseManager leases(

@@ -66,6 +66,11 @@ enum Problem {
       "The cluster secret file cannot be loaded on %s",
       "Repair the file that cluster.secret-file names.",
       "rotate-credentials.md#cluster-secret"),
+  MEMBERSHIP(
+      WARNING,
+      "A membership change is stalled or has failed, as the leader %s reports",
+      "Fix the new node and repeat the change, or cancel it with 'stele cluster remove'.",
+      "change-the-cluster.md#when-a-change-cannot-finish"),
   ALARM(
       WARNING,
       "An alarm of a newer release is raised on %s",

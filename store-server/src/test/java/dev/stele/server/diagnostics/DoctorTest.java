@@ -104,6 +104,7 @@ final class DoctorTest {
             "disk-low[n1]",
             "certificate[n1]",
             "secret[n1]",
+            "membership[n1]",
             "alarm[n0]");
   }
 
