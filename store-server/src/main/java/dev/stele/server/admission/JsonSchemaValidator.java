@@ -373,6 +373,10 @@ public final class JsonSchemaValidator {
       this.maxBytes = maxBytes;
     }
 
+    synchronized long bytes() {
+      return bytes;
+    }
+
     /** Whether the schema {@code text} is compiled. */
     synchronized boolean has(String text) {
       return kept.containsKey(text);

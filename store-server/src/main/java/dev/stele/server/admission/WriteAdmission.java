@@ -67,6 +67,11 @@ public final class WriteAdmission {
     this.disks = disks;
   }
 
+  /** The memory of the cached schemas. */
+  public long schemaBytes() {
+    return schemas.bytes();
+  }
+
   /**
    * Decides whether a command may be proposed. If so, it is charged to the budgets of the kinds
    * that it writes: one write for each put and each delete. A transaction is charged for the more

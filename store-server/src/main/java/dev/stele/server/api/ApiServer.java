@@ -3,6 +3,7 @@ package dev.stele.server.api;
 
 import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.server.api.grpc.AppliedMetrics;
+import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.peer.PeerDisks;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.PeerStateHashes;
@@ -10,13 +11,11 @@ import dev.stele.server.request.Readiness;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.ApiSettings;
-import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.ConnectionLimiter;
 import dev.stele.server.transport.EventLoops;
-import dev.stele.server.transport.TransportLimits;
 import dev.stele.server.transport.call.AuthInterceptor;
 import dev.stele.server.transport.call.CallTimes;
-import dev.stele.server.transport.call.LimitInterceptor;
+import dev.stele.server.transport.call.MemoryInterceptor;
 import dev.stele.server.transport.call.MetricsInterceptor;
 import dev.stele.server.transport.call.NetworkInterceptor;
 import dev.stele.server.transport.call.Revocations;
@@ -26,15 +25,11 @@ import dev.stele.server.transport.call.TokenCallers;
 import dev.stele.server.transport.http.HttpRuntime;
 import dev.stele.server.transport.http.Site;
 import dev.stele.server.watch.WatcherRegistry;
-import io.grpc.Server;
 import io.grpc.ServerInterceptor;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
-import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
-import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.protobuf.services.HealthStatusManager;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -56,14 +51,11 @@ import org.slf4j.LoggerFactory;
 public final class ApiServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ApiServer.class);
 
-  /** Clients that ping more often are disconnected. */
-  private static final Duration PERMITTED_KEEPALIVE = Duration.ofSeconds(5);
-
   /** Time for the last answers to reach their callers, after the grace for unanswered calls. */
   private static final Duration LAST_ANSWERS = Duration.ofMillis(500);
 
   private static final Duration HEALTH_EVERY = Duration.ofMillis(500);
-  private static final Duration CALLS_SWEEP_EVERY = Duration.ofMillis(500);
+
   private static final Duration WATCHERS_SWEEP_EVERY = Duration.ofSeconds(1);
   private static final Duration DIAGNOSTICS_EVERY = Duration.ofSeconds(1);
   private static final Duration REVOCATIONS_SWEEP_EVERY = Duration.ofMillis(200);
@@ -76,10 +68,11 @@ public final class ApiServer implements AutoCloseable {
   private final GrpcServices services;
   private final CorruptionInterceptor corruption;
   private final ConnectionLimiter connections;
-  private final LimitInterceptor callLimits;
+
   private final AppliedMetrics appliedMetrics;
-  private final Server server;
+  private int port;
   private final HttpSites sites;
+  private final List<ServerInterceptor> apiInterceptors;
   private final List<ServerServiceDefinition> served;
   private final List<ServerServiceDefinition> etcdServices;
   private final List<ScheduledFuture<?>> timers = new ArrayList<>();
@@ -93,7 +86,8 @@ public final class ApiServer implements AutoCloseable {
     connections =
         new ConnectionLimiter(
             context.selfId(),
-            settings.limits().maxConnections(),
+            settings.maxConnections(),
+            requests.memory(),
             context.tls(),
             loops.timer(),
             context.meters());
@@ -101,7 +95,7 @@ public final class ApiServer implements AutoCloseable {
     corruption =
         new CorruptionInterceptor(
             context, services.keepAlives, services.pipelines, requests.readers());
-    callLimits = new LimitInterceptor(settings.limits(), context.ticker(), context.meters());
+
     appliedMetrics =
         new AppliedMetrics(
             context.meters(), context.namedWatchers(), () -> context.store().meta().revision());
@@ -112,7 +106,7 @@ public final class ApiServer implements AutoCloseable {
     served = services.all();
     etcdServices = settings.etcd().isPresent() ? services.etcd.all() : List.of();
     AuthInterceptor auth = auth(context, network, tokens, revocations);
-    server = server(interceptors(context, network, times, auth, false));
+    apiInterceptors = interceptors(context, network, times, auth, false);
     sites =
         new HttpSites(
             requests,
@@ -124,7 +118,7 @@ public final class ApiServer implements AutoCloseable {
     settings.etcd().ifPresent(own -> services.etcd.advertise(own.advertise()));
     every(REVOCATIONS_SWEEP_EVERY, revocations::sweep);
     every(HEALTH_EVERY, this::showHealth);
-    every(CALLS_SWEEP_EVERY, this::sweepCalls);
+    every(MemoryBudget.SWEEP_INTERVAL, requests::sweepMemory);
     every(WATCHERS_SWEEP_EVERY, () -> sweepWatchers(context.namedWatchers()));
     every(DIAGNOSTICS_EVERY, services.diagnostics::tick);
     every(KEEP_ALIVES_SWEEP_EVERY, services.keepAlives::sweep);
@@ -148,43 +142,13 @@ public final class ApiServer implements AutoCloseable {
     // gRPC reports a service as serving until it is told otherwise.
     api.showHealth(ServingStatus.NOT_SERVING);
     try {
-      api.server.start();
+      api.port = api.sites.api(settings, api.served, api.apiInterceptors);
     } catch (IOException e) {
       api.close();
       throw e;
     }
-    log.atInfo()
-        .addKeyValue("node", requests.context().selfId())
-        .addKeyValue("host", settings.host())
-        .addKeyValue("port", api.port())
-        .log("API listener started");
-    return api;
-  }
 
-  private Server server(List<ServerInterceptor> interceptors) {
-    NettyServerBuilder builder =
-        NettyServerBuilder.forAddress(new InetSocketAddress(settings.host(), settings.port()))
-            .addServices(served)
-            .bossEventLoopGroup(loops.group())
-            .workerEventLoopGroup(loops.group())
-            .channelFactory(() -> loops.serverChannel(connections))
-            .addTransportFilter(connections.transportFilter())
-            .addStreamTracerFactory(LimitInterceptor.tracers())
-            .flowControlWindow(TransportLimits.WINDOW_BYTES)
-            .withChildOption(ChannelOption.RECVBUF_ALLOCATOR, TransportLimits.READ_BUFFERS)
-            .withChildOption(ChannelOption.WRITE_BUFFER_WATER_MARK, TransportLimits.WRITE_BUFFERS)
-            .directExecutor()
-            .maxInboundMessageSize(CallLimits.TRANSPORT_MAX_BYTES)
-            .maxInboundMetadataSize(settings.maxMetadataBytes())
-            .maxConcurrentCallsPerConnection(settings.maxCallsPerConnection())
-            .maxRstFramesPerWindow(
-                TransportLimits.RESETS_MAX, TransportLimits.RESETS_WINDOW_SECONDS)
-            .permitKeepAliveTime(PERMITTED_KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
-            .permitKeepAliveWithoutCalls(true)
-            .keepAliveTime(TransportLimits.KEEPALIVE.toMillis(), TimeUnit.MILLISECONDS)
-            .keepAliveTimeout(TransportLimits.KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-    interceptors.forEach(builder::intercept);
-    return builder.build();
+    return api;
   }
 
   /**
@@ -197,7 +161,8 @@ public final class ApiServer implements AutoCloseable {
       CallTimes times,
       AuthInterceptor auth,
       boolean isHttp) {
-    List<ServerInterceptor> all = new ArrayList<>(List.of(corruption, callLimits));
+    List<ServerInterceptor> all =
+        new ArrayList<>(List.of(corruption, new MemoryInterceptor(GrpcServices::isProtected)));
     if (isHttp) {
       all.add(new TlsOnlyInterceptor());
     }
@@ -229,11 +194,6 @@ public final class ApiServer implements AutoCloseable {
   /** A call needs both directions: one for the request, and one for the answer. */
   private static boolean connected(Network network, String self, String peer) {
     return network.delivers(peer, self) && network.delivers(self, peer);
-  }
-
-  private void sweepCalls() {
-    callLimits.sweep();
-    services.watchLimiter.sweep();
   }
 
   private void sweepWatchers(WatcherRegistry named) {
@@ -272,7 +232,7 @@ public final class ApiServer implements AutoCloseable {
   }
 
   public int port() {
-    return server.getPort();
+    return port;
   }
 
   /**
@@ -297,13 +257,12 @@ public final class ApiServer implements AutoCloseable {
 
   private boolean awaitTermination(long millis) throws InterruptedException {
     long deadlineNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
-    return server.awaitTermination(millis, TimeUnit.MILLISECONDS)
-        && sites.awaitTermination(deadlineNanos);
+    return sites.awaitTermination(deadlineNanos);
   }
 
   /** Every service that is served. */
   List<ServerServiceDefinition> services() {
-    return server.getServices();
+    return served;
   }
 
   /** What each method requires, by its full name. */
@@ -331,20 +290,16 @@ public final class ApiServer implements AutoCloseable {
     readiness.stop();
     timers.forEach(timer -> timer.cancel(false));
     health.enterTerminalState();
-    server.shutdown();
+
     sites.shutdown();
     services.endLongCalls();
     try {
       if (!awaitTermination(grace.toMillis())) {
         // This answers the calls that were forwarded to another node.
         services.peers.close();
-        long answerMillis = Math.min(grace.toMillis(), LAST_ANSWERS.toMillis());
-        if (!awaitTermination(answerMillis)) {
-          server.shutdownNow();
-        }
+        awaitTermination(Math.min(grace.toMillis(), LAST_ANSWERS.toMillis()));
       }
     } catch (InterruptedException e) {
-      server.shutdownNow();
       Thread.currentThread().interrupt();
     }
     sites.shutdownNow();

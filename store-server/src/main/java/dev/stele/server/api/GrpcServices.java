@@ -44,29 +44,39 @@ import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.ConnectionLimiter;
 import dev.stele.server.transport.EventLoops;
-import dev.stele.server.transport.RequestLimits;
-import dev.stele.server.transport.call.BadRequestInterceptor;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.CallTimes;
 import dev.stele.server.transport.call.PeerClient;
 import dev.stele.server.transport.call.Role;
 import dev.stele.server.transport.call.ServiceBuilder;
-import dev.stele.server.transport.call.SlowWatchLimiter;
+import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
 import io.grpc.protobuf.services.HealthStatusManager;
 import io.grpc.protobuf.services.ProtoReflectionService;
 import io.grpc.protobuf.services.ProtoReflectionServiceV1;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.regex.Pattern;
 
 /** The table of all RPCs: each row has a method, who may call it, its access and its handler. */
 final class GrpcServices implements AutoCloseable {
+  private static final Pattern PROTECTED_METHODS =
+      Pattern.compile(
+          ".*\\.((Cluster|Diagnostics|Health)/.*|Leases/(Renew|KeepAlive)|Lease/LeaseKeepAlive"
+              + "|Maintenance/(Status|Alarm|MoveLeader))");
+
+  /** Only registered methods are asked for. */
+  private static final Map<String, Boolean> PROTECTED = new ConcurrentHashMap<>();
+
   final LeaseKeepAlives keepAlives;
   final OpenPipelines pipelines = new OpenPipelines();
-  final SlowWatchLimiter watchLimiter;
+
   final NodeStatusReader statuses;
   final PeerClient peers;
   final EtcdServices etcd;
@@ -81,7 +91,7 @@ final class GrpcServices implements AutoCloseable {
   private final RequestLayer requests;
   private final ServerContext context;
   final CallRuntime runtime;
-  private final RequestLimits limits;
+  private final List<ServerServiceDefinition> all = new ArrayList<>();
   private final CallTimes times;
   private final HealthStatusManager health;
   private final ScheduledExecutorService timer;
@@ -97,32 +107,32 @@ final class GrpcServices implements AutoCloseable {
       ConnectionLimiter connections) {
     this.requests = requests;
     this.context = requests.context();
-    this.limits = settings.limits();
+
     this.times = times;
     this.health = health;
     this.timer = loops.timer();
 
     peers = new PeerClient(loops, context.ticker(), context.identity(), context.tls());
     renewalPeers = new PeerClient(loops, context.ticker(), context.identity(), context.tls());
-    runtime =
-        new CallRuntime(
-            context.ticker(), context.faults(), requests.replies(), peers, requests.timing());
+    runtime = new CallRuntime(context.ticker(), context.faults(), peers, requests.timing());
     statuses = new NodeStatusReader(context, peers, readiness, requests.readers(), settings);
     diagnostics = new DiagnosticsService(requests, peers, statuses, connections);
 
     keepAlives = new LeaseKeepAlives(context, new ResponseHeaders(context), renewalPeers, timer);
-    watchLimiter = new SlowWatchLimiter(limits.replyBytes(), context.ticker(), context.meters());
+
     checkpoints = new CheckpointSender(context);
-    etcd = new EtcdServices(requests, runtime, statuses, timer, watchLimiter, settings);
+    etcd = new EtcdServices(requests, runtime, statuses, timer, settings);
   }
 
   List<ServerServiceDefinition> all() {
     ResponseHeaders headers = new ResponseHeaders(context);
     FactsService facts = new FactsService(headers, requests.writes(), requests.reads());
-    AwaitApplied applied = new AwaitApplied(requests, headers, peers, timer, limits.replyBytes());
+    AwaitApplied applied = new AwaitApplied(requests, headers, peers, timer);
     WatcherReports watchers =
         new WatcherReports(context.namedWatchers(), context.ticker(), requests.readers(), timer);
-    return List.of(
+    ReflectedServices reflected = new ReflectedServices(all);
+    Collections.addAll(
+        all,
         facts(facts),
         pipeline(new PipelineService(facts, runtime, times, pipelines)),
         maintenance(facts, new BackupReports(requests, headers, peers)),
@@ -130,13 +140,20 @@ final class GrpcServices implements AutoCloseable {
         peer(new PeerService(context, statuses, watchers)),
         etcdPeer(),
         diagnostics(),
-        watch(new WatchService(context, headers, watchLimiter), applied),
+        watch(new WatchService(context, headers), applied),
         leases(new LeasesService(requests, headers)),
         members(new MembersService(requests, headers)),
         claims(new ClaimsService(headers, requests.writes())),
         builtIn(health.getHealthService().bindService(), Role.ANYBODY),
-        builtIn(ProtoReflectionServiceV1.newInstance().bindService(), KNOWN),
-        builtIn(olderReflection(), KNOWN));
+        builtIn(
+            ServerInterceptors.intercept(ProtoReflectionServiceV1.newInstance(), reflected), KNOWN),
+        builtIn(ServerInterceptors.intercept(olderReflection(), reflected), KNOWN));
+    return List.copyOf(all);
+  }
+
+  /** Whether {@code method} may use the protected memory: renewals, status and administration. */
+  static boolean isProtected(String method) {
+    return PROTECTED.computeIfAbsent(method, name -> PROTECTED_METHODS.matcher(name).matches());
   }
 
   private ServiceBuilder service(ServiceDescriptor descriptor) {
@@ -149,7 +166,7 @@ final class GrpcServices implements AutoCloseable {
         .getServiceDescriptor()
         .getMethods()
         .forEach(method -> roles.put(method.getFullMethodName(), role));
-    return BadRequestInterceptor.guarded(service);
+    return service;
   }
 
   /** {@code grpc_cli} knows no newer version. */

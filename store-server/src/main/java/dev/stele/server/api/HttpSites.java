@@ -7,6 +7,7 @@ import dev.stele.server.api.json.JsonApi;
 import dev.stele.server.request.Readiness;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.ConnectionLimiter;
 import dev.stele.server.transport.EtcdSettings;
 import dev.stele.server.transport.EventLoops;
@@ -17,6 +18,7 @@ import dev.stele.server.transport.http.SiteListener;
 import dev.stele.tls.ServerTls;
 import io.grpc.ServerInterceptor;
 import io.grpc.ServerServiceDefinition;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandler;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.List;
@@ -26,10 +28,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The etcd listener and the JSON listener. They share the API listener's threads, interceptors and
- * limits.
- */
+/** The API listener, the etcd listener and the JSON listener. They share threads and limits. */
 final class HttpSites {
   private static final Logger log = LoggerFactory.getLogger(HttpSites.class);
 
@@ -58,6 +57,13 @@ final class HttpSites {
     this.runtime = runtime;
   }
 
+  /** Opens the API listener, and returns its port. */
+  int api(ApiSettings settings, List<ServerServiceDefinition> services, List<ServerInterceptor> own)
+      throws IOException {
+    ChannelHandler acceptor = connections.acceptor("grpc", context.tls().context(), true);
+    return listen("API", settings.host(), settings.port(), GrpcSite.of(services), own, acceptor);
+  }
+
   /** Opens the etcd listener, and returns its port. */
   int etcd(EtcdSettings settings, List<ServerServiceDefinition> services) throws IOException {
     Site site = EtcdGateway.site(services, context, readiness::obstacle);
@@ -76,14 +82,21 @@ final class HttpSites {
   /** Opens a listener, and returns its port. */
   int listen(String name, String host, int port, Site site, Optional<? extends ServerTls> tls)
       throws IOException {
+    ChannelHandler acceptor = connections.acceptor(name.toLowerCase(Locale.ROOT), tls, false);
+    return listen(name, host, port, site, interceptors, acceptor);
+  }
+
+  private int listen(
+      String name,
+      String host,
+      int port,
+      Site site,
+      List<ServerInterceptor> shared,
+      ChannelHandler acceptor)
+      throws IOException {
     SiteListener listener =
         SiteListener.start(
-            new InetSocketAddress(host, port),
-            site,
-            interceptors,
-            connections.forHttp(name.toLowerCase(Locale.ROOT), tls),
-            loops,
-            runtime);
+            new InetSocketAddress(host, port), site, shared, acceptor, loops, runtime);
     listeners.add(listener);
     log.atInfo()
         .addKeyValue("node", context.selfId())

@@ -19,6 +19,7 @@ import dev.stele.server.integrity.IntegrityMonitor;
 import dev.stele.server.lease.LeaseManager;
 import dev.stele.server.maintenance.CompactionPolicy;
 import dev.stele.server.maintenance.LeaderTasks;
+import dev.stele.server.memory.HeapShares;
 import dev.stele.server.port.ChangeListener;
 import dev.stele.server.port.CommandLog;
 import dev.stele.server.port.FaultPolicy;
@@ -61,8 +62,8 @@ import org.slf4j.LoggerFactory;
 final class NodeStarter {
   private static final Logger LOG = LoggerFactory.getLogger(NodeStarter.class);
 
-  private static final WatchSettings WATCHES =
-      WatchSettings.forHeap(Runtime.getRuntime().maxMemory());
+  private static final HeapShares HEAP = HeapShares.ofThisProcess();
+  private static final WatchSettings WATCHES = WatchSettings.of(HEAP.cache());
 
   private final StoreConfig config;
   private final StoreServer.Options options;
@@ -141,11 +142,9 @@ final class NodeStarter {
     ServerContext context =
         serverContext(
             storage, consensus, log, reads, watches, named, leases, identity, tls, accesses);
-    RequestLayer requests = requests(context, tracer);
+    RequestLayer requests = requests(context, storage, tracer);
     opened.first(requests::close);
     ApiServer api = api(requests);
-    opened.first(api::close);
-    sites(api);
     HttpListener http = http(context, api, metrics);
     opened.first(http::close);
     IntegrityMonitor integrity = integrity(storage, consensus, api.stateHashes());
@@ -200,32 +199,44 @@ final class NodeStarter {
     return all;
   }
 
-  private RequestLayer requests(ServerContext context, @Nullable NodeTracer tracer) {
+  private RequestLayer requests(
+      ServerContext context, StorageComponents storage, @Nullable NodeTracer tracer) {
     ApiSettings settings = PartSettings.api(config);
-    return new RequestLayer(
-        context,
-        settings.readers(),
-        settings.limits().replyBytes(),
-        config.log().slow(),
-        tracer,
-        new SupportInfo(EffectiveSettings.of(config), options.logLines()));
+    if (HEAP.heapBytes() < HeapShares.SAFE_HEAP_BYTES) {
+      LOG.atWarn()
+          .addKeyValue("node", config.node().id())
+          .log(
+              "a heap of {} MiB may be too small for the largest writes: use 256 MiB or more",
+              HEAP.heapBytes() >> 20);
+    }
+    RequestLayer requests =
+        new RequestLayer(
+            context,
+            settings.readers(),
+            HEAP,
+            config.log().slow(),
+            tracer,
+            new SupportInfo(EffectiveSettings.of(config), options.logLines()));
+    requests.monitor().track("protected", "unflushed", storage.store()::unwrittenBytes);
+    requests.monitor().track("caches", "events", storage.feed()::bufferedBytes);
+    return requests;
   }
 
+  /** Opens the API listener, and the optional ones that share its threads. */
   private ApiServer api(RequestLayer requests) throws IOException {
-    return listening(
-        "api.listen",
-        config.api().listen(),
-        () -> ApiServer.start(PartSettings.api(config), requests, options.network()));
-  }
-
-  /** Opens the listeners that share the API listener's threads and limits. */
-  private void sites(ApiServer api) throws IOException {
+    ApiServer api =
+        listening(
+            "api.listen",
+            config.api().listen(),
+            () -> ApiServer.start(PartSettings.api(config), requests, options.network()));
+    opened.first(api::close);
     if (config.etcd().listen().isPresent()) {
       listening("etcd.listen", config.etcd().listen().get(), api::listenForEtcd);
     }
     if (config.web().listen().isPresent()) {
       listening("web.listen", config.web().listen().get(), api::listenForJson);
     }
+    return api;
   }
 
   private HttpListener http(ServerContext context, ApiServer api, NodeMetrics metrics)

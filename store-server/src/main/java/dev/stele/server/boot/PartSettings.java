@@ -12,7 +12,6 @@ import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.storage.StorageSettings;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.EtcdSettings;
-import dev.stele.server.transport.RequestLimits;
 import dev.stele.server.transport.WebSettings;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -85,7 +84,9 @@ final class PartSettings {
         defaults.readers(),
         defaults.maxCallsPerConnection(),
         defaults.maxMetadataBytes(),
-        limits(config.api().maxConnections(), defaults.limits()),
+        config.api().maxConnections() == 0
+            ? defaults.maxConnections()
+            : config.api().maxConnections(),
         config.node().stopTimeout(),
         config.etcd().listen().map(at -> etcd(config, at)),
         config.web().listen().map(at -> web(config.web(), at)));
@@ -111,10 +112,6 @@ final class PartSettings {
 
   private static WebSettings web(StoreConfig.Web web, Endpoint at) {
     return new WebSettings(at.host(), at.port(), web.hosts(), web.origins());
-  }
-
-  private static RequestLimits limits(int maxConnections, RequestLimits defaults) {
-    return maxConnections == 0 ? defaults : defaults.withConnections(maxConnections);
   }
 
   static ReportSettings reports(StoreConfig.Members members) {

@@ -34,15 +34,13 @@ public final class LowPriorityExecutor extends ThreadPoolExecutor {
    * The thread starts with the first read.
    *
    * @param name of the thread
-   * @param maxWaiting the size of the queue; further reads are rejected
    */
-  public LowPriorityExecutor(String name, int maxWaiting) {
-    this(name, maxWaiting, new SystemClocks());
+  public LowPriorityExecutor(String name) {
+    this(name, new SystemClocks());
   }
 
-  LowPriorityExecutor(String name, int maxWaiting, Clocks clocks) {
-    super(
-        1, 1, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(maxWaiting), WorkerThread.named(name));
+  LowPriorityExecutor(String name, Clocks clocks) {
+    super(1, 1, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), WorkerThread.named(name));
     this.clocks = clocks;
   }
 

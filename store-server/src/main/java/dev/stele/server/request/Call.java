@@ -1,23 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.request;
 
+import dev.stele.server.memory.Account;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.StageClock;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.port.TraceContext;
 import dev.stele.server.trace.NodeTracer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** One call. Thread-safe: the event loop may cancel it while other threads work on it. */
 public final class Call extends StageClock {
+  /** A longer wait for memory would make the refusal late. */
+  private static final Duration MEMORY_WAIT = Duration.ofSeconds(3);
+
   private final Source source;
   private final Request request;
   private final long deadlineNanos;
 
   private final List<Runnable> onCancel = new ArrayList<>(1);
   private boolean cancelled;
+  private volatile boolean readOnly;
 
   /** The client's call, which has the stage times: this one, unless it is a {@link #step}. */
   private final Call root;
@@ -75,6 +81,29 @@ public final class Call extends StageClock {
   /** Who makes it; the client, if another node forwards it. */
   public Caller caller() {
     return source.caller();
+  }
+
+  public Account memory() {
+    return source.memory();
+  }
+
+  /** How long the call may wait for memory now. */
+  public Duration memoryWait() {
+    return memoryWait(remainingNanos());
+  }
+
+  /** The same for a call with {@code remainingNanos}, half of which is kept for its work. */
+  public static Duration memoryWait(long remainingNanos) {
+    return Duration.ofNanos(Math.max(0, Math.min(MEMORY_WAIT.toNanos(), remainingNanos / 2)));
+  }
+
+  /** Declares that this call of a write method changes nothing, so it may be repeated. */
+  public void readOnly() {
+    readOnly = true;
+  }
+
+  public boolean isReadOnly() {
+    return readOnly;
   }
 
   public Request request() {

@@ -3,6 +3,7 @@ package dev.stele.server.request;
 
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.SortedMap;
@@ -44,6 +45,12 @@ public record Failure(
 
   public static Failure of(Reason reason, String field, String message) {
     return new Failure(reason, field, message, Collections.emptySortedMap(), Duration.ZERO, false);
+  }
+
+  /** Counts a refusal for lack of memory in {@code account}, and returns it. */
+  public static Failure noMemory(Account account) {
+    return of(Reason.OVERLOADED, "this node has no memory left for this caller: retry with backoff")
+        .retryAfter(account.rejected());
   }
 
   /** A refusal by the core. */

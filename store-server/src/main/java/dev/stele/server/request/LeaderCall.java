@@ -6,7 +6,6 @@ import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.Stage;
 import java.time.Duration;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -23,11 +22,6 @@ import java.util.function.Consumer;
  * @param <R> the response
  */
 public final class LeaderCall<R> implements Runnable {
-  /** Writes that wait for a leader or for its answer. */
-  public static final int FORWARD_MAX_CALLS = 8_192;
-
-  /** Bytes of their requests. */
-  public static final long FORWARD_MAX_BYTES = 32L << 20;
 
   private final ServerContext context;
   private final LeaderRetry retry;
@@ -35,9 +29,8 @@ public final class LeaderCall<R> implements Runnable {
 
   private final LocalStep<R> local;
   private final Repeat repeat;
-  private final Waiting waiting;
+  private final Duration lookEvery;
   private final CompletableFuture<CallResult<R>> outcome = new CompletableFuture<>();
-  private boolean hasRoom;
 
   /**
    * Why it is unknown whether an earlier attempt changed something; empty when none may have. Only
@@ -68,27 +61,22 @@ public final class LeaderCall<R> implements Runnable {
   }
 
   /**
-   * How a call waits for a leader or for the leader's answer.
-   *
    * @param lookEvery pause between two looks for a leader
-   * @param room bounds the calls that wait; empty where the listener's own limits are enough
    */
-  record Waiting(Duration lookEvery, Optional<InFlightLimit> room) {}
-
   LeaderCall(
       ServerContext context,
       LeaderRetry retry,
       Call call,
       LocalStep<R> local,
       Repeat repeat,
-      Waiting waiting) {
+      Duration lookEvery) {
     this.context = context;
     this.retry = retry;
     this.call = call;
 
     this.local = local;
     this.repeat = repeat;
-    this.waiting = waiting;
+    this.lookEvery = lookEvery;
   }
 
   /** Begins. The future always completes. */
@@ -109,7 +97,7 @@ public final class LeaderCall<R> implements Runnable {
       local.begin(this);
     } else if (call.source().forwarded()) {
       fail(Reason.NOT_LEADER, "this node is not the leader, and a call is forwarded only once");
-    } else if (reserveRoom()) {
+    } else {
       call.stages().enter(Stage.FORWARD);
       Optional<NodeAddress> leader =
           context
@@ -121,7 +109,7 @@ public final class LeaderCall<R> implements Runnable {
       if (leader.isPresent()) {
         forward(leader.get());
       } else {
-        lookLater("no leader is known");
+        findLeaderAgain("no leader is known");
       }
     }
   }
@@ -140,7 +128,7 @@ public final class LeaderCall<R> implements Runnable {
             leaderAnswered(answered.answer());
           } else if (forwarded instanceof Forwarded.NotSent<R> not) {
 
-            lookLater(not.message());
+            findLeaderAgain(not.message());
           }
         });
   }
@@ -151,9 +139,9 @@ public final class LeaderCall<R> implements Runnable {
       outcome.complete(answer);
     } else if (answer instanceof CallResult.Failed<R> lost) {
       unknownAttempt = repeat == Repeat.IDEMPOTENT ? lost.failure().message() : "";
-      lookLater(lost.failure().message());
+      findLeaderAgain(lost.failure().message());
     } else if (answer instanceof CallResult.PassedFailure<R> refused && refused.isNotLeader()) {
-      lookLater("the call was forwarded to a node that is no longer the leader");
+      findLeaderAgain("the call was forwarded to a node that is no longer the leader");
     } else if (answer instanceof CallResult.PassedFailure<R> refused && !unknownAttempt.isEmpty()) {
       outcome.complete(new CallResult.Failed<>(unknown(refused.message())));
     } else {
@@ -198,44 +186,8 @@ public final class LeaderCall<R> implements Runnable {
    * @param why the caller is told if its deadline comes first
    */
   void findLeaderAgain(String why) {
-    if (reserveRoom()) {
-      lookLater(why);
-    }
-  }
-
-  private void lookLater(String why) {
     call.stages().enter(Stage.FORWARD);
-    retry
-        .schedule(call, this, waiting.lookEvery(), why)
-        .ifPresent(reason -> fail(Reason.NO_QUORUM, reason));
-  }
-
-  /**
-   * Reserves the room that a call takes while it waits, until it is answered. If there is none, the
-   * call fails, and this returns false.
-   */
-  boolean reserveRoom() {
-    if (hasRoom || waiting.room().isEmpty()) {
-      return true;
-    }
-    InFlightLimit room = waiting.room().get();
-    long bytes = call.request().bytes();
-    if (!room.tryTake(bytes)) {
-      fail(
-          Failure.of(
-                  Reason.OVERLOADED,
-                  String.format(
-                      Locale.ROOT,
-                      "too many writes are waiting for the leader (limit: %d writes or %d bytes): retry with backoff",
-                      FORWARD_MAX_CALLS,
-                      FORWARD_MAX_BYTES))
-              .retryAfter(room.refuse(context.ticker().nanos())));
-      return false;
-    }
-    hasRoom = true;
-    CompletableFuture<CallResult<R>> unused =
-        outcome.whenComplete((answer, thrown) -> room.giveBack(bytes));
-    return true;
+    retry.schedule(call, this, lookEvery, why).ifPresent(reason -> fail(Reason.NO_QUORUM, reason));
   }
 
   /**

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.request;
 
+import dev.stele.server.common.RetryDelay;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Session;
@@ -10,7 +11,6 @@ import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
-import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Row;
@@ -28,6 +28,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -39,11 +40,7 @@ import java.util.function.Predicate;
  */
 public final class ReadExecutor {
 
-  /** Reads that wait for the read index or for a reader. */
-  public static final int READS_MAX = 65_536;
-
-  /** About the most bytes of a page: a fact takes a little beside its key and body. */
-  private static final long PAGE_BYTES = Limits.PAGE_MAX_BYTES + 64L * Limits.PAGE_MAX_FACTS;
+  static final Failure STOPPING = Failure.of(Reason.NO_QUORUM, "this node is stopping");
 
   /** A page that takes longer starts over on {@link #longReaders}, behind others like it. */
   private static final Duration PAGE_TURN = Duration.ofMillis(250);
@@ -53,30 +50,25 @@ public final class ReadExecutor {
   private final Executor readers;
   private final Executor pageReaders;
   private final Executor longReaders;
-  private final InFlightLimit replies;
+
   private final Counter cancelled;
   private final CallRights rights;
-  private final InFlightLimit waiting = new InFlightLimit(READS_MAX, Long.MAX_VALUE);
+  private final LongAdder served = new LongAdder();
+  private final RetryDelay retryDelay = new RetryDelay(served);
 
   /**
    * @param readers serve reads that look at little
    * @param pageReaders serve reads that may look at much, so that small reads find a free reader
    * @param longReaders serve the reads that turned out to take long
-   * @param replies bounds the answers that callers have not taken. A large answer reserves its room
-   *     there before it is read
    */
   ReadExecutor(
-      ServerContext context,
-      Executor readers,
-      Executor pageReaders,
-      Executor longReaders,
-      InFlightLimit replies) {
+      ServerContext context, Executor readers, Executor pageReaders, Executor longReaders) {
     this.context = context;
 
     this.readers = readers;
     this.pageReaders = pageReaders;
     this.longReaders = longReaders;
-    this.replies = replies;
+
     cancelled =
         Counter.builder("stele.rejected")
             .description("Requests that were rejected or dropped")
@@ -125,33 +117,7 @@ public final class ReadExecutor {
   /** The same for a read that may look at much. */
   public <R> CompletableFuture<CallResult<R>> readPage(
       Call call, ReadConsistency consistency, SnapshotRead<R> read) {
-    return readPage(call, consistency, PAGE_BYTES, read);
-  }
-
-  /** The same for an answer of at most about {@code maxBytes}. */
-  public <R> CompletableFuture<CallResult<R>> readPage(
-      Call call, ReadConsistency consistency, long maxBytes, SnapshotRead<R> read) {
-    SnapshotRead<R> bounded = bounded(maxBytes, read);
-    return begin(
-        call, consistency, snapshot -> CallResult.now(bounded.read(snapshot)), pageReaders);
-  }
-
-  /** {@code read}, which is refused if there is no room for an answer of {@code maxBytes}. */
-  public <R> SnapshotRead<R> bounded(long maxBytes, SnapshotRead<R> read) {
-    return snapshot -> {
-      if (!replies.tryReserve(maxBytes)) {
-        throw new RefusedException(
-            Failure.of(
-                    Reason.OVERLOADED,
-                    "too many responses are waiting for slow clients: retry with backoff")
-                .retryAfter(replies.refuse(context.ticker().nanos())));
-      }
-      try {
-        return read.read(snapshot);
-      } finally {
-        replies.unreserve(maxBytes);
-      }
-    };
+    return begin(call, consistency, snapshot -> CallResult.now(read.read(snapshot)), pageReaders);
   }
 
   /** As {@link #read}, for an answer that takes longer than the read itself. */
@@ -168,9 +134,7 @@ public final class ReadExecutor {
 
   private <R> CompletableFuture<CallResult<R>> begin(
       Call call, ReadConsistency consistency, SnapshotStep<R> step, Executor threads) {
-    if (!waiting.tryTake(0)) {
-      return CallResult.now(overloaded());
-    }
+
     CompletableFuture<CallResult<R>> answer = new CompletableFuture<>();
     call.stages().enter(Stage.CONFIRM);
     SingleRead<R> read = new SingleRead<>(call, consistency, step, answer);
@@ -186,7 +150,7 @@ public final class ReadExecutor {
                     execute(read, threads);
                   }
                 });
-    return answer.whenComplete((given, thrown) -> waiting.giveBack(0));
+    return answer;
   }
 
   private CompletableFuture<ReadIndex.Admission> admission(Call call, ReadConsistency consistency) {
@@ -217,7 +181,7 @@ public final class ReadExecutor {
     try {
       threads.execute(() -> serve(read, threads));
     } catch (RejectedExecutionException e) {
-      read.answer().complete(new CallResult.Failed<>(overloaded()));
+      read.answer().complete(new CallResult.Failed<>(STOPPING));
     }
   }
 
@@ -239,6 +203,7 @@ public final class ReadExecutor {
       answer.complete(new CallResult.Failed<>(late()));
       return;
     }
+    served.increment();
     long nowNanos = context.ticker().nanos();
     call.stages().enter(Stage.READ, nowNanos);
     long turnEndNanos = nowNanos + PAGE_TURN.toNanos();
@@ -314,7 +279,7 @@ public final class ReadExecutor {
   private void requireInTime(Call call) {
     if (Thread.currentThread().isInterrupted()) {
       // The store can't close while one of its snapshots is open.
-      throw new RefusedException(Reason.NO_QUORUM, "", "this node is stopping");
+      throw new RefusedException(STOPPING);
     }
     if (!isInTime(call)) {
       throw new RefusedException(
@@ -332,13 +297,9 @@ public final class ReadExecutor {
         : context.withLeader(Failure.of(denied.reason(), denied.message()));
   }
 
-  private Failure overloaded() {
-    return overloaded(READS_MAX + " reads are queued, which is the limit: retry with backoff");
-  }
-
   private Failure overloaded(String message) {
     return Failure.of(Reason.OVERLOADED, message)
-        .retryAfter(waiting.refuse(context.ticker().nanos()));
+        .retryAfter(retryDelay.refuse(context.ticker().nanos(), 1));
   }
 
   /** One read of a batch. It is the future that its caller gets. */
@@ -526,9 +487,7 @@ public final class ReadExecutor {
       if (!isLinearizable && !(consistency instanceof ReadConsistency.Local)) {
         return begin(call, consistency, snapshot -> CallResult.now(read.read(snapshot)));
       }
-      if (!waiting.tryTake(0)) {
-        return CallResult.now(overloaded());
-      }
+
       BatchedRead<R> added = new BatchedRead<>(call, read);
       (isLinearizable ? linearizable : local).add(added);
       return added;
@@ -561,7 +520,7 @@ public final class ReadExecutor {
                   (admission, thrown) -> {
                     if (thrown != null) {
                       reads.forEach(read -> read.completeExceptionally(thrown));
-                      done(reads);
+
                     } else if (admission instanceof ReadIndex.Denied denied) {
                       denied(reads, denied);
                     } else {
@@ -596,13 +555,14 @@ public final class ReadExecutor {
       try {
         readers.execute(() -> serve(reads));
       } catch (RejectedExecutionException e) {
-        refuse(reads, overloaded());
+        refuse(reads, STOPPING);
       }
     }
 
     // Whatever is thrown goes to the listener, which tells a fault of the store from other errors.
     @SuppressWarnings("CatchingUnchecked")
     private void serve(List<BatchedRead<?>> reads) {
+      served.add(reads.size());
       try (StateStore.Snapshot snapshot = context.store().snapshot()) {
         for (BatchedRead<?> read : reads) {
           if (isInTime(read.call)) {
@@ -614,16 +574,10 @@ public final class ReadExecutor {
       } catch (RuntimeException | Error e) {
         reads.forEach(read -> read.completeExceptionally(e));
       }
-      done(reads);
     }
 
     private void refuse(List<BatchedRead<?>> reads, Failure failure) {
       reads.forEach(read -> read.refuse(failure));
-      done(reads);
-    }
-
-    private void done(List<BatchedRead<?>> reads) {
-      waiting.giveBack(reads.size(), 0);
     }
   }
 }

@@ -5,13 +5,14 @@ import dev.stele.server.admission.DiskSpaceGuard;
 import dev.stele.server.admission.MemberReports;
 import dev.stele.server.admission.WriteAdmission;
 import dev.stele.server.common.LowPriorityExecutor;
+import dev.stele.server.memory.HeapShares;
+import dev.stele.server.memory.MemoryBudget;
+import dev.stele.server.memory.MemoryMonitor;
 import dev.stele.server.port.Stage;
 import dev.stele.server.request.LeaderCall.Repeat;
-import dev.stele.server.request.LeaderCall.Waiting;
 import dev.stele.server.trace.NodeTracer;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -29,19 +30,18 @@ import org.jspecify.annotations.Nullable;
  * share, so a limit holds however a call arrives. Thread-safe.
  */
 public final class RequestLayer implements AutoCloseable {
-  private static final Waiting UNLIMITED = new Waiting(Duration.ofMillis(50), Optional.empty());
+  private static final Duration LOOK_EVERY = Duration.ofMillis(50);
 
   private final ServerContext context;
   private final ThreadPoolExecutor readers;
-  private final ThreadPoolExecutor pageReaders =
-      new LowPriorityExecutor("stele-page-reader", ReadExecutor.READS_MAX);
-  private final ThreadPoolExecutor longReaders =
-      new LowPriorityExecutor("stele-long-reader", ReadExecutor.READS_MAX);
-  private final ThreadPoolExecutor checker = pool("stele-checker-", 1, WriteRouter.CHECKS_MAX);
+  private final ThreadPoolExecutor pageReaders = new LowPriorityExecutor("stele-page-reader");
+  private final ThreadPoolExecutor longReaders = new LowPriorityExecutor("stele-long-reader");
+  private final ThreadPoolExecutor checker = pool("stele-checker-", 1);
   private final ScheduledThreadPoolExecutor timer =
       new ScheduledThreadPoolExecutor(1, daemons("stele-leader-retry-"));
   private final LeaderRetry retry = new LeaderRetry(timer);
-  private final InFlightLimit replies;
+  private final MemoryBudget memory;
+  private final MemoryMonitor monitor;
   private final DiskSpaceGuard disks;
   private final WriteRouter writes;
   private final WriteRouter patientWrites;
@@ -53,27 +53,29 @@ public final class RequestLayer implements AutoCloseable {
 
   /**
    * @param readerThreads that read the store
-   * @param replyBytes limits the responses that clients have not received yet
+   * @param heap sizes the memory budget
    * @param slow calls that take this long are recorded; zero turns that off
    * @param tracer null if the node does not trace
    */
   public RequestLayer(
       ServerContext context,
       int readerThreads,
-      long replyBytes,
+      HeapShares heap,
       Duration slow,
       @Nullable NodeTracer tracer,
       SupportInfo support) {
     this.context = context;
     this.support = support;
-    readers = pool("stele-reader-", readerThreads, ReadExecutor.READS_MAX);
-    replies = new InFlightLimit(Integer.MAX_VALUE, replyBytes);
+    readers = pool("stele-reader-", readerThreads);
+    memory = new MemoryBudget(heap, context.ticker());
+    monitor = new MemoryMonitor(memory, context.ticker(), context.meters());
     disks = new DiskSpaceGuard(context.selfId(), context.alarms(), context.ticker());
     WriteAdmission admission =
-        new WriteAdmission(context.store(), context.ticker(), disks, replyBytes);
+        new WriteAdmission(context.store(), context.ticker(), disks, heap.cache());
+    monitor.track("caches", "schemas", admission::schemaBytes);
     writes = new WriteRouter(context, retry, admission, readers, checker);
     patientWrites = writes.patient();
-    reads = new ReadExecutor(context, readers, pageReaders, longReaders, replies);
+    reads = new ReadExecutor(context, readers, pageReaders, longReaders);
     memberReports =
         new MemberReports(context.log(), context.reports(), context.ticker(), context.meters());
     GcHistory gc = new GcHistory(GcHistory::jvmMillis);
@@ -106,7 +108,7 @@ public final class RequestLayer implements AutoCloseable {
     return writes;
   }
 
-  /** For writes that may wait long before they are proposed. They have their own queue limit. */
+  /** For writes that may wait long before they are proposed. */
   public WriteRouter patientWrites() {
     return patientWrites;
   }
@@ -119,14 +121,23 @@ public final class RequestLayer implements AutoCloseable {
     return memberReports;
   }
 
-  /** Threads that may block on the store. Their queue is bounded. */
+  /** Threads that may block on the store. The memory budget bounds their queue. */
   public Executor readers() {
     return readers;
   }
 
-  /** Limits the responses that clients have not received yet. */
-  public InFlightLimit replies() {
-    return replies;
+  public MemoryBudget memory() {
+    return memory;
+  }
+
+  public MemoryMonitor monitor() {
+    return monitor;
+  }
+
+  /** One thread calls it every {@link MemoryBudget#SWEEP_INTERVAL}. */
+  public void sweepMemory() {
+    monitor.check();
+    memory.sweep();
   }
 
   /** Needs the other nodes' reports of their disks. */
@@ -147,7 +158,7 @@ public final class RequestLayer implements AutoCloseable {
           call.stages().enter(repeat == Repeat.READ ? Stage.CONFIRM : Stage.COMMIT);
           started.then(local.get(), started::complete);
         };
-    return new LeaderCall<>(context, retry, call, step, repeat, UNLIMITED).start();
+    return new LeaderCall<>(context, retry, call, step, repeat, LOOK_EVERY).start();
   }
 
   /** Fails the calls that wait for a leader, now and later, so that listeners can drain. */
@@ -168,9 +179,9 @@ public final class RequestLayer implements AutoCloseable {
     }
   }
 
-  private static ThreadPoolExecutor pool(String name, int threads, int maxQueued) {
+  private static ThreadPoolExecutor pool(String name, int threads) {
     return new ThreadPoolExecutor(
-        threads, threads, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(maxQueued), daemons(name));
+        threads, threads, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), daemons(name));
   }
 
   private static ThreadFactory daemons(String name) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.request;
 
+import dev.stele.server.memory.Account;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Origin;
 import java.util.Optional;
@@ -13,16 +14,22 @@ import java.util.Optional;
  * @param origin the client's connection, also if another node has it
  * @param caller who makes the call; the client, if a node forwards it
  * @param credential with which the call was admitted
+ * @param memory the call's account
  */
 public record Source(
-    Optional<String> peer, boolean forwarded, Origin origin, Caller caller, Credential credential) {
+    Optional<String> peer,
+    boolean forwarded,
+    Origin origin,
+    Caller caller,
+    Credential credential,
+    Account memory) {
 
   /** One whose credential is never checked again. */
   public Source(Optional<String> peer, boolean forwarded, Origin origin, Caller caller) {
-    this(peer, forwarded, origin, caller, Credential.PERMANENT);
+    this(peer, forwarded, origin, caller, Credential.PERMANENT, Account.UNTRACKED);
   }
 
-  public Source with(Credential admitted) {
-    return new Source(peer, forwarded, origin, caller, admitted);
+  public Source with(Credential admitted, Account own) {
+    return new Source(peer, forwarded, origin, caller, admitted, own);
   }
 }

@@ -12,6 +12,8 @@ import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.Leadership;
@@ -19,7 +21,6 @@ import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.Stage;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.LeaderCall.Repeat;
-import dev.stele.server.request.LeaderCall.Waiting;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -41,8 +42,8 @@ public final class WriteRouter {
   /** The same for writes that may wait long, thousands of them at a time. */
   private static final Duration LOOK_EVERY_PATIENT = Duration.ofMillis(100);
 
-  /** Writes whose bodies wait to be checked, where that takes long. */
-  public static final int CHECKS_MAX = 1_024;
+  /** A response exists as the log's result, as a message, and encoded. */
+  private static final int RESPONSE_COPIES = 2;
 
   /** The most that checking the bodies of one write may take. */
   private static final Duration CHECK_TIME = Duration.ofSeconds(5);
@@ -54,10 +55,8 @@ public final class WriteRouter {
   private final CallerQuotas quotas;
   private final Executor readers;
   private final Executor checker;
-  private final Waiting waiting;
+
   private final boolean isPatient;
-  final InFlightLimit room =
-      new InFlightLimit(LeaderCall.FORWARD_MAX_CALLS, LeaderCall.FORWARD_MAX_BYTES);
 
   /**
    * @param readers threads that may wait for the store
@@ -98,13 +97,9 @@ public final class WriteRouter {
     this.readers = readers;
     this.checker = checker;
     this.isPatient = isPatient;
-    this.waiting = new Waiting(isPatient ? LOOK_EVERY_PATIENT : LOOK_EVERY, Optional.of(room));
   }
 
-  /**
-   * A second router, with as much room again, for writes that may wait long before they are
-   * proposed: they take no room from the others.
-   */
+  /** A router for writes that may wait long before they are proposed. */
   WriteRouter patient() {
     return new WriteRouter(context, retry, admission, quotas, readers, checker, true);
   }
@@ -131,13 +126,39 @@ public final class WriteRouter {
       Optional<ProposalGate> gate,
       Function<Result, CallResult<R>> answer) {
     call.waits = isPatient;
+    long responseBytes = RESPONSE_COPIES * command.maxAnswerBytes();
+    if (responseBytes == 0) {
+      return route(call, command, gate, answer);
+    }
+    // Once the write is proposed, its response can no longer be refused.
+    Reservation reserved = call.memory().tryReserve(Purpose.RESPONSE, responseBytes);
+    CompletableFuture<@Nullable Reservation> granted = new CompletableFuture<>();
+    if (reserved == null) {
+      call.memory()
+          .reserve(Purpose.RESPONSE, responseBytes, call.memoryWait(), readers, granted::complete);
+    } else {
+      granted.complete(reserved);
+    }
+    return granted.thenCompose(
+        held ->
+            held == null
+                ? CallResult.<R>now(Failure.noMemory(call.memory()))
+                : route(call, command, gate, answer)
+                    .whenComplete((result, thrown) -> held.close()));
+  }
+
+  private <R> CompletableFuture<CallResult<R>> route(
+      Call call,
+      Command command,
+      Optional<ProposalGate> gate,
+      Function<Result, CallResult<R>> answer) {
     return new LeaderCall<R>(
             context,
             retry,
             call,
             leader -> new LocalWrite<>(leader, call, command, gate, answer).enter(State.CHECKING),
             Repeat.NEVER,
-            waiting)
+            isPatient ? LOOK_EVERY_PATIENT : LOOK_EVERY)
         .start();
   }
 
@@ -217,9 +238,8 @@ public final class WriteRouter {
                       .orElseGet(() -> admission.admit(footprint, mayGoOn())));
       switch (admission.effort(footprint)) {
         case LITTLE -> check.run();
-        case SOME -> onReader(check);
-        case MUCH ->
-            on(checker, check, "too many writes are queued for validation: retry with backoff");
+        case SOME -> on(readers, check);
+        case MUCH -> on(checker, check);
       }
     }
 
@@ -252,9 +272,7 @@ public final class WriteRouter {
         leaderCall.fail(
             Failure.of(over.reason(), over.field(), over.message()).retryAfter(over.retryAfter()));
       } else if (verdict instanceof Verdict.Refused && state == State.CHECKING) {
-        if (leaderCall.reserveRoom()) {
-          enter(State.RECHECKING);
-        }
+        enter(State.RECHECKING);
       } else if (verdict instanceof Verdict.Refused refused && !wasDecided()) {
         leaderCall.complete(answer.apply(refused.refusal()));
       } else if (gate.isEmpty()) {
@@ -274,20 +292,16 @@ public final class WriteRouter {
               notProposed(
                   new Proposal.NotProposed(denied.reason(), denied.message(), Duration.ZERO));
             } else {
-              onReader(next);
+              on(readers, next);
             }
           });
     }
 
-    private void onReader(Runnable action) {
-      on(readers, action, "too many reads are queued: retry with backoff");
-    }
-
-    private void on(Executor threads, Runnable action, String whyNot) {
+    private void on(Executor threads, Runnable action) {
       try {
         threads.execute(() -> leaderCall.attempt(action));
       } catch (RejectedExecutionException e) {
-        leaderCall.fail(Failure.of(Reason.OVERLOADED, whyNot));
+        leaderCall.fail(ReadExecutor.STOPPING);
       }
     }
 

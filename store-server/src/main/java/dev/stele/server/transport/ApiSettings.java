@@ -14,6 +14,7 @@ import java.util.Optional;
  * @param readers threads that read the store, at least 1
  * @param maxCallsPerConnection unanswered calls of one connection, at least 1
  * @param maxMetadataBytes of the headers of one call
+ * @param maxConnections of clients. Other nodes have some more for themselves
  * @param closeGrace time that unanswered calls get to end when the listener closes
  * @param etcd empty if the etcd listener is off
  * @param web empty if the JSON listener is off
@@ -25,14 +26,23 @@ public record ApiSettings(
     int readers,
     int maxCallsPerConnection,
     int maxMetadataBytes,
-    RequestLimits limits,
+    int maxConnections,
     Duration closeGrace,
     Optional<EtcdSettings> etcd,
     Optional<WebSettings> web) {
   /** Greatest request, in bytes. */
   public static final int REQUEST_MAX_BYTES = 4 << 20;
 
+  /** The greatest value of {@code api.max-connections}. */
+  public static final int CONNECTIONS_MAX = 65_536;
+
+  private static final int CONNECTIONS_MIN = 1_024;
+
+  /** Direct memory is as large as the heap, and a slow client fills this much of it. */
+  private static final long BYTES_PER_CONNECTION = 64 << 10;
+
   public ApiSettings {
+    atLeastOne("maxConnections", maxConnections);
     atLeastOne("eventLoops", eventLoops);
     atLeastOne("readers", readers);
     atLeastOne("maxCallsPerConnection", maxCallsPerConnection);
@@ -55,10 +65,15 @@ public record ApiSettings(
         Math.min(4, Math.max(2, cores)),
         8_192,
         16 * 1024,
-        RequestLimits.forHeap(Runtime.getRuntime().maxMemory()),
+        defaultConnections(Runtime.getRuntime().maxMemory()),
         Duration.ofSeconds(2),
         Optional.empty(),
         Optional.empty());
+  }
+
+  static int defaultConnections(long heapBytes) {
+    return (int)
+        Math.max(CONNECTIONS_MIN, Math.min(CONNECTIONS_MAX, heapBytes / BYTES_PER_CONNECTION));
   }
 
   private static void atLeastOne(String name, int value) {

@@ -5,11 +5,17 @@ import java.time.Duration;
 
 /** Limits of one call. */
 public final class CallLimits {
-  /**
-   * gRPC ends calls with longer requests before this code sees them, and gives no reason. Requests
-   * between this code's limit and gRPC's get a refusal with a reason.
-   */
-  public static final int TRANSPORT_MAX_BYTES = 2 * ApiSettings.REQUEST_MAX_BYTES;
+  /** The longest JSON request. Base64 and escapes make it longer than its Protobuf. */
+  public static final int JSON_MAX_BYTES = 2 * ApiSettings.REQUEST_MAX_BYTES;
+
+  /** A response up to this size is covered by the reservation of its call. */
+  public static final int FREE_RESPONSE_BYTES = 1 << 10;
+
+  /** A stream that takes nothing for this long is cut if others need its memory. */
+  public static final Duration STALL_TIME = Duration.ofSeconds(5);
+
+  /** The longest wait of a stream's request for memory. Ending the stream costs more than that. */
+  public static final Duration STREAM_MEMORY_WAIT = Duration.ofSeconds(30);
 
   /** Time that a caller has to send its request, from the headers on. */
   public static final Duration REQUEST_TIME = Duration.ofSeconds(10);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport;
 
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.server.port.CommandLog.Origin;
@@ -28,12 +30,11 @@ public final class Connection {
   /** In the attributes of every call. */
   public static final Attributes.Key<Connection> KEY = Attributes.Key.create("stele-connection");
 
-  /** On the channels of the HTTP listeners. */
   static final AttributeKey<Connection> OF_CHANNEL = AttributeKey.valueOf("stele-connection");
 
   private final ConnectionLimiter all;
-  private final RequestQuota.Share share = new RequestQuota.Share();
-  private final @Nullable Channel channel;
+  private final Account memory;
+  private final Channel channel;
   private final RefusalThrottle refusals = new RefusalThrottle();
   private final ClientStats stats = new ClientStats(Ticker.SYSTEM.nanos());
   private volatile Source client;
@@ -56,15 +57,30 @@ public final class Connection {
 
   private final AtomicBoolean closing = new AtomicBoolean();
 
-  /**
-   * @param onProbation whether only a node may use it
-   */
-  public Connection(
-      Origin origin, @Nullable Channel channel, boolean onProbation, ConnectionLimiter all) {
+  public Connection(Origin origin, Channel channel, ConnectionLimiter all) {
     this.all = all;
     this.client = new Source(Optional.empty(), false, origin, Caller.ANONYMOUS);
     this.channel = channel;
-    this.onProbation = onProbation;
+    memory = all.budget.open(origin.name());
+  }
+
+  /** The memory of the connection itself. */
+  public Account memory() {
+    return memory;
+  }
+
+  /** Opens the account of one call. It is this connection's until its caller is known. */
+  public Account openAccount() {
+    return all.budget.open(client.origin().name());
+  }
+
+  public MemoryBudget budget() {
+    return all.budget;
+  }
+
+  /** Only a node may use it. */
+  void beginProbation() {
+    onProbation = true;
   }
 
   /** The source of its calls, unless a node proves its identity. */
@@ -81,11 +97,6 @@ public final class Connection {
     return ofNode;
   }
 
-  /** The client's address, if it is known. */
-  public @Nullable SocketAddress remoteAddress() {
-    return channel == null ? null : channel.remoteAddress();
-  }
-
   /** The caller has shown its certificate, and is the node {@code id} if there is one. */
   public void identified(Caller caller, Optional<String> id, Instant expires) {
     client = new Source(Optional.empty(), false, client.origin(), caller);
@@ -99,8 +110,13 @@ public final class Connection {
     return expiresAtMillis;
   }
 
+  /** The client's address, if it is known. */
+  public @Nullable SocketAddress remoteAddress() {
+    return address();
+  }
+
   public @Nullable SocketAddress address() {
-    return channel == null ? null : channel.remoteAddress();
+    return channel.remoteAddress();
   }
 
   /**
@@ -108,7 +124,7 @@ public final class Connection {
    * ConnectionLimiter#CLOSE_GRACE}.
    */
   public void close() {
-    if (channel == null || !closing.compareAndSet(false, true)) {
+    if (!closing.compareAndSet(false, true)) {
       return;
     }
     ChannelFuture unused = channel.close();
@@ -118,7 +134,7 @@ public final class Connection {
     }
   }
 
-  /** Bypasses gRPC's handler, which would wait for all streams. */
+  /** Bypasses the HTTP/2 handler, which would wait for all streams. */
   private static void cut(Channel own) {
     own.unsafe().close(own.voidPromise());
   }
@@ -165,7 +181,7 @@ public final class Connection {
       if (caller != null) {
         all.byCaller.computeIfPresent(caller, (name, has) -> has == 1 ? null : has - 1);
       }
-      boolean isOpen = channel != null && channel.isOpen();
+      boolean isOpen = channel.isOpen();
       caller = isOpen ? next : null;
       if (caller != null) {
         all.byCaller.merge(caller, 1, Integer::sum);
@@ -174,6 +190,7 @@ public final class Connection {
   }
 
   void closed() {
+    memory.close();
     countFor(null);
     if (plaintext) {
       all.plaintext.decrementAndGet();
@@ -189,10 +206,6 @@ public final class Connection {
     return lacksTls;
   }
 
-  public RequestQuota.Share share() {
-    return share;
-  }
-
   public boolean onProbation() {
     return onProbation;
   }
@@ -201,6 +214,7 @@ public final class Connection {
   public void proved() {
     if (!ofNode) {
       ofNode = true;
+      memory.assign(client.origin().name(), Account.Priority.PEER);
     }
     if (onProbation) {
       onProbation = false;
@@ -212,7 +226,7 @@ public final class Connection {
    * must not block.
    */
   public void execute(Runnable task) {
-    if (channel == null || channel.eventLoop().isShuttingDown()) {
+    if (channel.eventLoop().isShuttingDown()) {
       task.run();
       return;
     }
@@ -226,7 +240,7 @@ public final class Connection {
 
   /** Runs {@code task} on the event loop later. Null if that has stopped. */
   public @Nullable ScheduledFuture<?> schedule(Runnable task, long delayMillis) {
-    return channel == null || channel.eventLoop().isShuttingDown()
+    return channel.eventLoop().isShuttingDown()
         ? null
         : channel.eventLoop().schedule(task, delayMillis, TimeUnit.MILLISECONDS);
   }
@@ -236,7 +250,7 @@ public final class Connection {
    * so that its calls wait at its own side.
    */
   public void refused(long nowNanos) {
-    if (ofNode || channel == null) {
+    if (ofNode) {
       return;
     }
     stats.rejected();
@@ -284,13 +298,13 @@ public final class Connection {
 
   /** Stops or resumes reading, for a protocol without flow control. Runs on the event loop. */
   public void holdReads(boolean hold) {
-    if (channel != null && held != hold) {
+    if (held != hold) {
       held = hold;
       readOrNot(channel);
     }
   }
 
-  /** The transport attributes of its calls, for a listener that is not gRPC's. */
+  /** The transport attributes of its calls. */
   public Attributes attributes() {
     return Attributes.newBuilder()
         .set(KEY, this)
@@ -298,14 +312,14 @@ public final class Connection {
         .build();
   }
 
-  /** The connection of a channel that {@link ConnectionLimiter#forHttp} has accepted. */
+  /** The connection of a channel that {@link ConnectionLimiter#acceptor} has accepted. */
   public static Connection of(Channel accepted) {
     return accepted.attr(OF_CHANNEL).get();
   }
 
   /** Closes it if no node has proved its identity on it. */
   void closeIfOnProbation() {
-    if (onProbation && channel != null) {
+    if (onProbation) {
       ChannelFuture unused = channel.close();
     }
   }

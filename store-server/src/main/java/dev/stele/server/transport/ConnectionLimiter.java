@@ -3,12 +3,12 @@ package dev.stele.server.transport;
 
 import dev.stele.proto.v1.ConnectedClient;
 import dev.stele.server.common.NodeTls;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.MemoryBudget;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.CommandLog.Origin;
 import dev.stele.server.port.Ticker;
 import dev.stele.tls.ServerTls;
-import io.grpc.Attributes;
-import io.grpc.Grpc;
-import io.grpc.ServerTransportFilter;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelDuplexHandler;
@@ -21,7 +21,6 @@ import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.net.InetSocketAddress;
-import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -38,12 +37,17 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
- * Limits the number of connections, and closes others before they cost anything. Beyond the limit,
- * {@link #PEER_RESERVE} connections are kept for other nodes. Such a connection is closed if no
- * node proves its identity on it within {@link #PROBATION}.
+ * Admits connections within {@code api.max-connections} and the memory budget, and closes others
+ * before they cost anything. The API listener takes {@link #PEER_RESERVE} more, each of which is
+ * closed unless a node proves its identity on it within {@link #PROBATION}.
  */
-@ChannelHandler.Sharable
-public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
+public final class ConnectionLimiter {
+  /** The pipeline, codecs and header tables of an idle connection. */
+  private static final int CONNECTION_BYTES = 8 << 10;
+
+  /** The engine, session and keys of TLS. */
+  private static final int TLS_BYTES = 6 << 10;
+
   /** Connections beyond the limit, for other nodes only. */
   public static final int PEER_RESERVE = 64;
 
@@ -57,13 +61,12 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
   private final int maxConnections;
   private final ScheduledExecutorService timer;
   final TlsAcceptor tls;
+  final MemoryBudget budget;
   private final Counter refused;
   private final AtomicInteger open = new AtomicInteger();
+  private final AtomicInteger beyondLimit = new AtomicInteger();
   final AtomicInteger plaintext = new AtomicInteger();
   private final AtomicLong numbers = new AtomicLong();
-
-  /** Those of the API listener. At another listener, another connection may have the same key. */
-  private final Map<SocketAddress, Connection> connections = new ConcurrentHashMap<>();
 
   /** Those of all listeners. */
   private final Set<Connection> everyOne = ConcurrentHashMap.newKeySet();
@@ -77,12 +80,14 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
   public ConnectionLimiter(
       String nodeId,
       int maxConnections,
+      MemoryBudget budget,
       NodeTls tls,
       ScheduledExecutorService timer,
       MeterRegistry meters) {
     this.nodeId = nodeId;
     this.maxConnections = maxConnections;
     this.timer = timer;
+    this.budget = budget;
     this.tls = new TlsAcceptor(tls, Math.max(1, maxConnections / 4), meters);
     refused =
         Counter.builder("stele.rejected")
@@ -97,80 +102,71 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
         .register(meters);
   }
 
-  /** A listening channel has accepted a connection, which is the message. */
-  @Override
-  public void channelRead(ChannelHandlerContext context, Object message) {
-    Channel channel = (Channel) message;
-    int count = open.incrementAndGet();
-    if (count > maxConnections + PEER_RESERVE) {
-      refused.increment();
-      refuse(channel);
-      return;
-    }
-    Connection connection = new Connection(nextOrigin(), channel, count > maxConnections, this);
-    if (!tls.accept(channel, connection)) {
-      refuse(channel);
-      return;
-    }
-    SocketAddress from = channel.remoteAddress();
-    if (from != null) {
-      connections.put(from, connection);
-      ChannelFuture unused =
-          channel.closeFuture().addListener(closed -> connections.remove(from, connection));
-    }
-    accept(channel, connection);
-    context.fireChannelRead(channel);
-  }
-
   /**
-   * The same for an HTTP listener, whose connections count against the same limit. No node calls
-   * there, so it cannot use the reserve.
+   * The first handler of a listening channel.
    *
    * @param protocol its name in the list of clients
    * @param certificates empty without TLS
+   * @param servesPeers whether other nodes call there, which may use the reserve
    */
-  public ChannelHandler forHttp(String protocol, Optional<? extends ServerTls> certificates) {
+  public ChannelHandler acceptor(
+      String protocol, Optional<? extends ServerTls> certificates, boolean servesPeers) {
     return new ChannelInboundHandlerAdapter() {
       @Override
       public void channelRead(ChannelHandlerContext context, Object message) {
         Channel channel = (Channel) message;
-        if (open.incrementAndGet() > maxConnections) {
+        Connection connection = new Connection(nextOrigin(), channel, ConnectionLimiter.this);
+        boolean fits =
+            open.get() - beyondLimit.get() < maxConnections
+                && reserve(connection, certificates.isPresent());
+        if (!fits && !(servesPeers && beyondLimit.get() < PEER_RESERVE)) {
           refused.increment();
-          refuse(channel);
-          return;
+          refuse(channel, connection);
+        } else if (tls.accept(channel, connection, certificates.orElse(null), "h2", "http/1.1")) {
+          connection.stats().protocol(protocol);
+          accept(channel, connection, fits);
+          context.fireChannelRead(channel);
+        } else {
+          refuse(channel, connection);
         }
-        Connection connection =
-            new Connection(nextOrigin(), channel, false, ConnectionLimiter.this);
-        if (!tls.accept(channel, connection, certificates.orElse(null), "h2", "http/1.1")) {
-          refuse(channel);
-          return;
-        }
-        connection.stats().protocol(protocol);
-        channel.attr(Connection.OF_CHANNEL).set(connection);
-        accept(channel, connection);
-        context.fireChannelRead(channel);
       }
     };
   }
 
-  private void refuse(Channel channel) {
-    open.decrementAndGet();
+  private static boolean reserve(Connection connection, boolean encrypted) {
+    Account memory = connection.memory();
+    int bytes = CONNECTION_BYTES + (encrypted ? TLS_BYTES : 0);
+    boolean fits = memory.tryReserve(Purpose.CONNECTION, bytes) != null;
+    if (!fits) {
+      memory.rejected();
+    }
+    return fits;
+  }
+
+  private static void refuse(Channel channel, Connection connection) {
+    connection.memory().close();
     channel.unsafe().closeForcibly();
   }
 
-  private void accept(Channel channel, Connection connection) {
+  private void accept(Channel channel, Connection connection, boolean fits) {
+    int beyond = fits ? 0 : 1;
+    open.incrementAndGet();
+    beyondLimit.addAndGet(beyond);
     everyOne.add(connection);
+    channel.attr(Connection.OF_CHANNEL).set(connection);
     ChannelFuture unused =
         channel
             .closeFuture()
             .addListener(
                 closed -> {
-                  open.decrementAndGet();
                   connection.closed();
                   everyOne.remove(connection);
+                  beyondLimit.addAndGet(-beyond);
+                  open.decrementAndGet();
                 });
     channel.pipeline().addLast(new Traffic(connection));
-    if (connection.onProbation()) {
+    if (!fits) {
+      connection.beginProbation();
       endProbation(connection);
     }
   }
@@ -195,23 +191,6 @@ public final class ConnectionLimiter extends ChannelInboundHandlerAdapter {
 
   private Origin nextOrigin() {
     return new Origin(nodeId + "/" + numbers.incrementAndGet());
-  }
-
-  /** Gives each call its connection. */
-  public ServerTransportFilter transportFilter() {
-    return new ServerTransportFilter() {
-      @Override
-      public Attributes transportReady(Attributes attributes) {
-        SocketAddress from = attributes.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR);
-        Connection known = from == null ? null : connections.get(from);
-        // If it is closed already, its last calls get a connection of nobody.
-        Connection connection =
-            known == null
-                ? new Connection(nextOrigin(), null, false, ConnectionLimiter.this)
-                : known;
-        return attributes.toBuilder().set(Connection.KEY, connection).build();
-      }
-    };
   }
 
   /** Visits the open connections. */

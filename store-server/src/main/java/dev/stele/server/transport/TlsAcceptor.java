@@ -95,16 +95,8 @@ public final class TlsAcceptor implements AutoCloseable {
   }
 
   /**
-   * Makes {@code channel}, which was just accepted, take what the node's mode says.
-   *
-   * @return false when too many others are in their handshake, and it is to be closed
-   */
-  boolean accept(Channel channel, Connection connection) {
-    return accept(channel, connection, tls.context().orElse(null), "h2");
-  }
-
-  /**
-   * The same with a listener's own certificates.
+   * Makes {@code channel}, which was just accepted, take TLS and plaintext. Returns false if too
+   * many others are in their handshake.
    *
    * @param context null without TLS
    * @param protocols that may be spoken inside (ALPN), the preferred one first

@@ -15,15 +15,18 @@ public final class TransportLimits {
   public static final int RESETS_MAX = 1_000;
   public static final int RESETS_WINDOW_SECONDS = 10;
 
-  /**
-   * HTTP/2's window of a connection and of each of its streams: so many bytes may arrive unasked.
-   * It is fixed, because gRPC's default lets it grow to megabytes on each connection.
-   */
+  /** HTTP/2's window of a new stream: so many bytes may arrive before any memory is reserved. */
+  public static final int FIRST_WINDOW_BYTES = 16 << 10;
+
+  /** The window of a connection, and of a stream whose requests have their memory. */
   public static final int WINDOW_BYTES = 256 << 10;
 
-  /** A connection that has sent half a frame keeps a buffer of this size. */
+  /**
+   * A connection that has sent half a frame keeps a buffer of this size. Few reads in a row leave
+   * the event loop to other connections sooner.
+   */
   public static final RecvByteBufAllocator READ_BUFFERS =
-      new AdaptiveRecvByteBufAllocator(1 << 10, 4 << 10, 16 << 10);
+      new AdaptiveRecvByteBufAllocator(1 << 10, 4 << 10, 16 << 10).maxMessagesPerRead(4);
 
   /** A connection is not read while more than the second number of bytes wait to be written. */
   public static final WriteBufferWaterMark WRITE_BUFFERS =

@@ -130,6 +130,15 @@ public final class EventBuffer {
       return change;
     }
 
+    /** The size of the forms that were made so far. */
+    long encodedBytes() {
+      long bytes = 0;
+      for (Form form = forms; form != null; form = form.next()) {
+        bytes += form.bytes().length();
+      }
+      return bytes;
+    }
+
     Bytes alone(EventEncoder encoder) {
       Bytes known = find(encoder, false);
       return known != null ? known : keep(encoder, false, encoder.event(change));

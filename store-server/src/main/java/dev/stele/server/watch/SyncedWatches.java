@@ -28,10 +28,20 @@ final class SyncedWatches {
   /** A watch that is at most this far behind is brought up to date at once. */
   static final int NEAR_REVISIONS = 256;
 
+  /**
+   * The memory of the events that one turn collects before it sends them. The turn ends with the
+   * revision that reaches half of this. Within one revision, further watches fall behind.
+   */
+  static final long TURN_BYTES = 8L << 20;
+
+  /** A reference to an event in a watch's growing list. */
+  private static final int REFERENCE_BYTES = 8;
+
   private final WatchContext context;
   private final IntervalTree<Watcher> index = new IntervalTree<>();
   private final List<Watcher> touched = new ArrayList<>();
   private long position;
+  private long turnBytes;
 
   SyncedWatches(WatchContext context) {
     this.context = context;
@@ -64,9 +74,11 @@ final class SyncedWatches {
     } else if (position < until) {
       try (HistoryReader reader = context.reader()) {
         long revision = position + 1;
-        while (revision <= until) {
+        turnBytes = 0;
+        while (revision <= until && turnBytes < TURN_BYTES / 2) {
           revision = deliver(revision, until, reader);
         }
+        until = revision - 1;
       }
     }
     List<Watcher> stuck = flush();
@@ -85,16 +97,21 @@ final class SyncedWatches {
     // The buffer has dropped this revision, because this thread is far behind or the revision is
     // large. The store still has it, because our position holds it. Read the rest of this turn from
     // the store too: finding a place in history costs more than reading on.
+    long[] last = {revision};
+    long[] next = {until + 1};
     reader.scan(
         new Position(revision, 0),
         change -> {
-          boolean due = change.at().revision() <= until;
-          if (due) {
-            deliver(new Event(change, null), reader);
+          long at = change.at().revision();
+          if (at > until || (at > last[0] && turnBytes >= TURN_BYTES / 2)) {
+            next[0] = Math.min(at, until + 1);
+            return false;
           }
-          return due;
+          last[0] = at;
+          deliver(new Event(change, null), reader);
+          return true;
         });
-    return until + 1;
+    return next[0];
   }
 
   private void deliver(Event event, HistoryReader reader) {
@@ -102,11 +119,17 @@ final class SyncedWatches {
         event.change().key(),
         watcher -> {
           boolean first = !watcher.hasPending() && !watcher.isBlocked();
+          boolean isFull = turnBytes >= TURN_BYTES;
+          if (isFull && watcher.accepts(event.change())) {
+            watcher.defer(event.change().at());
+          }
           boolean went = watcher.offer(event, reader);
+          turnBytes += went ? REFERENCE_BYTES : 0;
           if (first && (watcher.hasPending() || !went)) {
             touched.add(watcher);
           }
         });
+    turnBytes += event.encodedBytes();
   }
 
   private List<Watcher> flush() {

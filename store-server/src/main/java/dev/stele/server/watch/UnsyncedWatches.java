@@ -7,6 +7,7 @@ import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.view.FactPage;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.watch.EventBuffer.Event;
 import dev.stele.server.watch.EventBuffer.RingRevision;
@@ -74,8 +75,7 @@ final class UnsyncedWatches {
 
   private Outcome attempt(Watcher watcher) {
     try (HistoryReader reader = context.reader()) {
-      WatchSink sink = watcher.stream().sink();
-      return watcher.isAnyStopping() || !sink.isReady() || !sink.hasRoom()
+      return watcher.isAnyStopping() || !watcher.stream().sink().isReady()
           ? new Blocked()
           : read(watcher, reader);
     } catch (ReclaimedException gone) {
@@ -114,13 +114,19 @@ final class UnsyncedWatches {
     if (watcher.endIfForbidden()) {
       return new Blocked();
     }
-    WatchMessage.Initial page = initial.next(reader.snapshot());
-    if (page.last()) {
-      watcher.told(initial.revision());
-      watcher.initial(null);
+    WatchMessage.Initial page = initial.read(reader.snapshot());
+    try (Reservation reserved = watcher.stream().sink().reserve(page.sizeBytes())) {
+      if (reserved == null) {
+        return new Blocked();
+      }
+      if (page.last()) {
+        watcher.told(initial.revision());
+        watcher.initial(null);
+      }
+      initial.advance();
+      watcher.send(page);
+      return new More();
     }
-    watcher.send(page);
-    return new More();
   }
 
   private static Outcome buffer(Watcher watcher, RingRevision first, HistoryReader reader) {
@@ -215,6 +221,9 @@ final class UnsyncedWatches {
     private int range;
     private KeyRange rest;
 
+    /** What follows the page that was read last in its range; null if nothing does. */
+    private @Nullable KeyRange afterPage;
+
     /**
      * @param ranges in the order of their keys, at least one
      */
@@ -230,22 +239,23 @@ final class UnsyncedWatches {
     }
 
     /** The next page. {@link WatchMessage.Initial#last} is true for the last one. */
-    WatchMessage.Initial next(StateStore.Snapshot snapshot) {
+    WatchMessage.Initial read(StateStore.Snapshot snapshot) {
       FactPage page =
           snapshot.meta().revision() == revision
               ? FactPage.read(snapshot, rest, PAGE)
               : FactPage.readAt(snapshot, snapshot, revision, rest, PAGE);
       List<Fact> facts = page.facts();
-      if (page.more()) {
-        rest = rest.after(facts.get(facts.size() - 1).key());
-        return new WatchMessage.Initial(revision, facts, false);
-      }
-      range++;
-      if (range < ranges.size()) {
+      afterPage = page.more() ? rest.after(facts.get(facts.size() - 1).key()) : null;
+      return new WatchMessage.Initial(revision, facts, !page.more() && range == ranges.size() - 1);
+    }
+
+    /** The page that was read last has been sent. */
+    void advance() {
+      if (afterPage != null) {
+        rest = afterPage;
+      } else if (++range < ranges.size()) {
         rest = ranges.get(range);
-        return new WatchMessage.Initial(revision, facts, false);
       }
-      return new WatchMessage.Initial(revision, facts, true);
     }
   }
 }

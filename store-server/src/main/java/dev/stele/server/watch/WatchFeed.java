@@ -66,6 +66,11 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
     news = told;
   }
 
+  /** The memory of the recent events. */
+  public long bufferedBytes() {
+    return buffer.bytes();
+  }
+
   EventBuffer buffer() {
     return buffer;
   }

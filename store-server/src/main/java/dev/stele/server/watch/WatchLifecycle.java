@@ -115,7 +115,7 @@ final class WatchLifecycle {
   }
 
   private void pump(WatchStream stream) {
-    while (stream.mayRead() && stream.sink().isReady() && stream.sink().hasRoom()) {
+    while (stream.mayRead() && stream.sink().isReady()) {
       Watcher watcher = stream.nextWaiting();
       watcher.withTwins().forEach(each -> each.state(Watcher.State.READING));
       stream.reads(1);
@@ -170,6 +170,7 @@ final class WatchLifecycle {
     watcher.state(Watcher.State.ENDED);
     notifier.remove(watcher);
     watcher.releaseHold();
+    watcher.releaseMemory();
     watcher.seat().ifPresent(NamedWatchers.Seat::close);
     watcher.stream().remove(watcher);
     context.metrics().ended(watcher);

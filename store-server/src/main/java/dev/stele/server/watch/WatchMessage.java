@@ -22,7 +22,14 @@ public sealed interface WatchMessage {
    * @param revision the same for all pages
    * @param last whether this is the last page; changes after the revision follow
    */
-  record Initial(long revision, List<Fact> facts, boolean last) implements WatchMessage {}
+  record Initial(long revision, List<Fact> facts, boolean last) implements WatchMessage {
+    /** What an encoded fact takes beside its key and body. */
+    private static final int FACT_BYTES = 48;
+
+    long sizeBytes() {
+      return facts.stream().mapToLong(fact -> FACT_BYTES + fact.sizeBytes()).sum();
+    }
+  }
 
   /**
    * Events in order.
@@ -31,7 +38,15 @@ public sealed interface WatchMessage {
    * @param fragment whether more events of the last revision follow
    * @param through the last revision that is complete with this message
    */
-  record Events(List<Bytes> events, boolean fragment, long through) implements WatchMessage {}
+  record Events(List<Bytes> events, boolean fragment, long through) implements WatchMessage {
+    long sizeBytes() {
+      long bytes = 0;
+      for (int i = 0; i < events.size(); i++) {
+        bytes += events.get(i).length();
+      }
+      return bytes;
+    }
+  }
 
   /**
    * Takes the place of the fragments of one revision, if the sink {@link

@@ -12,7 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 /** Metrics of a node's watches. Thread-safe. */
 final class WatchMetrics {
   private final AtomicInteger watchers = new AtomicInteger();
-  private final AtomicInteger weight = new AtomicInteger();
+
   private final Map<String, Integer> byCaller = new ConcurrentHashMap<>();
   private final Set<Watcher> behind = ConcurrentHashMap.newKeySet();
   private final Counter synced;
@@ -42,13 +42,13 @@ final class WatchMetrics {
 
   void began(Watcher watcher) {
     watchers.incrementAndGet();
-    weight.addAndGet(watcher.spec().weight());
+
     byCaller.merge(caller(watcher), 1, Integer::sum);
   }
 
   void ended(Watcher watcher) {
     watchers.decrementAndGet();
-    weight.addAndGet(-watcher.spec().weight());
+
     byCaller.computeIfPresent(caller(watcher), (name, has) -> has == 1 ? null : has - 1);
     behind.remove(watcher);
   }
@@ -60,11 +60,6 @@ final class WatchMetrics {
   /** The watches of the caller {@code name}. */
   int of(String name) {
     return byCaller.getOrDefault(name, 0);
-  }
-
-  /** The total weight of all watches. */
-  int weight() {
-    return weight.get();
   }
 
   void behind(Watcher watcher) {

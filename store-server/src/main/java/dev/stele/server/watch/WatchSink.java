@@ -2,8 +2,11 @@
 package dev.stele.server.watch;
 
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Reservation;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends the messages of one stream. Any thread, even several at a time. Methods never block or
@@ -31,11 +34,14 @@ public interface WatchSink {
    */
   boolean isReady();
 
+  /** The account that holds the stream's watches. */
+  Account memory();
+
   /**
-   * Whether this node has memory for more messages to slow watchers. Watches that are behind check
-   * this. When that changes to true, {@link WatchStream#ready} is called.
+   * Reserves the memory for a message of {@code bytes}, until it was sent. Returns null if there is
+   * none. The sink is then not ready until there is.
    */
-  boolean hasRoom();
+  @Nullable Reservation reserve(long bytes);
 
   /** Sends {@code message} for the watch {@code watchId}, or for none if that is 0. */
   void send(long watchId, WatchMessage message);

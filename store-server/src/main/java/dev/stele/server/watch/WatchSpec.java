@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.watch;
 
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
+import dev.stele.server.core.model.KeyRange;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -41,8 +43,14 @@ public record WatchSpec(
   /** The most prefixes that narrow one selector. */
   public static final int PREFIXES_MAX = 256;
 
-  /** This many kinds or prefixes take about as much memory as one watch. */
-  private static final int RANGES_PER_WATCH = 16;
+  /** The objects of a watch, here and in its listener. */
+  private static final long WATCH_BYTES = 640;
+
+  /** A range with its bounds and its node in the index. */
+  private static final int RANGE_BYTES = 320;
+
+  /** A named watcher's entry in the registry. */
+  private static final int NAMED_BYTES = 1 << 10;
 
   /** The interval of progress notifications if the request says nothing. */
   public static final long PROGRESS_DEFAULT_MILLIS = 10_000;
@@ -78,12 +86,13 @@ public record WatchSpec(
   /** With all facts as of a confirmed revision, followed by the changes after it. */
   public record InitialState() implements Start {}
 
-  /**
-   * What the watch counts against the limit. A watch of many kinds or prefixes has a range, and an
-   * entry in the index, for each of them.
-   */
-  int weight() {
-    return 1 + Math.max(kinds.size(), selector.prefixes().size()) / RANGES_PER_WATCH;
+  /** The heap that the watch retains while it is idle. */
+  long retainedBytes() {
+    long bytes = WATCH_BYTES + (watcher.isPresent() ? NAMED_BYTES : 0);
+    for (KeyRange range : selector.ranges()) {
+      bytes += RANGE_BYTES + range.from().length() + range.to().map(Bytes::length).orElse(0);
+    }
+    return bytes;
   }
 
   /**

@@ -4,6 +4,8 @@ package dev.stele.server.watch;
 import dev.stele.server.core.auth.CallerLimit;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.StateStore;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -57,10 +59,14 @@ public final class WatchStream {
     take(
         () -> {
           Optional<WatchError> obstacle = obstacle(spec);
-          if (obstacle.isPresent()) {
-            sink.send(spec.id(), new WatchMessage.Refused(obstacle.get()));
+          Reservation memory =
+              obstacle.isPresent()
+                  ? null
+                  : sink.memory().tryReserve(Purpose.WATCH, spec.retainedBytes());
+          if (memory == null) {
+            sink.send(spec.id(), new WatchMessage.Refused(obstacle.orElseGet(this::noMemory)));
           } else {
-            Watcher watcher = new Watcher(spec, this, context);
+            Watcher watcher = new Watcher(spec, this, context, memory);
             watchers.put(spec.id(), watcher);
             lifecycle.begin(watcher);
           }
@@ -78,10 +84,8 @@ public final class WatchStream {
               Reason.INVALID_FIELD, field, field + " is already used by an active watch"));
     }
     if (watchers.size() >= context.settings().watchesPerStream()) {
-      return Optional.of(limit("a stream", context.settings().watchesPerStream()));
-    }
-    if (context.metrics().weight() + spec.weight() > context.settings().watches()) {
-      return Optional.of(limit("this node", context.settings().watches()));
+      String why = "a stream already has the maximum of " + watchers.size() + " watches";
+      return Optional.of(WatchError.of(Reason.LIMIT_REACHED, "", why));
     }
     return beyondGrants();
   }
@@ -103,9 +107,12 @@ public final class WatchStream {
     }
   }
 
-  private static WatchError limit(String place, int most) {
+  private WatchError noMemory() {
+    sink.memory().rejected();
     return WatchError.of(
-        Reason.LIMIT_REACHED, "", place + " already has the maximum of " + most + " watches");
+        Reason.LIMIT_REACHED,
+        "",
+        "this node has no memory left for this caller's watches: use another node, or increase the heap");
   }
 
   /** Refuses an invalid request. */
@@ -292,25 +299,32 @@ public final class WatchStream {
 
   /**
    * Sends {@code events} to a live watch that takes shared ones. They leave when other events
-   * follow, or with {@link #sendShared}.
+   * follow, or with {@link #sendShared}. Returns false if there is no memory for them.
    */
-  void share(long watchId, WatchMessage.Events events) {
+  boolean share(long watchId, WatchMessage.Events events) {
     if (shared == null || !shared.events().equals(events)) {
       sendShared();
-      shared = new SharedEvents(events, new ArrayList<>());
+      Reservation memory = sink.reserve(events.sizeBytes());
+      if (memory == null) {
+        return false;
+      }
+      shared = new SharedEvents(events, new ArrayList<>(), memory);
     }
     shared.watchIds().add(watchId);
+    return true;
   }
 
   /** Sends the events that were shared last, if they have not left yet. */
   void sendShared() {
     if (shared != null) {
       sink.sendToAll(shared.watchIds(), shared.events());
+      shared.memory().close();
       shared = null;
     }
   }
 
-  private record SharedEvents(WatchMessage.Events events, List<Long> watchIds) {}
+  private record SharedEvents(
+      WatchMessage.Events events, List<Long> watchIds, Reservation memory) {}
 
   Collection<Watcher> watchers() {
     return watchers.values();

@@ -5,6 +5,7 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.watch.EventBuffer.Event;
 import dev.stele.server.watch.HistoryReader.ReclaimedException;
 import dev.stele.server.watch.SyncedWatches.ProgressNotifier;
@@ -47,6 +48,7 @@ final class Watcher {
   private final List<KeyRange> ranges;
   private final WatchRights rights;
   private final EventEncoder encoder;
+  private final Reservation memory;
   private final EventBatch batch = new EventBatch(this::send);
 
   private State state = State.STARTING;
@@ -73,7 +75,8 @@ final class Watcher {
   private NamedWatchers.@Nullable Seat seat;
   private @Nullable WatchError end;
 
-  Watcher(WatchSpec spec, WatchStream stream, WatchContext context) {
+  Watcher(WatchSpec spec, WatchStream stream, WatchContext context, Reservation memory) {
+    this.memory = memory;
     this.spec = spec;
     this.stream = stream;
     this.context = context;
@@ -86,6 +89,10 @@ final class Watcher {
 
   WatchSpec spec() {
     return spec;
+  }
+
+  void releaseMemory() {
+    memory.close();
   }
 
   WatchStream stream() {
@@ -197,6 +204,15 @@ final class Watcher {
     return went;
   }
 
+  /** Takes no more events in this turn. The watch resumes at {@code next} at the latest. */
+  void defer(Position next) {
+    if (!blocked && next.compareTo(cursor) >= 0) {
+      blocked = true;
+      cursor(batch.isEmpty() ? next : batch.first());
+      batch.clear();
+    }
+  }
+
   /** Moves the cursor back to the first event that was not sent. */
   void retreat() {
     if (!batch.isEmpty()) {
@@ -225,29 +241,38 @@ final class Watcher {
     if (stopping || !stream.sink().isReady() || endIfForbidden()) {
       return false;
     }
-    if (stream.sink().needsWholeRevisions()) {
-      // Such messages can take several MiB. Like a watch that is behind, they wait for memory.
-      if (batch.bytes() > 2 * EventBatch.ENOUGH_BYTES && !stream.sink().hasRoom()) {
-        return false;
-      }
-      if (fragment) {
-        handOver(through + 1);
-        return true;
-      }
+    if (fragment && stream.sink().needsWholeRevisions()) {
+      handOver(through + 1);
+      return true;
     }
     boolean live = state == State.LIVE;
-    context.metrics().sent(events.size() * (1 + twins.size()), live);
     WatchMessage.Events message = new WatchMessage.Events(events, fragment, through);
-    beforeSending(through);
     if (live && spec.sharedEvents()) {
-      stream.share(spec.id(), message);
-    } else if (twins.isEmpty()) {
-      stream.sink().send(spec.id(), message);
-    } else {
-      twins.forEach(twin -> twin.beforeSending(through));
-      stream.sink().sendToAll(withTwins().stream().map(it -> it.spec.id()).toList(), message);
+      if (!stream.share(spec.id(), message)) {
+        return false;
+      }
+      beforeSending(through);
+    } else if (!sendNow(message)) {
+      return false;
     }
+    context.metrics().sent(events.size() * (1 + twins.size()), live);
     return true;
+  }
+
+  private boolean sendNow(WatchMessage.Events message) {
+    try (Reservation reserved = stream.sink().reserve(message.sizeBytes())) {
+      if (reserved == null) {
+        return false;
+      }
+      beforeSending(message.through());
+      if (twins.isEmpty()) {
+        stream.sink().send(spec.id(), message);
+      } else {
+        twins.forEach(twin -> twin.beforeSending(message.through()));
+        stream.sink().sendToAll(withTwins().stream().map(it -> it.spec.id()).toList(), message);
+      }
+      return true;
+    }
   }
 
   /** Lets the sink read all of {@code revision} itself, and continues after it. */

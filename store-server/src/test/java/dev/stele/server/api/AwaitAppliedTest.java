@@ -20,7 +20,6 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.testing.FreePorts;
-import dev.stele.server.transport.RequestLimits;
 import dev.stele.server.watch.AppliedQuestion;
 import dev.stele.server.watch.NamedWatchers.Seat;
 import dev.stele.server.watch.Selector;
@@ -494,9 +493,8 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void answersThatAreLongWaitForRoomAmongThoseThatNobodyHasTaken() throws IOException {
-    TestNode small =
-        started(TestNode.limited("n4", new RequestLimits(64, 1_024, 16 << 20, 1 << 20)));
+  void largeResponsesWaitForMemory() throws IOException {
+    TestNode small = started(TestNode.limited("n4", new TestNode.Capacity(64, 12 << 20)));
     small.facts().put(put("desired/a").build());
     String name = "w".repeat(WatcherName.MAX_CHARS - 4);
     for (int i = 1_000; i < 4_000; i++) {

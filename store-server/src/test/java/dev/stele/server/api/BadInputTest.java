@@ -67,7 +67,7 @@ final class BadInputTest {
   static void start() throws IOException {
     node = TestNode.formed("n1");
     node.facts().put(put("desired/there").build());
-    ownTransport = TestNode.channel(Transport.OWN.open(node));
+    ownTransport = TestNode.channel(TestSite.open(node));
   }
 
   @AfterAll

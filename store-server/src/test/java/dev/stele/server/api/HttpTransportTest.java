@@ -24,11 +24,10 @@ import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
-import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.CallLimits;
-import dev.stele.server.transport.RequestLimits;
 import dev.stele.server.transport.TransportLimits;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.Pieces;
@@ -62,7 +61,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The bounds of the etcd listener's and the JSON listener's transport, on a clock that stands. */
+/** The limits of the transport, on a clock that the tests drive. */
 final class HttpTransportTest {
   private static final String PUT = FactsGrpc.getPutMethod().getFullMethodName();
   private static final String GET = FactsGrpc.getGetMethod().getFullMethodName();
@@ -71,7 +70,6 @@ final class HttpTransportTest {
   private static final int ENHANCE_YOUR_CALM = 11;
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
-  private final InFlightLimit replies = new InFlightLimit(100, 1 << 20);
   private final AtomicInteger produced = new AtomicInteger();
   private final AtomicInteger closed = new AtomicInteger();
   private TestNode node;
@@ -80,8 +78,8 @@ final class HttpTransportTest {
 
   @BeforeEach
   void start() throws IOException {
-    node = TestNode.limited("n1", new RequestLimits(8, 4_000, 8 << 20, 1 << 20));
-    port = Transport.OWN.open(node);
+    node = TestNode.limited("n1", new TestNode.Capacity(8, 12 << 20));
+    port = TestSite.open(node);
     channel = TestNode.channel(port);
   }
 
@@ -163,7 +161,7 @@ final class HttpTransportTest {
     try (FrameClient client = new FrameClient(port)) {
       client.write(call(1, WATCH));
       client.write(frame(DATA, 0, 1, Arrays.copyOf(prefixed(new byte[2_000]), 1_005)));
-      awaitGauge("stele.api.request.bytes", 1_000);
+      await().atMost(PATIENCE).until(() -> node.memory().clientBytes(Purpose.REQUEST) >= 2_000);
       client.sync();
       pass(CallLimits.REQUEST_TIME);
       assertThat(client.next(HEADERS).flags() & END_STREAM).isEqualTo(END_STREAM);
@@ -182,10 +180,9 @@ final class HttpTransportTest {
   }
 
   @Test
-  void compressionUnknownMethodsLargeRequestsAndPeersAreRefused() {
+  void unknownMethodsLargeRequestsAndPeersAreRefused() {
     FactsGrpc.FactsBlockingStub facts = FactsGrpc.newBlockingStub(channel);
-    assertThatThrownBy(() -> facts.withCompression("gzip").put(put("desired/a").build()))
-        .hasMessageContaining("UNIMPLEMENTED: this listener does not support compression");
+
     MethodDescriptor<?, ?> unknown =
         FactsGrpc.getPutMethod().toBuilder().setFullMethodName("a/b").build();
     assertThat(RawCall.call(channel, unknown, new Metadata()).status().getCode())
@@ -197,7 +194,8 @@ final class HttpTransportTest {
     assertThat(RawCall.call(channel, PeerGrpc.getConfirmTermMethod(), peer, new byte[0]).reason())
         .isEqualTo("UNAUTHENTICATED");
     assertThat(node.revision()).isZero();
-    assertThat(facts.put(put("desired/a").build()).getRevision()).isEqualTo(1);
+    assertThat(facts.withCompression("gzip").put(put("desired/a").build()).getRevision())
+        .isEqualTo(1);
   }
 
   @Test
@@ -319,7 +317,7 @@ final class HttpTransportTest {
           }
         };
     CallRuntime runtime =
-        new CallRuntime(node.nanos::get, (what, cause) -> node.faults.add(cause), replies, null);
+        new CallRuntime(node.nanos::get, (what, cause) -> node.faults.add(cause), null);
     ServiceDescriptor service =
         new ServiceDescriptor(FactsGrpc.SERVICE_NAME, FactsGrpc.getGetMethod());
     ServerServiceDefinition get =
@@ -330,7 +328,7 @@ final class HttpTransportTest {
                 UnaryCall.Access.READ,
                 (call, request) -> CompletableFuture.completedFuture(new Pieces.Answer<>(response)))
             .build();
-    port = Transport.open(node, List.of(get));
+    port = TestSite.open(node, List.of(get));
     channel.shutdownNow();
     channel = TestNode.channel(port);
   }
@@ -340,7 +338,9 @@ final class HttpTransportTest {
   }
 
   private void awaitPiecesClosed() {
-    await().atMost(PATIENCE).until(() -> closed.get() == 1 && replies.bytes() == 0);
+    await()
+        .atMost(PATIENCE)
+        .until(() -> closed.get() == 1 && node.memory().clientBytes(Purpose.RESPONSE) == 0);
   }
 
   @Test

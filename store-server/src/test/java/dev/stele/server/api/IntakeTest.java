@@ -5,18 +5,26 @@ import static dev.stele.server.api.Requests.put;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.ByteString;
 import com.google.rpc.RetryInfo;
 import dev.stele.proto.peer.v1.ConfirmTermRequest;
 import dev.stele.proto.peer.v1.PeerGrpc;
+import dev.stele.proto.v1.ClusterGrpc;
 import dev.stele.proto.v1.FactsGrpc;
+import dev.stele.proto.v1.HelloRequest;
+import dev.stele.proto.v1.KindPolicy;
 import dev.stele.proto.v1.PutRequest;
+import dev.stele.proto.v1.PutResponse;
+import dev.stele.proto.v1.TxnRequest;
+import dev.stele.proto.v1.TxnResponse;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.CommandLog.Proposal;
+import dev.stele.server.port.ReadIndex;
+import dev.stele.server.request.Call;
 import dev.stele.server.transport.CallLimits;
-import dev.stele.server.transport.RequestLimits;
 import dev.stele.server.transport.call.StatusMapping;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -29,34 +37,33 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.Parameter;
-import org.junit.jupiter.params.ParameterizedClass;
-import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is let in is bounded: connections, calls, and the bytes of requests, from the first on. */
-@ParameterizedClass
-@EnumSource(Transport.class)
+/** Connections, calls, requests and responses are admitted within the memory budget. */
 final class IntakeTest {
   private static final int CONNECTIONS = 3;
-  private static final int CALLS = 6;
-  private static final int BYTES = 64 << 10;
-  private static final int LARGE = 40 << 10;
+  private static final long HEAP_BYTES = 6 << 20;
+
+  /** Its reservation is more than half of what one caller may hold, and less than the whole. */
+  private static final int LARGE = 200 << 10;
 
   private final List<ManagedChannel> channels = new ArrayList<>();
   private final CompletableFuture<Proposal> decision = new CompletableFuture<>();
-  @Parameter private Transport transport;
+
   private TestNode node;
   private int port;
 
   @BeforeEach
   void start() throws IOException {
-    node = TestNode.limited("n1", new RequestLimits(CONNECTIONS, CALLS, BYTES, 1 << 20));
-    port = transport.open(node);
+    node = TestNode.limited("n1", new TestNode.Capacity(CONNECTIONS, HEAP_BYTES));
+    port = node.server().port();
   }
 
   @AfterEach
@@ -72,7 +79,7 @@ final class IntakeTest {
     return channel;
   }
 
-  /** A call that stays under way until its caller ends it. */
+  /** A call that stays in flight until its caller ends it. */
   private static final class Open extends ClientCall.Listener<byte[]> {
     final CompletableFuture<RawCall.End> end = new CompletableFuture<>();
     final ClientCall<byte[], byte[]> call;
@@ -102,100 +109,169 @@ final class IntakeTest {
     await().untilAsserted(() -> assertThat(gauge("stele.api.calls")).isEqualTo(calls));
   }
 
-  private void awaitBytes(int bytes) {
-    await().untilAsserted(() -> assertThat(gauge("stele.api.request.bytes")).isEqualTo(bytes));
+  private void awaitNoRequests() {
+    await().untilAsserted(() -> assertThat(gauge("stele.api.request.bytes")).isZero());
   }
 
+  private void awaitWaiting(int count) {
+    await().untilAsserted(() -> assertThat(gauge("stele.memory.waiting")).isEqualTo(count));
+  }
+
+  /** Opens calls until the connection's share is full. */
   private List<Open> fill(ManagedChannel channel) {
-    List<Open> open = new ArrayList<>();
-    for (int i = 0; i < CALLS / 2; i++) {
-      open.add(new Open(channel));
-    }
-    awaitCalls(CALLS / 2);
+    List<Open> open = Stream.generate(() -> new Open(channel)).limit(250).toList();
+    await()
+        .until(
+            () ->
+                gauge("stele.api.calls") + open.stream().filter(it -> it.end.isDone()).count()
+                    == open.size());
     return open;
   }
 
+  private static RawCall.End refusal(List<Open> calls) {
+    return calls.stream().filter(it -> it.end.isDone()).findFirst().orElseThrow().end.join();
+  }
+
   @Test
-  void aConnectionWithManyCallsIsRefusedAndOneWithFewIsServed() {
+  void connectionWithManyCallsIsRefusedWhileAnotherIsServed() {
     ManagedChannel greedy = connection();
-    fill(greedy);
-    RawCall.End beyond = new Open(greedy).end.join();
+    RawCall.End beyond = refusal(fill(greedy));
     assertThat(beyond.reason()).isEqualTo("OVERLOADED");
     assertThat(beyond.status().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
     assertThat(node.facts().put(put("desired/a").build()).getRevision()).isEqualTo(1);
   }
 
   @Test
-  void aRefusalSaysWhenToComeBack() throws Exception {
+  void refusalHasARetryDelayAndIsCounted() throws Exception {
     ManagedChannel greedy = connection();
-    fill(greedy);
-    RawCall.End beyond = new Open(greedy).end.join();
+    RawCall.End beyond = refusal(fill(greedy));
     RetryInfo retry =
         Refused.of(beyond.status(), beyond.trailers()).orElseThrow().retry().orElseThrow();
     assertThat(retry.getRetryDelay())
         .isEqualTo(com.google.protobuf.Duration.newBuilder().setNanos(50_000_000).build());
     assertThat(beyond.trailers().get(StatusMapping.REASON)).isEqualTo(Reason.OVERLOADED.name());
     assertThat(node.meters.get("stele.rejected").tag("reason", "OVERLOADED").counter().count())
-        .isEqualTo(1);
+        .isEqualTo(
+            node.meters
+                .get("stele.memory.rejections")
+                .tag("pool", "clients")
+                .functionCounter()
+                .count())
+        .isPositive();
   }
 
   @Test
-  void callsThatEndMakeRoom() {
+  void endedCallsFreeTheirMemory() {
     ManagedChannel greedy = connection();
     fill(greedy).forEach(open -> open.call.cancel("enough", null));
     awaitCalls(0);
     assertThat(FactsGrpc.newBlockingStub(greedy).put(put("desired/a").build()).getRevision())
         .isEqualTo(1);
     awaitCalls(0);
-    awaitBytes(0);
+    awaitNoRequests();
   }
 
-  /** Sends a request of {@link #LARGE} bytes and leaves it open: it waits for what may follow. */
-  private static Open unfinished(ManagedChannel channel) {
+  /** Sends a request of {@link #LARGE} bytes, and leaves its call open. */
+  private Open unfinished(ManagedChannel channel) {
     Open open = new Open(channel);
     open.call.sendMessage(new byte[LARGE]);
+    await().untilAsserted(() -> assertThat(gauge("stele.api.request.bytes")).isGreaterThan(LARGE));
     return open;
   }
 
+  private PutRequest largePut() {
+    KindPolicy policy =
+        KindPolicy.newBuilder()
+            .setBodyType(KindPolicy.BodyType.BYTES)
+            .setMaxBodyBytes(LARGE)
+            .build();
+    node.facts().put(put("kind/large").setBody(policy.toByteString()).build());
+    return put("large/a").setBody(ByteString.copyFrom(new byte[LARGE])).build();
+  }
+
   @Test
-  void theBytesOfARequestCountBeforeItIsComplete() {
-    Open first = unfinished(connection());
-    awaitBytes(LARGE);
-    Open second = unfinished(connection());
-    assertThat(second.end.join().reason()).isEqualTo("OVERLOADED");
-    assertThat(first.end).isNotDone();
-    awaitBytes(LARGE);
-    assertThat(node.facts().put(put("desired/a").build()).getRevision())
-        .as("a small one has room")
-        .isEqualTo(1);
+  void largeRequestWaitsForMemoryWhileSmallOnesPass() throws Exception {
+    PutRequest large = largePut();
+    ManagedChannel channel = connection();
+    Open first = unfinished(channel);
+
+    Future<PutResponse> second = FactsGrpc.newFutureStub(channel).put(large);
+    awaitWaiting(1);
+    assertThat(FactsGrpc.newBlockingStub(channel).put(put("desired/a").build()).getRevision())
+        .isEqualTo(2);
     first.call.cancel("enough", null);
-    awaitBytes(0);
+
+    assertThat(second.get(30, TimeUnit.SECONDS).getRevision()).isEqualTo(3);
+    awaitNoRequests();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"identity", "gzip"})
+  void requestThatWaitsTooLongIsRefusedAndNotProposed(String compression) {
+    PutRequest large = largePut();
+    ManagedChannel channel = connection();
+    unfinished(channel);
+    CompletableFuture<Refused> refused =
+        CompletableFuture.supplyAsync(
+            () ->
+                Refused.by(
+                    () ->
+                        FactsGrpc.newBlockingStub(channel)
+                            .withCompression(compression)
+                            .put(large)));
+    awaitWaiting(1);
+
+    node.nanos.addAndGet(Call.memoryWait(Long.MAX_VALUE).toNanos());
+
+    assertThat(refused.join().reason()).isEqualTo(Reason.OVERLOADED);
+    assertThat(node.proposalDeadlines).as("only the kind").hasSize(1);
   }
 
   @Test
-  void whatIsRefusedIsNotProposedEvenIfItIsAllThere() {
-    unfinished(connection());
-    awaitBytes(LARGE);
-    PutRequest large =
-        put("desired/a").setBody(ByteString.copyFrom(new byte[BYTES - LARGE + 1])).build();
-    Refused refused = Refused.by(() -> FactsGrpc.newBlockingStub(connection()).put(large));
-    assertThat(refused.reason()).isEqualTo(Reason.OVERLOADED);
-    assertThat(node.proposalDeadlines).isEmpty();
+  void readsWaitForMemoryAndWritesReserveTheirResponseFirst() throws Exception {
+    PutRequest large = largePut();
+    node.facts().put(large);
+    TxnRequest.Builder read = TxnRequest.newBuilder();
+    read.addThenBuilder().getGetBuilder().setKey(large.getKey());
+    TxnRequest.Builder write = read.clone();
+    write.addThenBuilder().getPutBuilder().setKey(ByteString.copyFromUtf8("desired/a"));
+    FactsGrpc.FactsFutureStub facts = FactsGrpc.newFutureStub(node.channel());
+    Future<TxnResponse> readResponse;
+    Future<TxnResponse> writeResponse;
+    try (Account hog = node.memory().open("hog")) {
+      hog.record(Purpose.RESPONSE, HEAP_BYTES / 4);
+      readResponse = facts.txn(read.build());
+      writeResponse = facts.txn(write.build());
+      awaitWaiting(2);
+      assertThat(node.revision()).isEqualTo(2);
+    }
+    assertThat(readResponse.get(30, TimeUnit.SECONDS).getSerializedSize()).isGreaterThan(LARGE);
+    assertThat(writeResponse.get(30, TimeUnit.SECONDS).getRevision()).isEqualTo(3);
   }
 
   @Test
-  void aCompressedRequestCountsAsWhatItUnfoldsTo() {
-    assumeTrue(transport == Transport.GRPC_JAVA, "only gRPC's transport decompresses");
-    PutRequest zeros = put("desired/a").setBody(ByteString.copyFrom(new byte[BYTES])).build();
-    Refused refused =
-        Refused.by(
-            () -> FactsGrpc.newBlockingStub(connection()).withCompression("gzip").put(zeros));
-    assertThat(refused.reason()).isEqualTo(Reason.OVERLOADED);
-    awaitBytes(0);
+  void cancelledReadIsChargedUntilItLeavesItsQueue() {
+    CompletableFuture<ReadIndex.Admission> quorum = new CompletableFuture<>();
+    node.gate =
+        new TestNode.OpenGate() {
+          @Override
+          public CompletableFuture<Admission> linearizable(long deadlineNanos) {
+            return quorum;
+          }
+        };
+    ManagedChannel channel = connection();
+    Future<?> unused = FactsGrpc.newFutureStub(channel).get(Requests.get("desired/a").build());
+    await().untilAsserted(() -> assertThat(gauge("stele.api.request.bytes")).isPositive());
+    channel.shutdownNow();
+    await().untilAsserted(() -> assertThat(gauge("stele.api.connections")).isZero());
+
+    assertThat(gauge("stele.api.request.bytes")).isPositive();
+    quorum.complete(new ReadIndex.Admitted());
+    awaitNoRequests();
   }
 
   @Test
-  void aCallerWhoDoesNotSendItsRequestLosesTheCall() {
+  void callWithoutARequestIsCut() {
     Open idle = new Open(connection());
     awaitCalls(1);
     node.nanos.addAndGet(CallLimits.REQUEST_TIME.toNanos() - 1);
@@ -206,7 +282,7 @@ final class IntakeTest {
   }
 
   @Test
-  void aCallerWhoWentAwayTakesItsCommandAlong() {
+  void cancelledWriteLeavesTheProposalQueue() {
     node.log = (command, deadlineNanos) -> decision;
     Open gone = new Open(connection());
     gone.call.sendMessage(put("desired/a").build().toByteArray());
@@ -218,12 +294,16 @@ final class IntakeTest {
   }
 
   @Test
-  void theNodesOwnCallsAreServedWhereNobodyElsesAre() {
-    assumeTrue(transport == Transport.GRPC_JAVA, "nodes call only the API listener");
+  void peersAndAdministratorsAreServedWhenTheShareIsFull() {
+
     ManagedChannel greedy = connection();
-    fill(greedy);
-    assertThat(new Open(greedy).end.join().reason()).isEqualTo("OVERLOADED");
+    assertThat(refusal(fill(greedy)).reason()).isEqualTo("OVERLOADED");
     assertThat(confirm(greedy).status().isOk()).isTrue();
+    assertThat(
+            ClusterGrpc.newBlockingStub(greedy)
+                .hello(HelloRequest.getDefaultInstance())
+                .hasHeader())
+        .isTrue();
   }
 
   private static RawCall.End confirm(ManagedChannel channel) {
@@ -240,7 +320,7 @@ final class IntakeTest {
 
   /** The node's ticker stands still, so each refusal beyond the first 300 costs a second. */
   @Test
-  void whoIsRefusedAllTheTimeIsReadMoreSlowlyAndOthersAreNot() {
+  void manyRefusalsThrottleOnlyTheirConnection() {
     ManagedChannel nonsense = connection();
     beRefused(nonsense, 400);
 
@@ -273,8 +353,8 @@ final class IntakeTest {
   }
 
   @Test
-  void beyondTheBoundOnlyNodesGetAConnection() {
-    assumeTrue(transport == Transport.GRPC_JAVA, "nodes call only the API listener");
+  void onlyNodesConnectBeyondTheLimit() {
+
     for (int i = 0; i < CONNECTIONS; i++) {
       new Open(connection());
     }

@@ -135,7 +135,7 @@ final class JsonApiTest {
 
   @Test
   void aRequestIsBoundedInSize() throws IOException {
-    int most = CallLimits.TRANSPORT_MAX_BYTES;
+    int most = CallLimits.JSON_MAX_BYTES;
     served(post("facts/put", PUT + " ".repeat(most - PUT.length())));
     refused(
         post("facts/put", PUT + " ".repeat(most + 1 - PUT.length())),

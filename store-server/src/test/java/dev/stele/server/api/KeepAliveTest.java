@@ -7,12 +7,13 @@ import static org.awaitility.Awaitility.await;
 
 import dev.stele.proto.v1.KeepAliveRequest;
 import dev.stele.proto.v1.KeepAliveResponse;
-import dev.stele.proto.v1.Renewal.OutcomeCase;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.server.api.grpc.LeaseKeepAlives;
 import dev.stele.server.api.grpc.parse.LeaseParser;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.Renewal;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.testing.FreePorts;
 import io.grpc.Status;
@@ -134,7 +135,7 @@ final class KeepAliveTest {
   }
 
   @Test
-  void noMoreAreUnderWayThanAStreamMayHave() {
+  void streamPausesAtItsLimitOfRenewalsInFlight() {
     node.leases.renewals = asked -> hold();
     for (int batch = 1; batch <= 15; batch++) {
       call.send(full(batch, 10));
@@ -143,11 +144,11 @@ final class KeepAliveTest {
     await()
         .during(A_WHILE)
         .until(() -> node.leases.renewalsAsked.get() == LeaseKeepAlives.STREAM_MAX_RENEWALS);
+    node.leases.renewals = asked -> CompletableFuture.completedFuture(new Renewal.Renewed(1_000));
     answerHeld();
     int answered = 0;
     while (answered < 15 * LeaseParser.KEEP_ALIVE_MAX_LEASES) {
       answered += call.next().getRenewalsCount();
-      answerHeld();
     }
     assertThat(answered).isEqualTo(15 * LeaseParser.KEEP_ALIVE_MAX_LEASES);
   }
@@ -173,32 +174,20 @@ final class KeepAliveTest {
   }
 
   @Test
-  void beyondWhatTheNodeMayHaveUnderWayARenewalIsNotConfirmed() {
+  void renewalsUseTheProtectedPoolAndAreChargedUntilConfirmed() {
     node.leases.renewals = asked -> hold();
-    int streams = LeaseKeepAlives.NODE_MAX_RENEWALS / LeaseKeepAlives.STREAM_MAX_RENEWALS;
-    List<KeepAliveCall> calls = new ArrayList<>();
-    try {
-      for (int i = 0; i < streams; i++) {
-        KeepAliveCall other = KeepAliveCall.open(node.channel());
-        calls.add(other);
-        for (int batch = 1; batch <= 10; batch++) {
-          other.send(full(batch, 5));
-        }
-      }
-      await().until(() -> node.leases.renewalsAsked.get() == LeaseKeepAlives.NODE_MAX_RENEWALS);
-      call.send(1, lease("late", 1));
-      assertThat(call.next().getRenewals(0).getNotConfirmed()).startsWith("OVERLOADED");
-    } finally {
-      calls.forEach(KeepAliveCall::close);
+    await().until(() -> node.memory().reservations(Purpose.STREAM) == 1);
+    try (Account hog = node.memory().open("hog")) {
+      hog.record(Purpose.RESPONSE, node.memory().shares().clients());
+
+      call.send(full(1, 5));
+      await().until(() -> node.leases.renewalsAsked.get() == LeaseParser.KEEP_ALIVE_MAX_LEASES);
+      call.close();
+
+      assertThat(node.memory().protectedBytes(Purpose.REQUEST)).isGreaterThan(100_000);
+      answerHeld();
+      await().until(() -> node.memory().protectedBytes(Purpose.REQUEST) == 0);
     }
-    answerHeld();
-    node.leases.renewals = asked -> CompletableFuture.completedFuture(new Renewal.Renewed(1_000));
-    await()
-        .until(
-            () -> {
-              call.send(2, lease("late", 1));
-              return call.next().getRenewals(0).getOutcomeCase() == OutcomeCase.RENEWED_TTL_MILLIS;
-            });
   }
 
   @Test

@@ -11,7 +11,6 @@ import dev.stele.proto.v1.GetRequest;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.transport.CallLimits;
-import dev.stele.server.transport.RequestLimits;
 import io.grpc.ManagedChannel;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -22,11 +21,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Calls of one stream take what calls of their own would, and no more than there is. */
+/** Each call of a pipeline is charged, and refused alone. */
 final class PipelineLimitsTest {
   private static final int CALLS = 20;
-  private static final int REQUEST_BYTES = 64 << 10;
-  private static final int REPLY_BYTES = 256 << 10;
+  private static final long HEAP_BYTES = 2 << 20;
   private static final int BODY_BYTES = 16 << 10;
 
   /** Of one fact: three times as much as a client of gRPC takes before it reads. */
@@ -38,7 +36,7 @@ final class PipelineLimitsTest {
 
   @BeforeEach
   void start() throws IOException {
-    node = TestNode.limited("n1", new RequestLimits(8, CALLS, REQUEST_BYTES, REPLY_BYTES));
+    node = TestNode.limited("n1", new TestNode.Capacity(8, HEAP_BYTES));
   }
 
   @AfterEach
@@ -76,18 +74,16 @@ final class PipelineLimitsTest {
   }
 
   @Test
-  void aConnectionHasItsShareOfCallsAndIsRefusedBeyondIt() {
+  void callsBeyondTheShareAreRefusedWhileAnotherCallerIsServed() {
     holdWrites();
     ExchangeCall greedy = ExchangeCall.open(connection());
-    // The stream is one itself.
-    greedy.send(puts(1, CALLS / 2 - 1));
-    await().untilAsserted(() -> assertThat(gauge("stele.api.calls")).isEqualTo(CALLS / 2));
-    greedy.send(puts(100, 1));
+    greedy.send(puts(1, 200));
+
     ExchangeCall.Told beyond = greedy.next();
-    assertThat(beyond.id()).isEqualTo(100);
+
+    assertThat(beyond.id()).isGreaterThan(100);
     assertThat(beyond.refusal().reason()).isEqualTo(Reason.OVERLOADED);
-    assertThat(beyond.refusal().retry().orElseThrow().getRetryDelay())
-        .isEqualTo(com.google.protobuf.Duration.newBuilder().setNanos(50_000_000).build());
+    assertThat(beyond.refusal().retry()).isPresent();
     ExchangeCall modest = ExchangeCall.open(connection());
     modest.send(get(1, local("desired/a")));
     assertThat(modest.next().answer().hasGet()).isTrue();
@@ -98,12 +94,12 @@ final class PipelineLimitsTest {
   }
 
   @Test
-  void callsThatAreAnsweredMakeRoom() {
+  void answeredCallsFreeTheirMemory() {
     holdWrites();
     ExchangeCall stream = ExchangeCall.open(connection());
     stream.send(puts(1, CALLS / 2 - 1));
     await().untilAsserted(() -> assertThat(proposals).hasSize(CALLS / 2 - 1));
-    assertThat(gauge("stele.api.request.bytes")).isPositive();
+    assertThat(gauge("stele.api.calls")).isEqualTo(CALLS / 2);
     proposals.forEach(proposal -> proposal.complete(new Proposal.Unknown("not told")));
     for (int i = 0; i < CALLS / 2 - 1; i++) {
       stream.next();
@@ -116,31 +112,26 @@ final class PipelineLimitsTest {
   }
 
   @Test
-  void theBytesOfCallsUnderWayAreBoundedAndACallBeyondIsRefusedAlone() {
+  void largeCallBeyondTheShareIsRefusedAlone() {
     holdWrites();
     ExchangeCall stream = ExchangeCall.open(connection());
-    for (int id = 1; id <= 3; id++) {
+    for (int id = 1; id <= 7; id++) {
       stream.send(put(id, Requests.put("config/a").setBody(Requests.config(BODY_BYTES))));
     }
     ExchangeCall.Told beyond = stream.next();
-    assertThat(beyond.id()).isEqualTo(3);
+    assertThat(beyond.id()).isEqualTo(7);
     assertThat(beyond.refusal().reason()).isEqualTo(Reason.OVERLOADED);
-    assertThat(proposals).hasSize(2);
+    assertThat(proposals).hasSize(6);
     node.log = node::apply;
-    stream.send(put(4, Requests.put("desired/a")));
+    stream.send(put(9, Requests.put("desired/a")));
     assertThat(stream.next().answer().hasPut()).as("a small one has room").isTrue();
-    await()
-        .untilAsserted(
-            () ->
-                assertThat(gauge("stele.api.request.bytes"))
-                    .isBetween(2.0 * BODY_BYTES, 2.1 * BODY_BYTES));
     stream.close();
-    await().untilAsserted(() -> assertThat(gauge("stele.api.request.bytes")).isZero());
+    await().untilAsserted(() -> assertThat(gauge("stele.api.calls")).isZero());
   }
 
-  /** Takes many calls, and {@code replyBytes}; with a fact that is long to read. */
-  private static TestNode wide(int replyBytes) throws IOException {
-    TestNode wide = TestNode.limited("n2", new RequestLimits(8, 4_096, 1 << 20, replyBytes));
+  /** A node with a large fact. */
+  private static TestNode wide(long heapBytes) throws IOException {
+    TestNode wide = TestNode.limited("n2", new TestNode.Capacity(8, heapBytes));
     wide.facts().put(Requests.put("config/0").setBody(Requests.config(BODY_BYTES)).build());
     return wide;
   }
@@ -154,8 +145,8 @@ final class PipelineLimitsTest {
   }
 
   @Test
-  void repliesThatACallerDoesNotTakeAreBoundedAndReadsBeyondAreRefused() throws IOException {
-    try (TestNode wide = wide(REPLY_BYTES)) {
+  void unreadResponsesAreBoundedAndFurtherReadsAreRefused() throws IOException {
+    try (TestNode wide = wide(2 * HEAP_BYTES)) {
       ExchangeCall stream = ExchangeCall.openUnread(wide.channel());
       stream.send(gets(1, UNREAD_CALLS));
       await()
@@ -174,18 +165,18 @@ final class PipelineLimitsTest {
           assertThat(told.refusal().reason()).isEqualTo(Reason.OVERLOADED);
         }
       }
-      assertThat(given).isBetween(1, UNREAD_CALLS / 2);
+      assertThat(given).isBetween(1, UNREAD_CALLS - 1);
       // All that was held has been given back: as many as there is room for go at once.
-      stream.send(gets(1_000, REPLY_BYTES / BODY_BYTES / 2));
-      for (int i = 0; i < REPLY_BYTES / BODY_BYTES / 2; i++) {
+      stream.send(gets(1_000, 8));
+      for (int i = 0; i < 8; i++) {
         assertThat(stream.next().answer().hasGet()).isTrue();
       }
     }
   }
 
   @Test
-  void aCallerWhoTakesNothingLosesTheStream() throws IOException {
-    try (TestNode wide = wide(8 << 20)) {
+  void streamThatIsNotReadIsCut() throws IOException {
+    try (TestNode wide = wide(64 << 20)) {
       ExchangeCall stream = ExchangeCall.openUnread(wide.channel());
       stream.send(gets(1, UNREAD_CALLS));
       await()

@@ -16,6 +16,8 @@ import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.memory.HeapShares;
+import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.CommandLog;
@@ -34,7 +36,6 @@ import dev.stele.server.request.SupportInfo;
 import dev.stele.server.storage.MapStateStore;
 import dev.stele.server.trace.RecentTraces;
 import dev.stele.server.transport.ApiSettings;
-import dev.stele.server.transport.RequestLimits;
 import dev.stele.server.transport.WebSettings;
 import dev.stele.server.watch.WatchFeed;
 import dev.stele.server.watch.WatchManager;
@@ -62,8 +63,8 @@ import javax.net.SocketFactory;
 final class TestNode implements AutoCloseable {
   static final String GROUP = "group-1";
   static final String SECRET = "between-nodes";
-  static final RequestLimits LIMITS = RequestLimits.forHeap(512L << 20);
-  static final WatchSettings WATCHES = new WatchSettings(1 << 20, 256, 10_000, 20_000);
+  static final Capacity LIMITS = new Capacity(8_192, 512L << 20);
+  static final WatchSettings WATCHES = new WatchSettings(1 << 20, 256, 10_000);
   static final ReportSettings REPORTS = ReportSettings.standard();
   static final ClusterIdentity CLUSTER = new ClusterIdentity("cluster-1", 3);
 
@@ -111,11 +112,18 @@ final class TestNode implements AutoCloseable {
   private final int webPort;
   private final List<JsonChannel> jsonChannels = new ArrayList<>();
 
+  /** The heap from which the node sizes its memory budget. */
+  record Capacity(int connections, long heapBytes) {
+    Capacity withConnections(int most) {
+      return new Capacity(most, heapBytes);
+    }
+  }
+
   TestNode(String id, NodeAddress... others) throws IOException {
     this(id, 0, LIMITS, NodeTls.OFF, others);
   }
 
-  private TestNode(String id, int port, RequestLimits limits, NodeTls tls, NodeAddress... others)
+  private TestNode(String id, int port, Capacity limits, NodeTls tls, NodeAddress... others)
       throws IOException {
     this.id = id;
     standing = leading(id);
@@ -164,14 +172,15 @@ final class TestNode implements AutoCloseable {
             Limits.FEATURE_LEVEL_MAX,
             (what, cause) -> faults.add(cause));
     requests =
-        new RequestLayer(context, 2, limits.replyBytes(), Duration.ZERO, null, SupportInfo.NONE);
+        new RequestLayer(
+            context, 2, new HeapShares(limits.heapBytes()), Duration.ZERO, null, SupportInfo.NONE);
     server = ApiServer.start(settings(port, limits), requests, Network.REAL);
     channel = channel(server.port());
     webPort = server.listenForJson();
     jsonChannels.add(new JsonChannel(SocketFactory.getDefault(), webPort));
   }
 
-  private static ApiSettings settings(int port, RequestLimits limits) {
+  private static ApiSettings settings(int port, Capacity limits) {
     return new ApiSettings(
         "127.0.0.1",
         port,
@@ -179,7 +188,7 @@ final class TestNode implements AutoCloseable {
         2,
         1_024,
         16 * 1024,
-        limits,
+        limits.connections(),
         Duration.ofMillis(200),
         Optional.empty(),
         Optional.of(
@@ -202,12 +211,12 @@ final class TestNode implements AutoCloseable {
   }
 
   /** With its cluster formed, and other limits than usual. */
-  static TestNode limited(String id, RequestLimits limits) throws IOException {
+  static TestNode limited(String id, Capacity limits) throws IOException {
     return formed(new TestNode(id, 0, limits, NodeTls.OFF));
   }
 
   /** With its cluster formed, and certificates. */
-  static TestNode secured(String id, RequestLimits limits, NodeTls tls, NodeAddress... others)
+  static TestNode secured(String id, Capacity limits, NodeTls tls, NodeAddress... others)
       throws IOException {
     return formed(new TestNode(id, 0, limits, tls, others));
   }
@@ -243,6 +252,10 @@ final class TestNode implements AutoCloseable {
   /** Where it really listens. */
   NodeAddress address() {
     return new NodeAddress(id, "127.0.0.1:" + server.port(), "127.0.0.1:2");
+  }
+
+  MemoryBudget memory() {
+    return requests.memory();
   }
 
   ApiServer server() {

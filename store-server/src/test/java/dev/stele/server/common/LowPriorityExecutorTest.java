@@ -17,7 +17,7 @@ final class LowPriorityExecutorTest {
   private static final long MILLI = TimeUnit.MILLISECONDS.toNanos(1);
 
   private final FakeClocks clocks = new FakeClocks();
-  private final LowPriorityExecutor reader = new LowPriorityExecutor("test", 3, clocks);
+  private final LowPriorityExecutor reader = new LowPriorityExecutor("test", clocks);
 
   @AfterEach
   void stop() {

@@ -4,12 +4,15 @@ package dev.stele.server.watch;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Reservation;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A client with some watches on one stream. It reads at a random speed, loses its stream, and
@@ -179,13 +182,18 @@ final class SimClient {
 
     @Override
     public boolean isReady() {
-      return room > 0;
+      return room > 0 && !crowded;
     }
 
     @Override
-    public boolean hasRoom() {
-      crowded = random.nextInt(4) == 0;
-      return !crowded;
+    public Account memory() {
+      return Account.UNTRACKED;
+    }
+
+    @Override
+    public @Nullable Reservation reserve(long bytes) {
+      crowded = random.nextInt(8) == 0;
+      return crowded ? null : Reservation.NONE;
     }
 
     @Override
@@ -275,7 +283,8 @@ final class SimClient {
 
   /** Reads some waiting messages. */
   void read(int more) {
-    boolean was = link.isReady() && !link.crowded;
+    boolean was = link.isReady();
+    link.crowded = false;
     link.room = Math.max(0, link.room) + more;
     if (!was) {
       link.stream.ready();

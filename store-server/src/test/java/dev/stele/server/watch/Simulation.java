@@ -30,7 +30,7 @@ final class Simulation {
     for (int i = 0; i < NODES; i++) {
       // From the smallest buffer, which loses everything at once, to one that keeps all.
       WatchSettings settings =
-          new WatchSettings(1L << (8 + random.nextInt(16)), 1 << random.nextInt(9), 100, 1_000);
+          new WatchSettings(1L << (8 + random.nextInt(16)), 1 << random.nextInt(9), 100);
       nodes.add(new SimNode(truth, random, nanos, settings, mutant.encoder()));
     }
     for (int i = 1 + random.nextInt(4); i > 0; i--) {

@@ -6,6 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.HeapShares;
+import dev.stele.server.memory.MemoryBudget;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.watch.WatchFeed.Holds;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,14 +17,12 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** The answers of one manager, step by step. */
 final class WatchManagerTest {
   private static final int PER_STREAM = 3;
-  private static final int PER_NODE = 1_100;
 
   private final AtomicLong nanos = new AtomicLong();
   private final Truth truth = new Truth(new Random(1), false);
@@ -29,7 +31,7 @@ final class WatchManagerTest {
           truth,
           new Random(2),
           nanos,
-          new WatchSettings(1 << 20, 64, PER_STREAM, PER_NODE),
+          new WatchSettings(1 << 20, 64, PER_STREAM),
           new SimEncoder());
   private final Recorder sink = new Recorder();
   private final WatchStream stream = node.manager().open(sink);
@@ -38,6 +40,7 @@ final class WatchManagerTest {
   private static final class Recorder implements WatchSink {
     private final List<String> sent = new ArrayList<>();
     private boolean ready = true;
+    private Account memory = Account.UNTRACKED;
     private int asked;
     private int taken;
     private boolean ended;
@@ -49,8 +52,13 @@ final class WatchManagerTest {
     }
 
     @Override
-    public boolean hasRoom() {
-      return true;
+    public Account memory() {
+      return memory;
+    }
+
+    @Override
+    public Reservation reserve(long bytes) {
+      return Reservation.NONE;
     }
 
     @Override
@@ -207,32 +215,26 @@ final class WatchManagerTest {
     assertThat(sink.took())
         .filteredOn(it -> it.contains("no "))
         .containsExactly("4 no LIMIT_REACHED  0");
-    for (int watches = PER_STREAM; watches < PER_NODE; watches++) {
-      node.manager().open(new Recorder()).create(spec(1, new WatchSpec.Now(), "desired/"));
-    }
-    Recorder late = new Recorder();
-    WatchStream other = node.manager().open(late);
-    other.create(spec(1, new WatchSpec.Now(), "desired/"));
-    run();
-    assertThat(late.took()).containsExactly("1 no LIMIT_REACHED  0");
-    stream.cancel(1);
-    other.create(spec(1, new WatchSpec.Now(), "desired/"));
-    run();
-    assertThat(late.took()).containsExactly("1 Created[nextRevision=1, narrowed=false]");
   }
 
   @Test
-  void aWatchOfManyKindsCountsForAsManyAsItsRangesTakeRoom() {
-    for (int watches = 2; watches < PER_NODE; watches++) {
-      node.manager().open(new Recorder()).create(spec(1, new WatchSpec.Now(), "desired/"));
-    }
-    List<String> kinds =
-        IntStream.range(0, WatchSpec.KINDS_MAX).mapToObj(number -> "kind" + number).toList();
-    stream.create(spec(1, new WatchSpec.Now(), Selector.kinds(kinds), kinds, Optional.empty()));
-    stream.create(spec(2, new WatchSpec.Now(), "desired/"));
+  void watchIsChargedForItsKeysUntilItEnds() {
+    MemoryBudget budget = new MemoryBudget(new HeapShares(48 << 10), nanos::get);
+    sink.memory = budget.open("a");
+    String prefix = "desired/" + "k".repeat(2_000);
+    stream.create(spec(1, new WatchSpec.Now(), prefix));
+    stream.create(spec(2, new WatchSpec.Now(), prefix));
+    stream.create(spec(3, new WatchSpec.Now(), "desired/"));
     run();
     assertThat(sink.took())
-        .containsExactly("1 no LIMIT_REACHED  0", "2 Created[nextRevision=1, narrowed=false]");
+        .containsExactlyInAnyOrder(
+            "1 Created[nextRevision=1, narrowed=false]",
+            "2 no LIMIT_REACHED  0",
+            "3 Created[nextRevision=1, narrowed=false]");
+    stream.cancel(1);
+    stream.cancel(3);
+    run();
+    assertThat(budget.usedBytes()).isZero();
   }
 
   /**

@@ -10,6 +10,8 @@ import dev.stele.server.api.json.SteleDialect;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.HeapShares;
+import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.request.Failure;
 import dev.stele.server.transport.ApiSettings;
@@ -17,7 +19,6 @@ import dev.stele.server.transport.ConnectionLimiter;
 import dev.stele.server.transport.EventLoops;
 import dev.stele.server.transport.TrustedHosts;
 import dev.stele.server.transport.call.CallTimes;
-import dev.stele.server.transport.call.CheckedRequests;
 import dev.stele.server.transport.http.HttpRuntime;
 import dev.stele.server.transport.http.Route;
 import dev.stele.server.transport.http.Site;
@@ -36,6 +37,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
@@ -50,8 +53,9 @@ public final class ConsoleProxy implements AutoCloseable {
 
   private final EventLoops loops = new EventLoops(NAME, 1);
   private final MeterRegistry noMeters = new CompositeMeterRegistry();
+  private final MemoryBudget budget = new MemoryBudget(HeapShares.ofThisProcess(), Ticker.SYSTEM);
   private final ConnectionLimiter connections =
-      new ConnectionLimiter(NAME, MAX_CONNECTIONS, NodeTls.OFF, loops.timer(), noMeters);
+      new ConnectionLimiter(NAME, MAX_CONNECTIONS, budget, NodeTls.OFF, loops.timer(), noMeters);
   private final ProxyNodes nodes;
   private final ProxySession session;
   private final SiteListener listener;
@@ -81,6 +85,9 @@ public final class ConsoleProxy implements AutoCloseable {
       throws IOException {
     nodes = new ProxyNodes(endpoints, connector, timeout, this::execute);
     session = new ProxySession(() -> onNewLink.accept(link()));
+    long millis = MemoryBudget.SWEEP_INTERVAL.toMillis();
+    ScheduledFuture<?> unused =
+        loops.timer().scheduleWithFixedDelay(budget::sweep, millis, millis, TimeUnit.MILLISECONDS);
     ApiSettings settings = ApiSettings.at(HOST, port);
     HttpRuntime runtime =
         new HttpRuntime(
@@ -96,7 +103,7 @@ public final class ConsoleProxy implements AutoCloseable {
               new InetSocketAddress(settings.host(), port),
               site(),
               List.of(),
-              connections.forHttp("json", Optional.empty()),
+              connections.acceptor("json", Optional.empty(), false),
               loops,
               runtime);
     } catch (IOException e) {
@@ -131,7 +138,7 @@ public final class ConsoleProxy implements AutoCloseable {
   private static ServerServiceDefinition service(
       MethodDescriptor<Message, Message> method, ServerCallHandler<Message, Message> handler) {
     return ServerServiceDefinition.builder(method.getServiceName())
-        .addMethod(CheckedRequests.of(method), handler)
+        .addMethod(method, handler)
         .build();
   }
 

@@ -101,7 +101,7 @@ abstract class Candidacy<Q extends Message> extends OneRequestCall<Q> {
   private void entered(Candidates candidates, KeyValue own) {
     putting = false;
     toWithdraw = own.getVersion() == 1 ? own : null;
-    responses.releaseRequest();
+    responses.takeRequest().close();
     if (isOver()) {
       ended();
     } else {

@@ -7,6 +7,7 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.ReadConsistency;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /** One call of Observe: sends the leader of an election, and then each new leader and value. */
 final class ElectionObserver extends OneRequestCall<LeaderRequest> {
   private final EtcdElections.Setup setup;
-  private final WatchOutbox outbox;
+
   private @Nullable CompletableFuture<CallResult<Long>> change;
 
   /** The read that waits until the client has taken the last response. */
@@ -33,30 +34,25 @@ final class ElectionObserver extends OneRequestCall<LeaderRequest> {
   ElectionObserver(EtcdElections.Setup setup, ResponseStream responses) {
     super(responses, setup.runtime());
     this.setup = setup;
-    outbox =
-        new WatchOutbox(
-            responses,
-            setup.limiter(),
-            runtime,
-            () -> responses.connection().execute(this::resume));
   }
 
   @Override
   void begin(LeaderRequest request) {
     Candidates candidates = Candidates.named(request.getName());
     setup.waiting().enter(this, candidates.range());
-    responses.releaseRequest();
+    responses.takeRequest().close();
     readSoon(candidates, NextChange.COMPACTED);
   }
 
   private void readSoon(Candidates candidates, long revision) {
     nextRead = () -> read(candidates, revision);
-    resume();
+    ready();
   }
 
-  private void resume() {
+  @Override
+  public void ready() {
     Runnable read = nextRead;
-    if (read != null && !isOver() && outbox.isReady() && outbox.hasRoom()) {
+    if (read != null && !isOver() && responses.isReady()) {
       nextRead = null;
       read.run();
     }
@@ -88,10 +84,11 @@ final class ElectionObserver extends OneRequestCall<LeaderRequest> {
     if (isOver()) {
       return;
     }
-    standing
-        .leader()
-        .filter(leader -> !leader.modified().equals(sent))
-        .ifPresent(leader -> send(standing.revision(), leader));
+    Optional<Fact> changed = standing.leader().filter(leader -> !leader.modified().equals(sent));
+    if (changed.isPresent() && !send(standing.revision(), changed.get())) {
+      readSoon(candidates, standing.revision());
+      return;
+    }
     // No other key can win while the leader's exists.
     KeyRange watched =
         standing.leader().map(leader -> KeyRange.single(leader.key())).orElseGet(candidates::range);
@@ -101,19 +98,20 @@ final class ElectionObserver extends OneRequestCall<LeaderRequest> {
     run(() -> next, revision -> readSoon(candidates, revision), this::fail);
   }
 
-  private void send(long revision, Fact leader) {
-    sent = leader.modified();
+  /** Returns false if there is no memory for the response. */
+  private boolean send(long revision, Fact leader) {
     LeaderResponse response =
         LeaderResponse.newBuilder()
             .setHeader(setup.headers().at(revision))
             .setKv(KeyValues.of(leader))
             .build();
-    outbox.enqueue(() -> outbox.send(List.of(Bytes.wrap(response.toByteArray()))));
-  }
-
-  @Override
-  public void ready() {
-    outbox.ready();
+    try (Reservation reserved = responses.reserve(response.getSerializedSize())) {
+      if (reserved != null) {
+        sent = leader.modified();
+        responses.send(List.of(Bytes.wrap(response.toByteArray())));
+      }
+      return reserved != null;
+    }
   }
 
   @Override
@@ -121,7 +119,7 @@ final class ElectionObserver extends OneRequestCall<LeaderRequest> {
     if (change != null) {
       change.complete(new CallResult.Given<>(NextChange.COMPACTED));
     }
-    outbox.close();
+
     setup.waiting().leave(this);
   }
 }

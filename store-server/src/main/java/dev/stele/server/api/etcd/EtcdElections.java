@@ -30,7 +30,6 @@ import dev.stele.server.request.ReadExecutor;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.ResponseStream;
-import dev.stele.server.transport.call.SlowWatchLimiter;
 import dev.stele.server.transport.call.StreamCall.RequestListener;
 import dev.stele.server.watch.WatchManager;
 import io.grpc.Status.Code;
@@ -54,7 +53,6 @@ final class EtcdElections {
       WatchManager watches,
       EtcdHeaders headers,
       WaitingCalls waiting,
-      SlowWatchLimiter limiter,
       CallRuntime runtime) {}
 
   EtcdElections(Setup setup) {

@@ -4,8 +4,11 @@ package dev.stele.server.api.etcd;
 import dev.stele.proto.etcd.LeaseKeepAliveRequest;
 import dev.stele.proto.etcd.LeaseKeepAliveResponse;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.CallResult;
-import dev.stele.server.request.InFlightLimit;
+import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.request.Source;
@@ -29,13 +32,13 @@ final class EtcdKeepAlives implements StreamMethod<LeaseKeepAliveRequest> {
   /** Unanswered renewals of one stream. Further requests are not read meanwhile. */
   static final int STREAM_MAX_RENEWALS = 128;
 
-  /** Renewals in flight for all streams of a node. */
-  static final int NODE_MAX_RENEWALS = 4_096;
+  /** A renewal in flight, which a follower forwards as a call of its own. */
+  private static final int RENEWAL_BYTES = 3 << 10;
 
   private final ServerContext context;
   private final CallRuntime runtime;
   private final EtcdLeaseService leases;
-  private final InFlightLimit inFlight = new InFlightLimit(NODE_MAX_RENEWALS, Long.MAX_VALUE);
+
   private final Set<ResponseStream> streams = ConcurrentHashMap.newKeySet();
 
   EtcdKeepAlives(ServerContext context, CallRuntime runtime, EtcdLeaseService leases) {
@@ -70,12 +73,13 @@ final class EtcdKeepAlives implements StreamMethod<LeaseKeepAliveRequest> {
 
     @Override
     public void request(LeaseKeepAliveRequest request) {
-      if (!inFlight.tryTake(0)) {
-        throw new RefusedException(
-            EtcdStreams.retry(
-                NODE_MAX_RENEWALS
-                    + " lease renewals are in flight, which is the limit: retry with backoff"));
+      Account memory = responses.memory();
+      Reservation reserved = memory.tryReserve(Purpose.REQUEST, RENEWAL_BYTES);
+      if (reserved == null) {
+        throw new RefusedException(Failure.noMemory(memory));
       }
+      // The renewal continues even if the stream ends.
+      memory.retain();
       responses.begin(1);
       CompletableFuture<CallResult<LeaseKeepAliveResponse>> renewal =
           leases
@@ -85,7 +89,8 @@ final class EtcdKeepAlives implements StreamMethod<LeaseKeepAliveRequest> {
       CompletableFuture<Void> unused =
           renewal.thenRun(
               () -> {
-                inFlight.giveBack(0);
+                reserved.close();
+                memory.close();
                 responses.connection().execute(this::answer);
               });
       responses.requestNext();

@@ -30,6 +30,7 @@ import dev.stele.server.request.ReadExecutor.SnapshotStep;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.call.Pieces;
 import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.List;
@@ -77,12 +78,17 @@ final class EtcdKv {
         snapshot -> {
           long revision = snapshot.meta().revision();
           Encoding response =
-              new ResponseEncoder(snapshot, counts)
+              encoder(call, snapshot)
                   .range(request, Position.behind(revision), headers.at(revision));
           long oldest = Math.min(revision, TxnReads.of(request).oldestRevision());
           return CompletableFuture.completedFuture(
               large.result(call, response, snapshot, oldest, it -> it));
         });
+  }
+
+  private ResponseEncoder encoder(Call call, StateStore.Snapshot snapshot) {
+    return new ResponseEncoder(
+        snapshot, counts, LargeResponses.readyBytes(call, Pieces.USUAL_BYTES));
   }
 
   KeySelection selection(RangeRequest request) {
@@ -121,6 +127,9 @@ final class EtcdKv {
   }
 
   CompletableFuture<CallResult<TxnResponse>> txn(Call call, TxnRequest request) {
+    if (!EtcdRequests.writes(request)) {
+      call.readOnly();
+    }
     return txn(call, request, large::result);
   }
 
@@ -183,8 +192,7 @@ final class EtcdKv {
           }
           long revision = snapshot.meta().revision();
           Encoding response =
-              new ResponseEncoder(snapshot, counts)
-                  .encode(op, (EtcdOutcome) result, headers.at(revision));
+              encoder(call, snapshot).encode(op, (EtcdOutcome) result, headers.at(revision));
           long oldest = Math.min(revision, cost.oldestRevision());
           return CompletableFuture.completedFuture(
               sender.result(call, response, snapshot, oldest, it -> it));
@@ -210,7 +218,7 @@ final class EtcdKv {
     ResponseHeader header = headers.at(outcome.revision());
     TxnReads cost = TxnReads.of(op, outcome);
     if (!cost.any()) {
-      Encoding response = new ResponseEncoder(null, counts).encode(op, outcome, header);
+      Encoding response = new ResponseEncoder(null, counts, 0).encode(op, outcome, header);
       return CompletableFuture.completedFuture(new CallResult.Passed<>(response.literal()));
     }
     long oldest = Math.min(outcome.start().revision() - 1, cost.oldestRevision());
@@ -220,7 +228,7 @@ final class EtcdKv {
             new ReadConsistency.AtLeast(outcome.revision()),
             cost,
             snapshot -> {
-              Encoding response = new ResponseEncoder(snapshot, counts).encode(op, outcome, header);
+              Encoding response = encoder(call, snapshot).encode(op, outcome, header);
               return CompletableFuture.completedFuture(
                   sender.result(call, response, snapshot, oldest, reported));
             })

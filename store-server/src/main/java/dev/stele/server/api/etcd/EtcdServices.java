@@ -25,7 +25,6 @@ import dev.stele.server.transport.EtcdSettings;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.Role;
 import dev.stele.server.transport.call.ServiceBuilder;
-import dev.stele.server.transport.call.SlowWatchLimiter;
 import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
@@ -53,7 +52,7 @@ public final class EtcdServices {
   private final LargeResponses large;
   private final EtcdKv kv;
   private final EtcdMaintenance maintenance;
-  private final SlowWatchLimiter limiter;
+
   private final EtcdLeaseService leases;
   private final EtcdKeepAlives keepAlives;
   private final WaitingCalls waiting;
@@ -65,7 +64,6 @@ public final class EtcdServices {
       CallRuntime runtime,
       NodeStatusReader statuses,
       ScheduledExecutorService timer,
-      SlowWatchLimiter limiter,
       ApiSettings settings) {
     this.requests = requests;
     this.context = requests.context();
@@ -77,7 +75,7 @@ public final class EtcdServices {
     large = new LargeResponses(requests);
     kv = new EtcdKv(requests, headers, writes, large);
     maintenance = new EtcdMaintenance(requests, headers, leader, statuses);
-    this.limiter = limiter;
+
     leases = new EtcdLeaseService(requests, leader, headers);
     keepAlives = new EtcdKeepAlives(context, runtime, leases);
     waiting = new WaitingCalls(context, timer);
@@ -107,14 +105,8 @@ public final class EtcdServices {
     EtcdElections elections =
         new EtcdElections(
             new EtcdElections.Setup(
-                kv,
-                leases,
-                requests.reads(),
-                context.watches(),
-                headers,
-                waiting,
-                limiter,
-                runtime));
+                kv, leases, requests.reads(), context.watches(), headers, waiting, runtime));
+
     return Stream.of(
             kv(),
             watch(),
@@ -159,7 +151,7 @@ public final class EtcdServices {
 
   private ServerServiceDefinition watch() {
     EtcdWatchStream.Setup setup =
-        new EtcdWatchStream.Setup(context, runtime, headers, limiter, progressInterval);
+        new EtcdWatchStream.Setup(context, runtime, headers, progressInterval);
     return service(WatchGrpc.getServiceDescriptor())
         .addStream(
             WatchGrpc.getWatchMethod(),

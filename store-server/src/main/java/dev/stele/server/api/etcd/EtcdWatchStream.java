@@ -13,12 +13,13 @@ import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.Caller;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.request.Source;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.ResponseStream;
-import dev.stele.server.transport.call.SlowWatchLimiter;
 import dev.stele.server.transport.call.StreamCall.RequestListener;
 import dev.stele.server.watch.EventEncoder;
 import dev.stele.server.watch.LargeRevision;
@@ -34,6 +35,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One stream of etcd watches: translates its requests for the node's {@link WatchManager}, and the
@@ -79,18 +81,14 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
 
   /** What the streams of a node share. */
   record Setup(
-      ServerContext context,
-      CallRuntime runtime,
-      EtcdHeaders headers,
-      SlowWatchLimiter limiter,
-      Duration progressInterval) {}
+      ServerContext context, CallRuntime runtime, EtcdHeaders headers, Duration progressInterval) {}
 
   EtcdWatchStream(Setup setup, ResponseStream responses) {
     this.context = setup.context();
     this.headers = setup.headers();
     this.progressMillis = setup.progressInterval().toMillis();
     this.responses = responses;
-    outbox = new WatchOutbox(responses, setup.limiter(), setup.runtime(), this::resume);
+    outbox = new WatchOutbox(responses, setup.runtime(), this::resume);
     stream = context.watches().open(this);
   }
 
@@ -350,8 +348,13 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
   }
 
   @Override
-  public boolean hasRoom() {
-    return outbox.hasRoom();
+  public Account memory() {
+    return responses.memory();
+  }
+
+  @Override
+  public @Nullable Reservation reserve(long bytes) {
+    return responses.reserve(bytes);
   }
 
   @Override

@@ -3,11 +3,12 @@ package dev.stele.server.api.etcd;
 
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
-import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.request.ReadConsistency;
 import dev.stele.server.request.ReadExecutor;
 import dev.stele.server.request.RefusedException;
@@ -26,15 +27,12 @@ import java.util.function.UnaryOperator;
  * when the client is ready for it, so a slow client holds history, but no snapshot. Thread-safe.
  */
 final class LargeResponses {
-  /** The heap for all responses in flight, apart from their current pieces: mostly sorted keys. */
-  private static final long RETAINED_MAX_BYTES = 2 * KeySelection.SORT_MAX_BYTES;
 
   /** Protobuf's limit for a message. */
   private static final long RESPONSE_MAX_BYTES = Integer.MAX_VALUE;
 
   private final ServerContext context;
   private final ReadExecutor reads;
-  private final InFlightLimit retained = new InFlightLimit(Integer.MAX_VALUE, RETAINED_MAX_BYTES);
 
   LargeResponses(RequestLayer requests) {
     this.context = requests.context();
@@ -42,7 +40,8 @@ final class LargeResponses {
   }
 
   /**
-   * The result for {@code response}: its bytes if it is small, and otherwise its pieces.
+   * The result for {@code response}: its bytes if it is small and fits into the budget, and
+   * otherwise its pieces.
    *
    * @param oldestRevision whose state the response reads
    * @param reported turns the failure to read a piece into the failure of the call
@@ -53,7 +52,7 @@ final class LargeResponses {
       StateStore.Snapshot snapshot,
       long oldestRevision,
       UnaryOperator<Failure> reported) {
-    if (response.sizeBytes() <= Pieces.USUAL_BYTES) {
+    if (response.sizeBytes() <= readyBytes(call, response.sizeBytes())) {
       return new CallResult.Passed<>(response.read(snapshot));
     }
     if (response.sizeBytes() > RESPONSE_MAX_BYTES) {
@@ -64,8 +63,16 @@ final class LargeResponses {
               + response.sizeBytes()
               + " bytes, but a gRPC message is limited to 2 GiB: set a limit and read in pages");
     }
-    Runnable release = retain(response.retainedBytes(), oldestRevision);
+    Runnable release = retain(call, response.retainedBytes(), oldestRevision);
     return new Pieces.Answer<>(new Reader(call, response, reported, release));
+  }
+
+  /** How much of a response that needs {@code bytes} may be read before the client asks for it. */
+  static long readyBytes(Call call, long bytes) {
+    boolean fits =
+        bytes <= CallLimits.FREE_RESPONSE_BYTES
+            || call.memory().fits(Purpose.RESPONSE, Math.min(bytes, Pieces.USUAL_BYTES));
+    return fits ? Pieces.USUAL_BYTES : CallLimits.FREE_RESPONSE_BYTES;
   }
 
   /**
@@ -73,15 +80,18 @@ final class LargeResponses {
    *
    * @return releases both; run it once
    */
-  Runnable retain(long bytes, long oldestRevision) {
-    if (!retained.tryTake(bytes)) {
-      throw new RefusedException(
-          Reason.OVERLOADED, "", "too many large responses are in flight: retry with backoff");
+  Runnable retain(Call call, long bytes, long oldestRevision) {
+    Reservation reserved =
+        bytes <= 2 * CallLimits.FREE_RESPONSE_BYTES
+            ? call.memory().record(Purpose.RESPONSE, bytes)
+            : call.memory().tryReserve(Purpose.RESPONSE, bytes);
+    if (reserved == null) {
+      throw new RefusedException(Failure.noMemory(call.memory()));
     }
     Runnable hold = context.watches().holdHistory(oldestRevision);
     return () -> {
       hold.run();
-      retained.giveBack(bytes);
+      reserved.close();
     };
   }
 

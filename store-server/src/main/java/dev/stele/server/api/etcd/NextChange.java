@@ -7,7 +7,10 @@ import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Source;
 import dev.stele.server.watch.EventEncoder;
 import dev.stele.server.watch.Selector;
 import dev.stele.server.watch.WatchError;
@@ -44,10 +47,12 @@ final class NextChange implements WatchSink {
       };
 
   private final Principal caller;
+  private final Account memory;
   private final CompletableFuture<CallResult<Long>> outcome = new CompletableFuture<>();
 
-  private NextChange(Principal caller) {
-    this.caller = caller;
+  private NextChange(Source source) {
+    caller = source.caller().principal();
+    memory = source.memory();
   }
 
   /**
@@ -56,7 +61,7 @@ final class NextChange implements WatchSink {
    */
   static CompletableFuture<CallResult<Long>> after(
       long revision, List<KeyRange> ranges, WatchManager watches, OneRequestCall<?> call) {
-    NextChange next = new NextChange(call.source.caller().principal());
+    NextChange next = new NextChange(call.source);
     WatchStream stream = watches.open(next);
     for (int i = 0; i < ranges.size(); i++) {
       stream.create(
@@ -112,8 +117,13 @@ final class NextChange implements WatchSink {
   }
 
   @Override
-  public boolean hasRoom() {
-    return true;
+  public Account memory() {
+    return memory;
+  }
+
+  @Override
+  public Reservation reserve(long bytes) {
+    return Reservation.NONE;
   }
 
   @Override

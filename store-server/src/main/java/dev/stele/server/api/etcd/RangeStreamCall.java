@@ -94,7 +94,7 @@ final class RangeStreamCall extends OneRequestCall<RangeRequest> {
     RangeResponse last = selection.totals().toBuilder().setHeader(headers.at(revision)).build();
     messages.add(message(new Encoding().add(last)));
     long retained = messages.stream().mapToLong(Encoding::retainedBytes).sum();
-    return new Plan(messages.iterator(), large.retain(retained, position.revision() - 1));
+    return new Plan(messages.iterator(), large.retain(call, retained, position.revision() - 1));
   }
 
   private static Encoding message(Encoding response) {

@@ -15,7 +15,6 @@ import dev.stele.proto.etcd.TxnResponse;
 import dev.stele.server.core.command.EtcdOutcome;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.transport.call.Pieces;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -25,9 +24,14 @@ final class ResponseEncoder {
   private final StateStore.@Nullable Snapshot snapshot;
 
   private final RangeCounts counts;
+  private final long readyBytes;
   private long retainedBytes;
 
-  ResponseEncoder(StateStore.@Nullable Snapshot snapshot, RangeCounts counts) {
+  /**
+   * @param readyBytes of values that may be read at once. Others are read when they are sent
+   */
+  ResponseEncoder(StateStore.@Nullable Snapshot snapshot, RangeCounts counts, long readyBytes) {
+    this.readyBytes = readyBytes;
     this.snapshot = snapshot;
     this.counts = counts;
   }
@@ -118,7 +122,7 @@ final class ResponseEncoder {
       throw new IllegalStateException("a response with keys needs a snapshot");
     }
     List<? extends Encoding.Part> parts =
-        selection.select(snapshot, position, field, Pieces.USUAL_BYTES - retainedBytes);
+        selection.select(snapshot, position, field, readyBytes - retainedBytes);
     retainedBytes += parts.stream().mapToLong(Encoding.Part::retainedBytes).sum();
     if (retainedBytes > KeySelection.SORT_MAX_BYTES) {
       throw KeySelection.tooMuchToSort();

@@ -3,12 +3,12 @@ package dev.stele.server.api.etcd;
 
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.request.Failure;
-import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.ServerContext;
 import java.time.Duration;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
@@ -17,17 +17,16 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What the calls of one node share that wait for a lock or an election, or observe one. Limits
- * their number. Thread-safe.
+ * What the calls of one node share that wait for a lock or an election, or observe one.
+ * Thread-safe.
  */
 final class WaitingCalls {
-  static final int MAX_CALLS = 10_000;
+  /**
+   * A call keeps its name in its request, its key and its bounds. Its watches count by themselves.
+   */
+  private static final int COPIES_OF_NAME = 5;
 
-  /** The memory for their names. */
-  static final long MAX_BYTES = 16L << 20;
-
-  /** A call keeps its name in this many keys and bounds, after encoding. */
-  static final int COPIES_OF_NAME = 8;
+  private static final int WAITER_BYTES = 1 << 10;
 
   private static final Duration RETRY_DELAY = Duration.ofMillis(200);
 
@@ -37,8 +36,7 @@ final class WaitingCalls {
 
   private final ServerContext context;
   private final ScheduledExecutorService timer;
-  private final InFlightLimit limit = new InFlightLimit(MAX_CALLS, MAX_BYTES);
-  private final Map<OneRequestCall<?>, Long> calls = new ConcurrentHashMap<>();
+  private final Set<OneRequestCall<?>> calls = ConcurrentHashMap.newKeySet();
 
   WaitingCalls(ServerContext context, ScheduledExecutorService timer) {
     this.context = context;
@@ -46,27 +44,23 @@ final class WaitingCalls {
   }
 
   /**
-   * Counts {@code call} until it {@link #leave}s.
+   * Holds the memory of {@code call} until it {@link #leave}s, which may be after its end.
    *
-   * @throws RefusedException beyond the limits
+   * @throws RefusedException if there is none
    */
   void enter(OneRequestCall<?> call, KeyRange candidates) {
-    long bytes = (long) COPIES_OF_NAME * candidates.from().length();
-    if (!limit.tryTake(bytes)) {
-      throw new RefusedException(
-          Reason.LIMIT_REACHED,
-          "name",
-          "too many calls are waiting for locks and elections at this node (limit: "
-              + MAX_CALLS
-              + " calls, fewer with long names): use another node");
+    Account memory = call.responses.memory();
+    long bytes = WAITER_BYTES + (long) COPIES_OF_NAME * candidates.from().length();
+    if (!call.responses.keepOpen() || memory.tryReserve(Purpose.WATCH, bytes) == null) {
+      throw new RefusedException(Failure.noMemory(memory));
     }
-    calls.put(call, bytes);
+    memory.retain();
+    calls.add(call);
   }
 
   void leave(OneRequestCall<?> call) {
-    Long bytes = calls.remove(call);
-    if (bytes != null) {
-      limit.giveBack(bytes);
+    if (calls.remove(call)) {
+      call.responses.memory().close();
     }
   }
 
@@ -98,6 +92,6 @@ final class WaitingCalls {
 
   /** Ends all calls: the node is stopping. */
   void close() {
-    calls.keySet().forEach(call -> call.responses.fail(EtcdStreams.STOPPING));
+    calls.forEach(call -> call.responses.fail(EtcdStreams.STOPPING));
   }
 }

@@ -3,43 +3,41 @@ package dev.stele.server.api.etcd;
 
 import dev.stele.proto.etcd.WatchResponse;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.Pieces;
 import dev.stele.server.transport.call.ResponseStream;
-import dev.stele.server.transport.call.SlowWatchLimiter;
 import dev.stele.server.watch.LargeRevision;
 import dev.stele.server.watch.LargeRevision.Piece;
 import io.grpc.SynchronizationContext;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.OptionalInt;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Writes the responses of one watch stream in order. While a {@link LargeRevision} is being sent,
  * everything else is queued, and the stream is not ready.
  *
- * <p>Thread-safe. Tasks run one at a time without a lock, because the limiter calls other streams.
+ * <p>Thread-safe. Tasks run one at a time without a lock.
  */
-final class WatchOutbox implements SlowWatchLimiter.Caller {
+final class WatchOutbox {
   private static final Failure RECLAIMED =
       EtcdStreams.retry(
           "a large revision was compacted, or this node stopped, while it was being sent");
 
   private final ResponseStream responses;
-  private final SlowWatchLimiter limiter;
+
   private final Runnable onReady;
   private final SynchronizationContext serial;
 
   /** Bounded, because a stream that is not ready gets neither events nor requests. */
-  private final Queue<Runnable> queued = new ArrayDeque<>();
+  private final Queue<Runnable> queued = new ArrayDeque<>(0);
 
   private volatile boolean busy;
   private volatile boolean closed;
@@ -48,12 +46,11 @@ final class WatchOutbox implements SlowWatchLimiter.Caller {
   private @Nullable Runnable nextFragment;
 
   /**
-   * @param onReady runs when {@link #isReady} or {@link #hasRoom} may have become true
+   * @param onReady runs when {@link #isReady} may have become true
    */
-  WatchOutbox(
-      ResponseStream responses, SlowWatchLimiter limiter, CallRuntime runtime, Runnable onReady) {
+  WatchOutbox(ResponseStream responses, CallRuntime runtime, Runnable onReady) {
     this.responses = responses;
-    this.limiter = limiter;
+
     this.onReady = onReady;
     serial = new SynchronizationContext((thread, e) -> responses.fail(runtime.unexpected(e)));
   }
@@ -77,21 +74,9 @@ final class WatchOutbox implements SlowWatchLimiter.Caller {
     return !busy && responses.isReady();
   }
 
-  boolean hasRoom() {
-    return limiter.hasRoom(this);
-  }
-
   /** Sends {@code head} with {@code events}, which are encoded as its fields. */
   void send(WatchResponse.Builder head, List<Bytes> events) {
-    send(parts(head, events));
-  }
-
-  /** Sends one response, and counts it against the limit while the client does not take it. */
-  void send(List<Bytes> parts) {
-    responses.send(parts);
-    if (isStalled()) {
-      limiter.stalls(this, parts.stream().mapToLong(Bytes::length).sum());
-    }
+    responses.send(parts(head, events));
   }
 
   private static List<Bytes> parts(WatchResponse.Builder head, List<Bytes> events) {
@@ -104,41 +89,44 @@ final class WatchOutbox implements SlowWatchLimiter.Caller {
   /** Sends {@code large} as several responses, all but the last marked as fragments. */
   void sendFragments(WatchResponse.Builder head, LargeRevision large) {
     busy = true;
-    read(large, 0, first -> sendFragment(head, large, first));
+    readFragment(head, large, 0);
   }
 
-  /** Reads one piece ahead: the last response must have events too. */
-  private void sendFragment(WatchResponse.Builder head, LargeRevision large, Piece piece) {
-    if (piece.next().isEmpty()) {
-      large.sent(piece);
-      send(head.setFragment(false), piece.events());
-      finishLarge();
+  /** A stream that waits keeps no events: it reads them again. */
+  private void readFragment(WatchResponse.Builder head, LargeRevision large, int index) {
+    nextFragment = () -> read(large, index, piece -> reserveFragment(head, large, index, piece));
+    continueFragments();
+  }
+
+  /** Reads one piece ahead, because the last response must have events too. */
+  private void reserveFragment(
+      WatchResponse.Builder head, LargeRevision large, int index, Piece piece) {
+    Reservation reserved = responses.reserve(piece.sizeBytes());
+    if (reserved == null) {
+      readFragment(head, large, index);
       return;
     }
-    read(
-        large,
-        piece.next().getAsInt(),
-        following -> {
-          if (following.events().isEmpty()) {
-            sendFragment(head, large, new Piece(piece.events(), OptionalInt.empty()));
-            return;
-          }
+    Consumer<Boolean> send =
+        more -> {
           large.sent(piece);
-          send(head.setFragment(true), piece.events());
-          // A stream that waits keeps no events: it reads them again.
-          int index = piece.next().getAsInt();
-          if (responses.isReady()) {
-            sendFragment(head, large, following);
+          send(head.setFragment(more), piece.events());
+          reserved.close();
+          if (more) {
+            readFragment(head, large, piece.next().getAsInt());
           } else {
-            nextFragment = () -> read(large, index, again -> sendFragment(head, large, again));
-            continueFragments();
+            finishLarge();
           }
-        });
+        };
+    if (piece.next().isEmpty()) {
+      send.accept(false);
+    } else {
+      read(large, piece.next().getAsInt(), following -> send.accept(!following.events().isEmpty()));
+    }
   }
 
   private void continueFragments() {
     Runnable next = nextFragment;
-    if (next != null && responses.isReady() && hasRoom()) {
+    if (next != null && responses.isReady()) {
       nextFragment = null;
       next.run();
     }
@@ -154,27 +142,30 @@ final class WatchOutbox implements SlowWatchLimiter.Caller {
     measure(
         large,
         0,
-        head.build().getSerializedSize(),
-        total -> {
-          if (total > Integer.MAX_VALUE) {
+        new Size(head.build().getSerializedSize(), 0),
+        size -> {
+          if (size.total() > Integer.MAX_VALUE) {
             tooLarge.run();
             finishLarge();
           } else {
-            responses.send(new WholeRevision(head, large, (int) total));
+            responses.send(new WholeRevision(head, large, size));
           }
         });
   }
 
-  private void measure(LargeRevision large, int index, long before, LongConsumer total) {
+  private record Size(long total, long largestPiece) {}
+
+  private void measure(LargeRevision large, int index, Size before, Consumer<Size> measured) {
     read(
         large,
         index,
         piece -> {
-          long bytes = before + piece.sizeBytes();
-          if (piece.next().isPresent() && bytes <= Integer.MAX_VALUE) {
-            measure(large, piece.next().getAsInt(), bytes, total);
+          long bytes = piece.sizeBytes();
+          Size size = new Size(before.total() + bytes, Math.max(before.largestPiece(), bytes));
+          if (piece.next().isPresent() && size.total() <= Integer.MAX_VALUE) {
+            measure(large, piece.next().getAsInt(), size, measured);
           } else {
-            total.accept(bytes);
+            measured.accept(size);
           }
         });
   }
@@ -199,54 +190,42 @@ final class WatchOutbox implements SlowWatchLimiter.Caller {
 
   /** The client can take more responses. */
   void ready() {
-    limiter.takes(this);
-    roomFound();
-  }
-
-  /** The call is over. */
-  void close() {
-    closed = true;
-    limiter.left(this);
-  }
-
-  @Override
-  public boolean isStalled() {
-    return !closed && !responses.isReady();
-  }
-
-  @Override
-  public void roomFound() {
     if (busy) {
       serial.execute(this::continueFragments);
     }
     onReady.run();
   }
 
-  @Override
-  public void cut(String why) {
-    responses.cut(why);
+  /** The call is over. */
+  void close() {
+    closed = true;
   }
 
   private final class WholeRevision implements Pieces {
     private final WatchResponse.Builder head;
     private final LargeRevision large;
-    private final int totalBytes;
+    private final Size size;
     private volatile int index;
 
-    WholeRevision(WatchResponse.Builder head, LargeRevision large, int totalBytes) {
+    WholeRevision(WatchResponse.Builder head, LargeRevision large, Size size) {
       this.head = head;
       this.large = large;
-      this.totalBytes = totalBytes;
+      this.size = size;
     }
 
     @Override
     public int totalBytes() {
-      return totalBytes;
+      return (int) size.total();
+    }
+
+    @Override
+    public int nextBytes() {
+      return (int) size.largestPiece();
     }
 
     @Override
     public CompletableFuture<List<Bytes>> next() {
-      limiter.takes(WatchOutbox.this);
+
       return large
           .read(index)
           .thenApply(read -> parts(read.orElseThrow(() -> new RefusedException(RECLAIMED))));

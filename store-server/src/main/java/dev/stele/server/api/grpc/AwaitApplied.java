@@ -6,6 +6,7 @@ import dev.stele.proto.v1.AwaitAppliedRequest;
 import dev.stele.proto.v1.AwaitAppliedResponse;
 import dev.stele.server.api.grpc.parse.AppliedParser;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
 import dev.stele.server.peer.WatcherReports.WatcherMessages;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Call;
@@ -22,7 +23,6 @@ import dev.stele.server.transport.call.PeerClient;
 import dev.stele.server.watch.AppliedQuestion;
 import dev.stele.server.watch.AppliedVerdict;
 import dev.stele.server.watch.AppliedVerdict.Outcome;
-import dev.stele.server.watch.WatcherProgress;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.List;
@@ -30,10 +30,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
@@ -50,39 +47,29 @@ public final class AwaitApplied {
   /** An answer takes so many times more in memory than as it is sent. */
   private static final int BYTES_IN_MEMORY = 3;
 
-  /** A response that finds no room is tried again after this time. */
-  private static final Duration RESPOND_EVERY = Duration.ofMillis(5);
-
-  /** About what a watcher takes in a response beside its texts. */
-  private static final int WATCHER_BYTES = 48;
-
   final ServerContext context;
   final PeerClient peers;
   final Executor readers;
   final ScheduledExecutorService timer;
 
-  /** Bounds the other nodes' answers that are kept, for all calls together. */
-  final InFlightLimit nodeAnswers;
+  /** Holds the other nodes' answers, which calls share. */
+  final Account nodeAnswers;
 
   private final RequestLayer requests;
   private final ResponseHeaders headers;
   private final ReadExecutor reads;
-  private final InFlightLimit replies;
+
   private final InFlightLimit unanswered = new InFlightLimit(AWAIT_MAX_CALLS, Long.MAX_VALUE);
   private final Map<ScatterGather.Scope, ScatterGather> gatherings = new ConcurrentHashMap<>();
 
   /** What an answer of another node took lately; 0 before the first one. */
   private volatile long recentAnswerBytes;
 
-  /**
-   * @param maxAnswerBytes bounds the other nodes' answers that are kept
-   */
   public AwaitApplied(
       RequestLayer requests,
       ResponseHeaders headers,
       PeerClient peers,
-      ScheduledExecutorService timer,
-      long maxAnswerBytes) {
+      ScheduledExecutorService timer) {
     this.headers = headers;
     this.requests = requests;
     this.context = requests.context();
@@ -90,8 +77,7 @@ public final class AwaitApplied {
     this.reads = requests.reads();
     this.readers = requests.readers();
     this.timer = timer;
-    this.replies = requests.replies();
-    this.nodeAnswers = new InFlightLimit(Integer.MAX_VALUE, maxAnswerBytes);
+    this.nodeAnswers = requests.memory().open("AwaitApplied");
   }
 
   public CompletableFuture<CallResult<AwaitAppliedResponse>> awaitApplied(
@@ -166,80 +152,12 @@ public final class AwaitApplied {
   /** About what the answer of a node that has not answered yet may take in memory. */
   long expectedBytes() {
     long recent = recentAnswerBytes;
-    return recent > 0 ? recent : (long) BYTES_IN_MEMORY * ANSWER_MAX_BYTES;
+    return recent > 0 ? recent : ANSWER_MAX_BYTES;
   }
 
-  Failure overloaded() {
-    return Failure.of(
-            Reason.OVERLOADED,
-            "the nodes' watcher reports exceed their memory limit: retry with backoff")
-        .retryAfter(nodeAnswers.refuse(context.ticker().nanos()));
-  }
-
-  /**
-   * Answers {@code waiting}. Many calls may get a verdict on 10,000 watchers at the same time, so a
-   * response is made only when there is room for it among those that callers have not taken. Runs
-   * on a reader's thread.
-   */
-  void respond(AppliedCall waiting, SharedVerdict verdict) {
-    if (!respondNow(waiting, verdict)) {
-      respondLater(waiting, verdict);
-    }
-  }
-
-  /** One at a time, so that no two use the same room. */
-  private synchronized boolean respondNow(AppliedCall waiting, SharedVerdict verdict) {
-    long most = responseBytes(verdict.verdict());
-    if (!replies.tryReserve(most)) {
-      return false;
-    }
-    AwaitAppliedResponse response;
-    try {
-      response = verdict.response(this::response);
-    } finally {
-      // From here on the response is counted where it is sent.
-      replies.unreserve(most);
-    }
-    waiting.outcome().complete(new CallResult.Given<>(response));
-    return true;
-  }
-
-  private static long responseBytes(AppliedVerdict verdict) {
-    long bytes = 0;
-    for (AppliedVerdict.Judged watcher : verdict.watchers()) {
-      WatcherProgress progress = watcher.standing();
-      bytes += WATCHER_BYTES + progress.name().length() + progress.refusal().length();
-      bytes += progress.lastRefusal().length();
-    }
-    return bytes;
-  }
-
-  private void respondLater(AppliedCall waiting, SharedVerdict verdict) {
-    if (waiting.call().remainingNanos() <= 0 || waiting.call().cancelled()) {
-      waiting.fail(
-          Failure.of(
-                  Reason.OVERLOADED,
-                  "too many responses are waiting for slow clients: retry with backoff")
-              .retryAfter(replies.refuse(context.ticker().nanos())));
-      return;
-    }
-    try {
-      ScheduledFuture<?> unused =
-          timer.schedule(
-              () -> respondOnReader(waiting, verdict),
-              RESPOND_EVERY.toNanos(),
-              TimeUnit.NANOSECONDS);
-    } catch (RejectedExecutionException e) {
-      waiting.fail(Failure.of(Reason.NO_QUORUM, "this node is stopping"));
-    }
-  }
-
-  private void respondOnReader(AppliedCall waiting, SharedVerdict verdict) {
-    try {
-      readers.execute(() -> respond(waiting, verdict));
-    } catch (RejectedExecutionException e) {
-      waiting.fail(Failure.of(Reason.OVERLOADED, "too many reads are queued"));
-    }
+  /** Calls that get the same verdict share one response. Runs on a reader's thread. */
+  synchronized void respond(AppliedCall waiting, SharedVerdict verdict) {
+    waiting.outcome().complete(new CallResult.Given<>(verdict.response(this::response)));
   }
 
   private AwaitAppliedResponse response(SharedVerdict verdict) {

@@ -41,7 +41,6 @@ import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
-import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
@@ -126,6 +125,7 @@ public final class FactsService {
     Txn txn = TxnParser.txn(request);
     Command command = SessionParser.once(header, txn);
     if (ReadOnlyTxn.writesNothing(txn)) {
+      call.readOnly();
       return read(call, request, new ReadOnlyTxn(command, txn, writes.admission()), batch);
     }
     return writes.write(call, command, result -> answer(request, headers.current()).apply(result));
@@ -142,9 +142,7 @@ public final class FactsService {
                 reads.rights(),
                 answer(request, headers.header(snapshot.meta())));
     ReadConsistency fresh = new ReadConsistency.Linearizable();
-    return txn.lists()
-        ? reads.readPage(call, fresh, txn.mostBytes(), read)
-        : batch.read(call, fresh, reads.bounded(txn.mostBytes(), read));
+    return txn.lists() ? reads.readPage(call, fresh, read) : batch.read(call, fresh, read);
   }
 
   private static Function<Result, CallResult<TxnResponse>> answer(
@@ -380,8 +378,6 @@ public final class FactsService {
    * it would decide it in the log. It changes nothing, so no entry is needed.
    */
   private static final class ReadOnlyTxn {
-    /** About what a fact of an answer takes beside its key and body. */
-    private static final long FACT_BYTES = 64;
 
     /** A transaction that only reads does not use it. */
     private static final Stamp NO_STAMP = new Stamp(0, 0, 0);
@@ -417,27 +413,6 @@ public final class FactsService {
 
     private static boolean lists(List<Operation> branch) {
       return branch.stream().anyMatch(Operation.ListFacts.class::isInstance);
-    }
-
-    /** About how many bytes its answer may have. */
-    long mostBytes() {
-      return Math.max(mostBytes(txn.then()), mostBytes(txn.orElse()));
-    }
-
-    private static long mostBytes(List<Operation> branch) {
-      long bodies = 0;
-      long facts = 0;
-      for (Operation step : branch) {
-        if (step instanceof Operation.ListFacts list) {
-          long most = Math.min(list.limit(), Limits.PAGE_MAX_FACTS);
-          facts += most;
-          bodies += Math.min(Limits.PAGE_MAX_BYTES, most * Limits.BODY_MAX_BYTES);
-        } else {
-          facts++;
-          bodies += Limits.BODY_MAX_BYTES;
-        }
-      }
-      return Math.min(bodies, Limits.TXN_MAX_REPLY_BYTES) + facts * FACT_BYTES;
     }
 
     /**

@@ -17,9 +17,9 @@ import dev.stele.server.port.Leadership;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Failure;
-import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.request.Source;
+import dev.stele.server.transport.call.CallControl.HeldRequest;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.PeerClient;
 import dev.stele.server.transport.call.ResponseStream;
@@ -30,7 +30,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -38,6 +37,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,12 +48,6 @@ import org.jspecify.annotations.Nullable;
 public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
   /** Renewals of one stream that are unanswered, or whose answers the caller has not taken. */
   public static final int STREAM_MAX_RENEWALS = 10_000;
-
-  /** The same for all streams of a node. */
-  public static final int NODE_MAX_RENEWALS = 100_000;
-
-  /** Bytes of their requests. */
-  public static final long NODE_MAX_BYTES = 32L << 20;
 
   /** How long a renewal waits until a majority has confirmed the leader. */
   private static final Duration RENEWAL_TIME = Duration.ofSeconds(3);
@@ -69,7 +63,6 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
   private final ResponseHeaders headers;
   private final ScheduledExecutorService timer;
   private final RenewalRelay relay;
-  private final InFlightLimit unanswered = new InFlightLimit(NODE_MAX_RENEWALS, NODE_MAX_BYTES);
 
   public LeaseKeepAlives(
       ServerContext context,
@@ -123,7 +116,6 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
    * <p>Nothing of gRPC is called under the lock.
    */
   private final class KeepAliveStream implements RequestListener<KeepAliveRequest> {
-    private static final long NOTHING_HELD = -1;
 
     private final Principal caller;
     private final ResponseStream responses;
@@ -158,21 +150,25 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       /** Whether this node led when the request arrived. */
       private final boolean local;
 
-      private List<Answer> answers = new ArrayList<>();
+      private List<dev.stele.proto.v1.Renewal> answers = new ArrayList<>();
 
-      Batch(long number, boolean local) {
+      /** The request's memory also covers its renewals and their answers. */
+      private final HeldRequest memory;
+
+      private final AtomicInteger unconfirmed;
+      private int unsent;
+
+      Batch(long number, boolean local, HeldRequest memory, int renewals) {
         this.number = number;
         this.local = local;
+        this.memory = memory;
+        unconfirmed = new AtomicInteger(renewals);
+        unsent = renewals;
       }
     }
 
-    /**
-     * @param heldBytes of the node's limit
-     */
-    private record Answer(dev.stele.proto.v1.Renewal message, long heldBytes) {}
-
-    /** Answers of one batch that are sent together. */
-    private record Response(long batch, List<Answer> answers) {}
+    /** Answers of one batch that are sent together, and whether they are its last. */
+    private record Response(Batch batch, List<dev.stele.proto.v1.Renewal> answers, boolean last) {}
 
     @Override
     public void request(KeepAliveRequest request) {
@@ -189,12 +185,14 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       }
       responses.begin(leases.size());
       long deadlineNanos = context.ticker().nanos() + RENEWAL_TIME.toNanos();
+      long number = request.getBatch();
       Runnable renewAll =
           () -> {
-            Batch batch = new Batch(request.getBatch(), leads);
-            for (int i = 0; i < leases.size(); i++) {
-              long bytes = request.getLeases(i).getSerializedSize();
-              renew(batch, leases.get(i), bytes, deadlineNanos);
+            if (!leases.isEmpty()) {
+              Batch batch = new Batch(number, leads, responses.takeRequest(), leases.size());
+              // The lease manager keeps the renewals even if the stream ends.
+              responses.memory().retain();
+              leases.forEach(lease -> renew(batch, lease, deadlineNanos));
             }
             responses.requestNext();
           };
@@ -246,44 +244,29 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       return caller.name() + " may not write " + lease.key();
     }
 
-    private void renew(Batch batch, LeaseRef lease, long bytes, long deadlineNanos) {
+    private void renew(Batch batch, LeaseRef lease, long deadlineNanos) {
       if (!mayRenew(lease)) {
-        // The holder has to stop, as if somebody else had the lease.
-        answer(batch, lease, NOTHING_HELD, new Renewal.Lost(mayNotRenew(lease)));
-        return;
-      }
-      if (!unanswered.tryTake(bytes)) {
-        Renewal refused =
-            new Renewal.NotConfirmed(
-                Reason.OVERLOADED,
-                String.format(
-                    Locale.ROOT,
-                    "too many renewals are in flight (limit: %d renewals or %d bytes)",
-                    NODE_MAX_RENEWALS,
-                    NODE_MAX_BYTES));
-        answer(batch, lease, NOTHING_HELD, refused);
+        // The holder must stop, as if the lease had a new holder.
+        done(batch, lease, new Renewal.Lost(mayNotRenew(lease)), null);
         return;
       }
       CompletableFuture<Renewal> outcome =
           batch.local ? context.leases().renew(lease, deadlineNanos) : relay.renew(lease);
       CompletableFuture<Renewal> unused =
-          outcome.whenComplete((renewal, thrown) -> done(batch, lease, bytes, renewal, thrown));
+          outcome.whenComplete((renewal, thrown) -> done(batch, lease, renewal, thrown));
     }
 
     private void done(
-        Batch batch,
-        LeaseRef lease,
-        long bytes,
-        @Nullable Renewal renewal,
-        @Nullable Throwable thrown) {
+        Batch batch, LeaseRef lease, @Nullable Renewal renewal, @Nullable Throwable thrown) {
       if (renewal instanceof Renewal.NotConfirmed not && isElsewhere(not)) {
-        unanswered.giveBack(bytes);
         end(notLeader(not.message()));
       } else if (renewal != null) {
-        answer(batch, lease, bytes, renewal);
+        answer(batch, message(lease, renewal));
       } else {
-        unanswered.giveBack(bytes);
         end(Failure.of(Reason.NO_QUORUM, "the renewal was interrupted: " + thrown));
+      }
+      if (batch.unconfirmed.decrementAndGet() == 0) {
+        responses.memory().close();
       }
     }
 
@@ -292,11 +275,9 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       return not.reason() == Reason.NOT_LEADER && !leads();
     }
 
-    private void answer(Batch batch, LeaseRef lease, long heldBytes, Renewal renewal) {
-      Answer answer = new Answer(message(lease, renewal), heldBytes);
+    private void answer(Batch batch, dev.stele.proto.v1.Renewal answer) {
       synchronized (this) {
         if (closed) {
-          giveBack(answer);
           return;
         }
         if (batch.answers.isEmpty()) {
@@ -340,7 +321,9 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
           return;
         }
         responses.send(List.of(Bytes.wrap(message(response).toByteArray())));
-        response.answers().forEach(this::giveBack);
+        if (response.last()) {
+          response.batch().memory.close();
+        }
         responses.answered(response.answers().size());
       }
     }
@@ -350,24 +333,18 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       if (batch == null) {
         return null;
       }
-      List<Answer> answers = batch.answers;
+      List<dev.stele.proto.v1.Renewal> answers = batch.answers;
       batch.answers = new ArrayList<>();
-      return new Response(batch.number, answers);
+      batch.unsent -= answers.size();
+      return new Response(batch, answers, batch.unsent == 0);
     }
 
     private KeepAliveResponse message(Response response) {
-      KeepAliveResponse.Builder message =
-          KeepAliveResponse.newBuilder()
-              .setHeader(headers.header(context.store().meta()))
-              .setBatch(response.batch());
-      response.answers().forEach(answer -> message.addRenewals(answer.message()));
-      return message.build();
-    }
-
-    private void giveBack(Answer answer) {
-      if (answer.heldBytes() != NOTHING_HELD) {
-        unanswered.giveBack(answer.heldBytes());
-      }
+      return KeepAliveResponse.newBuilder()
+          .setHeader(headers.header(context.store().meta()))
+          .setBatch(response.batch().number)
+          .addAllRenewals(response.answers())
+          .build();
     }
 
     @Override
@@ -388,14 +365,13 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
 
     @Override
     public void closed() {
-      List<Answer> dropped = new ArrayList<>();
+
       synchronized (this) {
         closed = true;
-        answered.forEach(batch -> dropped.addAll(batch.answers));
+
         answered.clear();
       }
       streams.remove(this);
-      dropped.forEach(this::giveBack);
     }
   }
 }

@@ -61,7 +61,7 @@ public final class LeasesService {
   private final ReadExecutor reads;
   private final LeaseRequests leases;
 
-  /** For acquisitions that wait: they must not take the room of other writes. */
+  /** For acquisitions that wait. */
   private final WriteRouter patientWrites;
 
   private final LeaseWaits waits;

@@ -69,15 +69,16 @@ public final class PipelineService implements StreamMethod<CallBatch> {
       call.refuse(Failure.of(Reason.NO_QUORUM, "this node is stopping"));
       return;
     }
+    call.begin();
     try {
       CompletableFuture<? extends CallResult<? extends Message>> unused =
           handled(call, reads).whenComplete(call);
     } catch (RefusedException e) {
-      call.refuse(e.failure());
+      call.accept(new CallResult.Failed<>(e.failure()), null);
     } catch (RuntimeException e) {
-      call.refuse(runtime.unexpected(e));
+      call.accept(null, e);
     } catch (Error e) {
-      call.refuse(runtime.unexpected(e));
+      call.accept(null, e);
       throw e;
     }
   }

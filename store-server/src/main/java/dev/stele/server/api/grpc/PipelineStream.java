@@ -12,22 +12,23 @@ import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.server.api.grpc.PipelinedCall.CallOutcome;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.ReadExecutor.ReadBatch;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.Source;
 import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.Connection;
+import dev.stele.server.transport.call.CallControl.HeldRequest;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.CallTimes;
 import dev.stele.server.transport.call.Deadlines;
 import dev.stele.server.transport.call.ResponseStream;
 import dev.stele.server.transport.call.StreamCall.RequestListener;
-import dev.stele.server.transport.call.StreamQuota;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -56,11 +57,14 @@ public final class PipelineStream implements RequestListener<CallBatch> {
   /** The most calls of one message. */
   public static final int BATCH_MAX_CALLS = 1_024;
 
+  /** The objects of one call, from its message to the queue in which it waits. */
+  private static final int CALL_BYTES = 768;
+
   private final PipelineService service;
   private final Source source;
   private final ResponseStream responses;
   private final Connection connection;
-  private final StreamQuota quota;
+
   private final Runnable sendAnswers = this::sendAnswers;
 
   /** The call that was answered last, which links to the one before it. */
@@ -72,10 +76,6 @@ public final class PipelineStream implements RequestListener<CallBatch> {
   /** Calls whose answers are ready and were not sent, in order. */
   private final Deque<PipelinedCall> unsent = new ArrayDeque<>();
 
-  /** Answers that were sent and may still wait in the connection. */
-  private int untaken;
-
-  private long untakenBytes;
   private boolean stalled;
   private boolean closed;
 
@@ -84,7 +84,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     this.source = source;
     this.responses = responses;
     this.connection = responses.connection();
-    this.quota = responses.quota();
+
     responses.limit(STREAM_MAX_CALLS, 1);
   }
 
@@ -100,6 +100,10 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     return service.times();
   }
 
+  Account memory() {
+    return responses.memory();
+  }
+
   Connection connection() {
     return connection;
   }
@@ -107,8 +111,10 @@ public final class PipelineStream implements RequestListener<CallBatch> {
   @Override
   public void request(CallBatch batch) {
     // From here on each call counts for itself.
-    responses.releaseRequest();
+    HeldRequest held = responses.takeRequest();
+    held.close();
     List<PipelinedCall> calls = register(batch);
+    reserve(calls, held.bytes(), batch.getSerializedSize());
     responses.begin(calls.size());
     connection.stats().called(calls.size());
     for (int i = 0; i < batch.getCancelledCount(); i++) {
@@ -120,6 +126,14 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     }
     reads.start();
     responses.requestNext();
+  }
+
+  /** Each call gets its part of what the message took, and a further copy for the log. */
+  private void reserve(List<PipelinedCall> calls, long messageCost, int messageBytes) {
+    for (PipelinedCall call : calls) {
+      long bytes = call.bytes() + call.bytes() * messageCost / Math.max(1, messageBytes);
+      call.reserved(memory().tryReserve(Purpose.CALL, CALL_BYTES + bytes));
+    }
   }
 
   @Override
@@ -150,7 +164,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
       if (unanswered.putIfAbsent(message.getId(), call) != null) {
         throw wrongId(i, "is already used by a call in flight");
       }
-      call.setCounted(quota.take(call.bytes()));
+
       calls.add(call);
     }
     return calls;
@@ -187,14 +201,11 @@ public final class PipelineStream implements RequestListener<CallBatch> {
       call.refuse(withdrawn.get());
       return;
     }
-    if (!call.isCounted()) {
-      call.refuse(
-          Failure.of(
-                  Reason.OVERLOADED, "this node has too many calls in flight: retry with backoff")
-              .retryAfter(quota.refuse(runtime().ticker().nanos())));
-      return;
+    if (call.hasMemory()) {
+      service.serve(call, reads);
+    } else {
+      call.refuse(Failure.noMemory(memory()));
     }
-    service.serve(call, reads);
   }
 
   /** {@code call} has its answer. Any thread. */
@@ -214,14 +225,13 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     collectAnswered();
     int sent = 0;
     while (responses.isReady()) {
-      releaseTaken();
       List<PipelinedCall> leaving = new ArrayList<>();
       AnswerBatchEncoder message = next(leaving);
       if (leaving.isEmpty()) {
         break;
       }
       responses.send(List.of(message.encoded()));
-      countSent(leaving);
+      leaving.forEach(PipelinedCall::release);
       sent += leaving.size();
     }
     limitStall(sent > 0);
@@ -237,7 +247,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
       unsent.add(newestFirst.get(i));
     }
     if (closed) {
-      releaseReplies(unsent);
+
       unsent.clear();
     }
   }
@@ -255,18 +265,6 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     return message;
   }
 
-  private void countSent(List<PipelinedCall> calls) {
-    releaseQuota(calls);
-    synchronized (this) {
-      for (PipelinedCall call : calls) {
-        if (call.heldBytes() != PipelinedCall.NOTHING) {
-          untaken++;
-          untakenBytes += call.heldBytes();
-        }
-      }
-    }
-  }
-
   /**
    * Cuts the stream off if the caller takes no answers for too long.
    *
@@ -274,50 +272,12 @@ public final class PipelineStream implements RequestListener<CallBatch> {
    */
   private void limitStall(boolean progress) {
     if (responses.isReady()) {
-      releaseTaken();
       responses.expireNever();
       stalled = false;
     } else if (progress || !stalled) {
       stalled = true;
       responses.expireAt(runtime().ticker().nanos() + CallLimits.REPLY_TIME.toNanos());
     }
-  }
-
-  /** The connection has passed on what was sent before: it no longer counts. */
-  private void releaseTaken() {
-    int count;
-    long bytes;
-    synchronized (this) {
-      count = untaken;
-      bytes = untakenBytes;
-      untaken = 0;
-      untakenBytes = 0;
-    }
-    runtime().replies().giveBack(count, bytes);
-  }
-
-  private void releaseQuota(Collection<PipelinedCall> calls) {
-    int count = 0;
-    long bytes = 0;
-    for (PipelinedCall call : calls) {
-      if (call.isCounted()) {
-        count++;
-        bytes += call.bytes();
-      }
-    }
-    quota.giveBack(count, bytes);
-  }
-
-  private void releaseReplies(Collection<PipelinedCall> calls) {
-    int count = 0;
-    long bytes = 0;
-    for (PipelinedCall call : calls) {
-      if (call.heldBytes() != PipelinedCall.NOTHING) {
-        count++;
-        bytes += call.heldBytes();
-      }
-    }
-    runtime().replies().giveBack(count, bytes);
   }
 
   @Override
@@ -350,8 +310,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     for (PipelinedCall call : left) {
       call.abandon();
     }
-    releaseQuota(left);
-    releaseTaken();
+
     collectAnswered();
   }
 

@@ -9,15 +9,17 @@ import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.server.api.grpc.PipelineStream.AnswerBatchEncoder;
 import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.CallTiming;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.Forwarded;
-import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.request.Request;
+import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.call.CallTimes;
 import dev.stele.server.transport.call.PeerFailure;
 import dev.stele.server.transport.call.RequestKeys;
@@ -28,6 +30,7 @@ import io.grpc.Status;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -40,8 +43,6 @@ final class PipelinedCall
         CallTiming.Subject,
         AnswerBatchEncoder.Answered,
         BiConsumer<@Nullable CallResult<? extends Message>, @Nullable Throwable> {
-  /** The answer is not counted. */
-  static final long NOTHING = -1;
 
   private final PipelineStream stream;
   private final PipelineCall message;
@@ -51,13 +52,16 @@ final class PipelinedCall
   private final Call call;
   private final AtomicBoolean answered = new AtomicBoolean();
 
-  /** Guarded by the stream's lock. */
-  private boolean counted;
+  /** The handler's work and the unsent answer: the memory is freed when both are over. */
+  private final AtomicInteger users = new AtomicInteger(1);
+
+  private @Nullable Reservation requestMemory;
+  private Reservation responseMemory = Reservation.NONE;
 
   /** Set before the call is given to the stream as answered. */
   private @Nullable CallOutcome outcome;
 
-  private long heldBytes = NOTHING;
+  private long responseBytes;
 
   /** The call that was answered before this one, on the stream's stack. */
   private @Nullable PipelinedCall next;
@@ -143,13 +147,19 @@ final class PipelinedCall
   /** The handler has answered, or failed. */
   @Override
   public void accept(@Nullable CallResult<? extends Message> answer, @Nullable Throwable thrown) {
-    if (!answered.compareAndSet(false, true)) {
-      return;
+    try (Account held = call.memory()) {
+      if (answered.compareAndSet(false, true)) {
+        answer(answer, thrown);
+      }
+      release();
     }
+  }
+
+  private void answer(@Nullable CallResult<? extends Message> answer, @Nullable Throwable thrown) {
     if (answer instanceof CallResult.Given<? extends Message> given) {
       given(given.message());
     } else if (answer instanceof CallResult.Passed<?> passed) {
-      hold(passed.message().length());
+      hold(passed.message().length(), false);
       end(new CallOutcome.Passed(method.answerField(), passed.message()), Status.Code.OK.name());
     } else if (answer instanceof CallResult.Failed<?> failed) {
       refused(failed.failure());
@@ -163,35 +173,27 @@ final class PipelinedCall
   private void given(Message response) {
     Message bare = method.bare(response);
     boolean isRead = method.access() == Access.READ;
-    if (isRead && !tryHold(bare.getSerializedSize())) {
-      InFlightLimit replies = stream.runtime().replies();
-      refused(
-          Failure.of(
-                  Reason.OVERLOADED,
-                  "too many responses are waiting for slow clients: retry with backoff")
-              .retryAfter(replies.refuse(stream.runtime().ticker().nanos())));
+    if (!hold(bare.getSerializedSize(), isRead || call.isReadOnly())) {
+      refused(Failure.noMemory(call.memory()));
       return;
-    }
-    if (!isRead) {
-      hold(bare.getSerializedSize());
     }
     end(
         CallOutcome.Own.of(method.answerField(), bare, method.responseHeader(response), isRead),
         Status.Code.OK.name());
   }
 
-  private boolean tryHold(long size) {
-    if (!stream.runtime().replies().tryTake(size)) {
-      return false;
+  /** A write has reserved before it was proposed, and its caller must get the response. */
+  private boolean hold(long size, boolean mayRefuse) {
+    responseBytes = size;
+    if (size <= CallLimits.FREE_RESPONSE_BYTES / 4) {
+      return true;
     }
-    heldBytes = size;
-    return true;
-  }
-
-  /** For a write, which may have changed something: the caller must get its answer. */
-  private void hold(long size) {
-    stream.runtime().replies().take(size);
-    heldBytes = size;
+    Reservation reserved =
+        mayRefuse
+            ? call.memory().tryReserve(Purpose.RESPONSE, size)
+            : call.memory().record(Purpose.RESPONSE, size);
+    responseMemory = reserved == null ? Reservation.NONE : reserved;
+    return reserved != null;
   }
 
   /** Refuses the call unless it was answered. */
@@ -259,7 +261,7 @@ final class PipelinedCall
   private void time(String name) {
     long nowNanos = stream.runtime().ticker().nanos();
     stream.times().ended(method.fullName(), name, nowNanos - beganNanos);
-    stream.runtime().timing().ended(call, this, name, Math.max(0, heldBytes), nowNanos);
+    stream.runtime().timing().ended(call, this, name, responseBytes, nowNanos);
   }
 
   /** The answer. The call must be answered. */
@@ -271,18 +273,29 @@ final class PipelinedCall
     return outcome;
   }
 
-  /** Bytes of the answer that are counted, or {@link #NOTHING}. */
-  long heldBytes() {
-    return heldBytes;
+  /**
+   * @param memory null if there was none, and the call must be refused
+   */
+  void reserved(@Nullable Reservation memory) {
+    requestMemory = memory;
   }
 
-  void setCounted(boolean isCounted) {
-    counted = isCounted;
+  boolean hasMemory() {
+    return requestMemory != null;
   }
 
-  /** Whether it counts among its connection's calls; if not, there was no room for it. */
-  boolean isCounted() {
-    return counted;
+  /** The handler gets the call, and will {@link #accept} its result even if the stream ends. */
+  void begin() {
+    users.incrementAndGet();
+    call.memory().retain();
+  }
+
+  /** The answer was sent, or the handler has finished. */
+  void release() {
+    if (users.decrementAndGet() == 0 && requestMemory != null) {
+      requestMemory.close();
+      responseMemory.close();
+    }
   }
 
   void link(@Nullable PipelinedCall before) {
@@ -323,7 +336,7 @@ final class PipelinedCall
     }
 
     /** A longer response is encoded at once. */
-    int LONG_BYTES = 64 << 10;
+    int LONG_BYTES = 1 << 10;
 
     /** A short response. */
     record Given(int field, Message bare, ResponseHeader header, boolean exact) implements Own {

@@ -8,6 +8,8 @@ import dev.stele.proto.v1.WatchSelector;
 import dev.stele.server.api.grpc.AwaitApplied.AppliedCall;
 import dev.stele.server.api.grpc.AwaitApplied.SharedVerdict;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.peer.WatcherFilter;
 import dev.stele.server.peer.WatcherReports;
 import dev.stele.server.peer.WatcherReports.WatcherMessages;
@@ -65,7 +67,7 @@ final class ScatterGather {
   /** Bytes that this has reserved of {@link AwaitApplied#nodeAnswers}. */
   private long reservedBytes;
 
-  private boolean hasReserved;
+  private @Nullable Reservation reserved;
 
   /** Number of the last round. */
   private long lastRound;
@@ -136,8 +138,8 @@ final class ScatterGather {
       if (isFirst) {
         begun = true;
         reservedBytes = service.expectedBytes() * others.size();
-        hasRoom = service.nodeAnswers.tryReserve(reservedBytes);
-        hasReserved = hasRoom;
+        reserved = service.nodeAnswers.tryReserve(Purpose.RESPONSE, reservedBytes);
+        hasRoom = reserved != null;
       }
       if (hasRoom && isFirst) {
         beginRound();
@@ -147,7 +149,7 @@ final class ScatterGather {
       }
     }
     if (!hasRoom) {
-      failAll(service.overloaded());
+      failAll(Failure.noMemory(service.nodeAnswers));
     }
   }
 
@@ -171,7 +173,7 @@ final class ScatterGather {
       }
     }
     if (!hasRoom) {
-      failAll(service.overloaded());
+      failAll(Failure.noMemory(service.nodeAnswers));
     }
   }
 
@@ -182,10 +184,10 @@ final class ScatterGather {
    */
   private boolean reserve(boolean all) {
     long bytes = others.stream().mapToLong(NodeQuery::answerBytes).sum();
-    if (!hasReserved || (!all && bytes <= reservedBytes)) {
+    if (reserved == null || (!all && bytes <= reservedBytes)) {
       return true;
     }
-    if (!service.nodeAnswers.tryResize(reservedBytes, bytes)) {
+    if (!reserved.tryResize(bytes)) {
       return false;
     }
     reservedBytes = bytes;
@@ -371,9 +373,9 @@ final class ScatterGather {
       }
       over = true;
       others.forEach(NodeQuery::stop);
-      if (hasReserved) {
-        service.nodeAnswers.unreserve(reservedBytes);
-        hasReserved = false;
+      if (reserved != null) {
+        reserved.close();
+        reserved = null;
       }
       if (ownNews != null) {
         ownNews.close();

@@ -19,13 +19,14 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.ErrorTable;
 import dev.stele.server.transport.call.ResponseStream;
-import dev.stele.server.transport.call.SlowWatchLimiter;
 import dev.stele.server.transport.call.StreamCall.RequestListener;
 import dev.stele.server.transport.call.StreamCall.StreamMethod;
 import dev.stele.server.watch.WatchError;
@@ -54,11 +55,10 @@ public final class WatchService implements StreamMethod<WatchRequest> {
   private final WatchManager watches;
   private final ResponseHeaders headers;
   private final SharedHeader header;
-  private final SlowWatchLimiter limiter;
 
-  public WatchService(ServerContext context, ResponseHeaders headers, SlowWatchLimiter limiter) {
+  public WatchService(ServerContext context, ResponseHeaders headers) {
     this.watches = context.watches();
-    this.limiter = limiter;
+
     this.headers = headers;
     this.header = new SharedHeader(context, headers);
   }
@@ -69,18 +69,13 @@ public final class WatchService implements StreamMethod<WatchRequest> {
   }
 
   private final class Requests implements RequestListener<WatchRequest> {
-    private final ResponseSink sink;
+
     private final WatchStream stream;
     private final boolean outlivesRequests = OUTLIVES_REQUESTS.get();
     private boolean checked;
 
     Requests(Principal caller, ResponseStream responses) {
-      sink = new ResponseSink(caller, responses, header, limiter, this::roomFound);
-      stream = watches.open(sink);
-    }
-
-    private void roomFound() {
-      stream.ready();
+      stream = watches.open(new ResponseSink(caller, responses, header));
     }
 
     @Override
@@ -120,7 +115,7 @@ public final class WatchService implements StreamMethod<WatchRequest> {
 
     @Override
     public void ready() {
-      sink.ready();
+
       stream.ready();
     }
 
@@ -140,7 +135,7 @@ public final class WatchService implements StreamMethod<WatchRequest> {
 
     @Override
     public void closed() {
-      sink.closed();
+
       stream.gone();
     }
   }
@@ -160,7 +155,7 @@ public final class WatchService implements StreamMethod<WatchRequest> {
   }
 
   /** Sends the messages of watches as responses of one call. */
-  static final class ResponseSink implements WatchSink, SlowWatchLimiter.Caller {
+  static final class ResponseSink implements WatchSink {
     /** The most that four tags, a watch id and two lengths take. */
     private static final int PREFIX_MAX_BYTES = 40;
 
@@ -173,24 +168,11 @@ public final class WatchService implements StreamMethod<WatchRequest> {
     private final Principal caller;
     private final ResponseStream responses;
     private final SharedHeader header;
-    private final SlowWatchLimiter limiter;
-    private final Runnable onRoom;
-    private volatile boolean closed;
 
-    /**
-     * @param onRoom runs when there is room again after {@link #hasRoom} was false
-     */
-    ResponseSink(
-        Principal caller,
-        ResponseStream responses,
-        SharedHeader header,
-        SlowWatchLimiter limiter,
-        Runnable onRoom) {
+    ResponseSink(Principal caller, ResponseStream responses, SharedHeader header) {
       this.caller = caller;
       this.responses = responses;
       this.header = header;
-      this.limiter = limiter;
-      this.onRoom = onRoom;
     }
 
     @Override
@@ -204,34 +186,13 @@ public final class WatchService implements StreamMethod<WatchRequest> {
     }
 
     @Override
-    public boolean hasRoom() {
-      return limiter.hasRoom(this);
+    public Account memory() {
+      return responses.memory();
     }
 
     @Override
-    public boolean isStalled() {
-      return !closed && !responses.isReady();
-    }
-
-    @Override
-    public void roomFound() {
-      onRoom.run();
-    }
-
-    @Override
-    public void cut(String why) {
-      responses.cut(why);
-    }
-
-    /** The caller can take more responses again. */
-    void ready() {
-      limiter.takes(this);
-    }
-
-    /** The call is over. */
-    void closed() {
-      closed = true;
-      limiter.left(this);
+    public @Nullable Reservation reserve(long bytes) {
+      return responses.reserve(bytes);
     }
 
     @Override
@@ -239,7 +200,8 @@ public final class WatchService implements StreamMethod<WatchRequest> {
       if (message instanceof WatchMessage.Events events) {
         sendToAll(List.of(watchId), events);
       } else {
-        send(List.of(header.bytes(), Bytes.wrap(response(watchId, message).toByteArray())));
+        responses.send(
+            List.of(header.bytes(), Bytes.wrap(response(watchId, message).toByteArray())));
       }
     }
 
@@ -248,14 +210,7 @@ public final class WatchService implements StreamMethod<WatchRequest> {
       List<Bytes> parts = new ArrayList<>(events.events().size() + 3);
       parts.add(header.bytes());
       addEvents(parts, watchIds, events);
-      send(parts);
-    }
-
-    private void send(List<Bytes> parts) {
       responses.send(parts);
-      if (isStalled()) {
-        limiter.stalls(this, parts.stream().mapToLong(Bytes::length).sum());
-      }
     }
 
     /** Adds the encoded events, which all watches share, behind the ids of those they are for. */

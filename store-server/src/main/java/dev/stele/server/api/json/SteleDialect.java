@@ -6,7 +6,7 @@ import com.google.protobuf.Message;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
 import dev.stele.server.transport.CallLimits;
-import dev.stele.server.transport.call.MessageBytes;
+import dev.stele.server.transport.call.RequestBytes;
 import dev.stele.server.transport.http.JsonDialect;
 import dev.stele.server.transport.http.Reply;
 import dev.stele.server.transport.http.RequestHead;
@@ -43,9 +43,8 @@ public record SteleDialect(
     return head.header("expect")
         .flatMap(any -> head.header("content-length"))
         .map(Longs::tryParse)
-        .filter(length -> length > CallLimits.TRANSPORT_MAX_BYTES)
-        .map(
-            length -> JsonErrors.reply(400, MessageBytes.tooLarge(CallLimits.TRANSPORT_MAX_BYTES)));
+        .filter(length -> length > CallLimits.JSON_MAX_BYTES)
+        .map(length -> JsonErrors.reply(400, RequestBytes.tooLarge(CallLimits.JSON_MAX_BYTES)));
   }
 
   @Override

@@ -23,7 +23,7 @@ import dev.stele.server.maintenance.CompactionPolicy;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.storage.StorageSettings;
 import dev.stele.server.storage.StorageSettings.Compression;
-import dev.stele.server.transport.RequestLimits;
+import dev.stele.server.transport.ApiSettings;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -159,7 +159,7 @@ public final class Settings {
   static final Setting<Integer> API_MAX_CONNECTIONS =
       new Setting<>(
           "api.max-connections",
-          number(0, RequestLimits.CONNECTIONS_MAX),
+          number(0, ApiSettings.CONNECTIONS_MAX),
           0,
           "The maximum number of client connections, excluding peers. 0: one per 64 KiB of"
               + " heap, at least 1024.");

@@ -226,7 +226,8 @@ public final class AuthInterceptor implements ServerInterceptor {
     Credential credential =
         revocations.credential(admission.connection(), source.caller(), admission.token());
     return Contexts.interceptCall(
-        Context.current().withValue(CallRuntime.SOURCE, source.with(credential)),
+        Context.current()
+            .withValue(CallRuntime.SOURCE, source.with(credential, CallRuntime.MEMORY.get())),
         admission.call(),
         admission.headers(),
         admission.next());

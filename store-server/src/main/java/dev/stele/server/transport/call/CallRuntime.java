@@ -2,33 +2,32 @@
 package dev.stele.server.transport.call;
 
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.StoreFault;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.request.CallTiming;
 import dev.stele.server.request.Failure;
-import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.request.Source;
 import io.grpc.Context;
 import java.util.concurrent.CompletionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * What all calls need.
- *
- * @param replies bounds the answers that callers have not taken
- */
-public record CallRuntime(
-    Ticker ticker, FaultPolicy faults, InFlightLimit replies, PeerClient peers, CallTiming timing) {
+/** What all calls need. */
+public record CallRuntime(Ticker ticker, FaultPolicy faults, PeerClient peers, CallTiming timing) {
   /** Set for every call before its handler runs. */
   public static final Context.Key<Source> SOURCE = Context.key("stele-source");
+
+  /** The account of the current call. */
+  public static final Context.Key<Account> MEMORY =
+      Context.keyWithDefault("stele-memory", Account.UNTRACKED);
 
   private static final Logger log = LoggerFactory.getLogger(CallRuntime.class);
 
   /** One that times no calls. */
-  public CallRuntime(Ticker ticker, FaultPolicy faults, InFlightLimit replies, PeerClient peers) {
-    this(ticker, faults, replies, peers, CallTiming.OFF);
+  public CallRuntime(Ticker ticker, FaultPolicy faults, PeerClient peers) {
+    this(ticker, faults, peers, CallTiming.OFF);
   }
 
   /** The failure for an unexpected exception. If the store has failed, the node must stop. */

@@ -21,8 +21,18 @@ public final class CallTimes {
 
   private final Map<String, Counter> rejected = new ConcurrentHashMap<>();
 
+  private final Counter cutWatches;
+
   public CallTimes(MeterRegistry meters) {
     this.meters = meters;
+    cutWatches =
+        Counter.builder("stele.watch.cut")
+            .description("Watch streams closed because the client stopped reading")
+            .register(meters);
+  }
+
+  public void watchCut() {
+    cutWatches.increment();
   }
 
   private record Series(String method, String outcome) {}

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.call;
 
+import com.google.common.collect.ImmutableList;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Introduction;
 import dev.stele.server.port.PeerIdentity;
@@ -32,6 +33,23 @@ public final class Credentials {
 
   /** {@link Caller#publicKey} of that caller, if it has a certificate. */
   public static final Metadata.Key<String> CALLER_KEY = key("stele-caller-key");
+
+  /** Marks a forwarded call that may use the protected pool, such as a lease renewal. */
+  static final Metadata.Key<String> PROTECTED = key("stele-protected");
+
+  /** Every header that a call at the API listener may carry. */
+  public static final ImmutableList<Metadata.Key<String>> ALL =
+      ImmutableList.of(
+          TOKEN,
+          MEMBER,
+          PROOF,
+          SECRET,
+          CHALLENGE,
+          FORWARDED,
+          CALLER,
+          CALLER_KEY,
+          PROTECTED,
+          PeerClient.TRACEPARENT);
 
   private Credentials() {}
 

@@ -12,13 +12,10 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import io.grpc.Status;
-import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Measures the time of calls by method and outcome, and counts refusals by reason. */
 public final class MetricsInterceptor implements ServerInterceptor {
-  private static final Metadata.Key<String> USER_AGENT =
-      Metadata.Key.of("user-agent", Metadata.ASCII_STRING_MARSHALLER);
 
   private final CallTimes times;
   private final Ticker ticker;
@@ -58,9 +55,7 @@ public final class MetricsInterceptor implements ServerInterceptor {
         };
     ClientStats stats = Connection.of(call.getAttributes()).stats();
     stats.called(1);
-    if (!stats.hasUserAgent()) {
-      stats.userAgent(Objects.requireNonNullElse(headers.get(USER_AGENT), ""));
-    }
+
     ServerCall.Listener<Q> listener = next.startCall(timed, headers);
     // Stele's and etcd's services have the same name.
     boolean isWatch = !isTimed && method.endsWith(".Watch/Watch");

@@ -8,6 +8,7 @@ import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
@@ -17,7 +18,6 @@ import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.Forwarded;
 import dev.stele.server.transport.EventLoops;
-import dev.stele.server.transport.RequestQuota;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.TlsContext;
 import io.grpc.Attributes;
@@ -25,6 +25,7 @@ import io.grpc.CallOptions;
 import io.grpc.ChannelCredentials;
 import io.grpc.ClientCall;
 import io.grpc.ClientStreamTracer;
+import io.grpc.Drainable;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.KnownLength;
 import io.grpc.ManagedChannel;
@@ -38,8 +39,10 @@ import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
 import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Map;
@@ -69,6 +72,9 @@ public final class PeerClient implements AutoCloseable {
   static final Metadata.Key<String> TRACEPARENT =
       Metadata.Key.of("traceparent", Metadata.ASCII_STRING_MARSHALLER);
 
+  /** A larger forwarded request uses the connection for bulk. */
+  static final int SMALL_BYTES = 4 << 10;
+
   /** How long {@link #ask} waits for an answer. */
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(1);
 
@@ -83,7 +89,7 @@ public final class PeerClient implements AutoCloseable {
       new MethodDescriptor.Marshaller<>() {
         @Override
         public InputStream stream(byte[] value) {
-          return MessageBytes.drainable(Bytes.wrap(value));
+          return new Drained(value);
         }
 
         @Override
@@ -98,6 +104,19 @@ public final class PeerClient implements AutoCloseable {
           }
         }
       };
+
+  /** gRPC would copy an ordinary stream through a new buffer of 8 KiB. */
+  private static final class Drained extends ByteArrayInputStream
+      implements Drainable, KnownLength {
+    Drained(byte[] bytes) {
+      super(bytes);
+    }
+
+    @Override
+    public int drainTo(OutputStream target) throws IOException {
+      return (int) transferTo(target);
+    }
+  }
 
   private final EventLoops loops;
   private final Ticker ticker;
@@ -202,7 +221,7 @@ public final class PeerClient implements AutoCloseable {
         CallOptions.DEFAULT
             .withDeadlineAfter(call.remainingNanos(), TimeUnit.NANOSECONDS)
             .withStreamTracerFactory(forwarded.tracer());
-    Connection connection = connection(leader, request.length > RequestQuota.SMALL_BYTES);
+    Connection connection = connection(leader, request.length > SMALL_BYTES);
     ClientCall<byte[], byte[]> there =
         connection.channel().newCall(method.toBuilder(BYTES, BYTES).build(), options);
     Metadata headers = Credentials.of(identity, leader.id());
@@ -210,6 +229,9 @@ public final class PeerClient implements AutoCloseable {
     headers.put(Credentials.CALLER, call.caller().text());
     if (!call.caller().publicKey().isEmpty()) {
       headers.put(Credentials.CALLER_KEY, call.caller().publicKey());
+    }
+    if (call.memory().priority() == Account.Priority.PROTECTED) {
+      headers.put(Credentials.PROTECTED, "true");
     }
     TraceContext trace = call.trace();
     if (trace != null) {

@@ -2,42 +2,43 @@
 package dev.stele.server.transport.call;
 
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.Credential;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.CallLimits;
-import dev.stele.server.transport.call.LimitInterceptor.CallTracer;
-import dev.stele.server.transport.call.MessageBytes.ResponseBytes;
 import io.grpc.ServerCall;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ScheduledFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends one message in {@link Pieces}. One piece at a time is in memory, and counts against the
- * response budget until the client has taken it. The call is cut if a piece takes longer than
- * {@link CallLimits#REPLY_TIME}.
+ * Sends one message in {@link Pieces}. A piece is read only when the client has taken the previous
+ * one and its memory is reserved. The call is cut if the client takes longer than {@link
+ * CallLimits#REPLY_TIME} for a piece. For JSON, the pieces are collected and sent together.
  *
  * <p>Any thread may call its methods. Its state belongs to the connection's event loop.
  */
 final class PieceWriter {
-  /** How often a full response budget is polled. */
-  private static final long RETRY_MILLIS = 10;
-
-  private static final long NOTHING = -1;
-
   private final ServerCall<?, ResponseBytes> call;
-  private final CallTracer tracer;
+  private final CallControl control;
   private final CallRuntime runtime;
   private final Credential credential;
   private final Pieces pieces;
   private final Consumer<Optional<Failure>> onEnd;
-  private long heldBytes = NOTHING;
-  private int sentBytes;
+
+  /** Null if the pieces are sent one by one. */
+  private final @Nullable List<Bytes> collected;
+
+  private Duration memoryWait = Deadlines.MAX;
+  private @Nullable Reservation reserved;
+  private int readBytes;
   private boolean begun;
   private boolean busy;
   private boolean cancelled;
@@ -49,33 +50,38 @@ final class PieceWriter {
    */
   PieceWriter(
       ServerCall<?, ResponseBytes> call,
-      CallTracer tracer,
+      CallControl control,
       CallRuntime runtime,
       Credential credential,
       Pieces pieces,
       Consumer<Optional<Failure>> onEnd) {
     this.call = call;
-    this.tracer = tracer;
+    this.control = control;
     this.runtime = runtime;
     this.credential = credential;
     this.pieces = pieces;
     this.onEnd = onEnd;
+    collected = control.wholeResponseMaxBytes() > 0 ? new ArrayList<>() : null;
   }
 
-  /** The call's headers must have been sent. */
-  void start() {
+  /**
+   * @param firstWait for the memory of the first piece. Later ones wait longer, because a message
+   *     that has begun can only be reset
+   */
+  void start(Duration firstWait) {
+    memoryWait = firstWait;
     extendDeadline();
     ready();
   }
 
   /** The client can take more. */
   void ready() {
-    tracer.connection().execute(this::advance);
+    control.connection().execute(this::advance);
   }
 
   /** The call has ended. */
   void cancel() {
-    tracer
+    control
         .connection()
         .execute(
             () -> {
@@ -85,7 +91,7 @@ final class PieceWriter {
   }
 
   private void extendDeadline() {
-    tracer.expireAt(runtime.ticker().nanos() + CallLimits.REPLY_TIME.toNanos());
+    control.expireAt(runtime.ticker().nanos() + CallLimits.REPLY_TIME.toNanos());
   }
 
   private void advance() {
@@ -94,31 +100,52 @@ final class PieceWriter {
     }
     if (cancelled) {
       close();
+    } else if (collected != null && pieces.totalBytes() > control.wholeResponseMaxBytes()) {
+      end(Optional.of(tooLargeForJson()));
+    } else if (call.isReady() && begun && readBytes == pieces.totalBytes()) {
+      end(Optional.empty());
     } else if (call.isReady()) {
-      giveBack();
-      if (begun && sentBytes == pieces.totalBytes()) {
-        end(Optional.empty());
-      } else {
-        load();
-      }
+      busy = true;
+      control.expireNever();
+      reserveAndLoad();
     }
   }
 
-  private void load() {
-    int reserved = pieces.nextBytes();
-    busy = true;
-    if (!runtime.replies().tryReserve(reserved)) {
-      ScheduledFuture<?> retry = tracer.connection().schedule(this::resume, RETRY_MILLIS);
-      if (retry == null) {
-        close();
-      }
+  private Failure tooLargeForJson() {
+    return Failure.of(
+        Reason.LIMIT_REACHED,
+        "the response has "
+            + pieces.totalBytes()
+            + " bytes, more than the "
+            + control.wholeResponseMaxBytes()
+            + " that JSON allows: request less at a time, or use gRPC");
+  }
+
+  private void reserveAndLoad() {
+    if (reserved != null) {
+      load(reserved);
       return;
     }
-    CompletableFuture<List<Bytes>> unused =
-        next()
-            .whenComplete(
-                (parts, thrown) ->
-                    tracer.connection().execute(() -> loaded(reserved, parts, thrown)));
+    long cost = control.responseCost(collected == null ? pieces.nextBytes() : pieces.totalBytes());
+    control
+        .memory()
+        .reserve(
+            control.responsePurpose(), cost, memoryWait, control.connection()::execute, this::load);
+  }
+
+  private void load(@Nullable Reservation granted) {
+    reserved = granted;
+    memoryWait = Deadlines.MAX;
+    if (cancelled) {
+      close();
+    } else if (granted == null) {
+      end(Optional.of(Failure.noMemory(control.memory())));
+    } else {
+      CompletableFuture<List<Bytes>> unused =
+          next()
+              .whenComplete(
+                  (parts, thrown) -> control.connection().execute(() -> loaded(parts, thrown)));
+    }
   }
 
   private CompletableFuture<List<Bytes>> next() {
@@ -131,23 +158,18 @@ final class PieceWriter {
     }
   }
 
-  private void resume() {
-    busy = false;
-    advance();
-  }
-
-  private void loaded(int reserved, @Nullable List<Bytes> parts, @Nullable Throwable thrown) {
-    runtime.replies().unreserve(reserved);
+  private void loaded(@Nullable List<Bytes> parts, @Nullable Throwable thrown) {
     if (!cancelled) {
       Optional<Failure> failure =
           thrown != null ? Optional.of(failure(thrown)) : credential.refusal();
       if (failure.isPresent()) {
         end(failure);
       } else if (parts != null) {
-        send(parts);
+        send(ResponseBytes.piece(parts, pieces.totalBytes()));
       }
     }
-    resume();
+    busy = false;
+    advance();
   }
 
   private Failure failure(Throwable thrown) {
@@ -157,20 +179,34 @@ final class PieceWriter {
         : runtime.unexpected(thrown);
   }
 
-  private void send(List<Bytes> parts) {
-    ResponseBytes piece = ResponseBytes.piece(parts, pieces.totalBytes());
-    int rest = pieces.totalBytes() - sentBytes;
+  private void send(ResponseBytes piece) {
+    int rest = pieces.totalBytes() - readBytes;
     if (piece.sizeBytes() > rest || (piece.sizeBytes() == 0 && rest > 0)) {
       String wrong = "a piece has " + piece.sizeBytes() + " bytes, and " + rest + " are missing";
       end(Optional.of(runtime.unexpected(new IllegalStateException(wrong))));
       return;
     }
-    runtime.replies().take(piece.sizeBytes());
-    heldBytes = piece.sizeBytes();
-    sentBytes += piece.sizeBytes();
+    readBytes += piece.sizeBytes();
     begun = true;
     extendDeadline();
-    call.sendMessage(piece);
+    if (collected != null) {
+      collected.addAll(piece.parts());
+    }
+    if (collected == null || readBytes == pieces.totalBytes()) {
+      call.sendMessage(collected == null ? piece : ResponseBytes.of(List.copyOf(collected)));
+      release();
+    }
+  }
+
+  /** The transport accounts for what was sent. */
+  private void release() {
+    if (collected != null) {
+      collected.clear();
+    }
+    if (reserved != null) {
+      reserved.close();
+      reserved = null;
+    }
   }
 
   private void end(Optional<Failure> failure) {
@@ -180,14 +216,7 @@ final class PieceWriter {
 
   private void close() {
     closed = true;
-    giveBack();
+    release();
     pieces.close();
-  }
-
-  private void giveBack() {
-    if (heldBytes != NOTHING) {
-      runtime.replies().giveBack(heldBytes);
-      heldBytes = NOTHING;
-    }
   }
 }

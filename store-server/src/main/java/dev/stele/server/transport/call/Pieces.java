@@ -9,8 +9,7 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * One response message that is produced as the client reads it, so it is never whole in memory. The
- * concatenated pieces are the message's Protobuf encoding. Only the listeners of {@code wire.http}
- * can send one.
+ * concatenated pieces are the message's Protobuf encoding.
  *
  * <p>The methods run on an event loop, one at a time, and must not block.
  */
@@ -21,7 +20,7 @@ public interface Pieces {
   /** The exact length of the whole message. */
   int totalBytes();
 
-  /** The capacity to reserve in the response budget before {@link #next}. */
+  /** The capacity to reserve in the memory budget before {@link #next}. */
   default int nextBytes() {
     return Math.min(totalBytes(), USUAL_BYTES);
   }

@@ -2,12 +2,14 @@
 package dev.stele.server.transport.call;
 
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.Credential;
 import dev.stele.server.request.Failure;
+import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.Connection;
-import dev.stele.server.transport.call.LimitInterceptor.CallTracer;
-import dev.stele.server.transport.call.MessageBytes.RequestBytes;
-import dev.stele.server.transport.call.MessageBytes.ResponseBytes;
+import dev.stele.server.transport.call.CallControl.HeldRequest;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
@@ -15,6 +17,7 @@ import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
+import java.util.concurrent.ScheduledFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,20 +29,26 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ResponseStream {
   private final ServerCall<RequestBytes, ResponseBytes> call;
-  private final CallTracer tracer;
+  private final CallControl control;
   private final CallRuntime runtime;
 
   /** What was sent while a message in pieces was in progress. */
-  private final Queue<Queued> queued = new ArrayDeque<>();
+  private final Queue<Queued> queued = new ArrayDeque<>(0);
 
   private volatile @Nullable PieceWriter writer;
-  private Runnable afterPieces = () -> {};
+  private volatile boolean awaitsMemory;
+
+  /** What the last wait for memory brought, until {@link #reserve} hands it out. */
+  private @Nullable Reservation granted;
+
+  private HeldRequest lastRequest = HeldRequest.NONE;
+  private Runnable onResume = () -> {};
   private boolean endsAfterPieces;
   private Credential required = Credential.PERMANENT;
   private int maxUnanswered = Integer.MAX_VALUE;
   private int maxPerRequest;
   private int unanswered;
-  private boolean headersSent;
+
   private boolean awaitsRequest;
   private boolean finishing;
   private boolean ended;
@@ -48,10 +57,10 @@ public final class ResponseStream {
   private record Queued(List<Bytes> parts, @Nullable Pieces pieces) {}
 
   ResponseStream(
-      ServerCall<RequestBytes, ResponseBytes> call, CallTracer tracer, CallRuntime runtime) {
+      ServerCall<RequestBytes, ResponseBytes> call, CallControl control, CallRuntime runtime) {
     this.runtime = runtime;
     this.call = call;
-    this.tracer = tracer;
+    this.control = control;
   }
 
   /** From now on nothing is sent unless {@code credential} is still accepted. */
@@ -71,32 +80,90 @@ public final class ResponseStream {
 
   /** Whether a response that is sent now goes out soon, and does not wait in memory. */
   public boolean isReady() {
-    return writer == null && call.isReady();
+    return writer == null && !awaitsMemory && call.isReady();
+  }
+
+  /**
+   * Reserves the memory for a response of {@code bytes}. Close the reservation once the response is
+   * sent. If this returns null, the stream is not ready until the memory is there.
+   */
+  public synchronized @Nullable Reservation reserve(long bytes) {
+    long cost = control.responseCost(bytes);
+    Reservation earlier = granted;
+    granted = null;
+    if (earlier != null && earlier.tryResize(cost)) {
+      return earlier;
+    }
+    if (earlier != null) {
+      earlier.close();
+    }
+    Reservation reserved = memory().tryReserve(control.responsePurpose(), cost);
+    if (reserved == null && !awaitsMemory && !ended) {
+      awaitsMemory = true;
+      memory()
+          .reserve(
+              control.responsePurpose(), cost, Deadlines.MAX, connection()::execute, this::resume);
+    }
+    return reserved;
+  }
+
+  private void resume(@Nullable Reservation reserved) {
+    Runnable task;
+    synchronized (this) {
+      awaitsMemory = false;
+      granted = reserved;
+      task = ended ? () -> {} : onResume;
+    }
+    if (reserved != null) {
+      // The response may no longer be needed.
+      ScheduledFuture<?> unused =
+          connection().schedule(() -> dropUnused(reserved), CallLimits.STALL_TIME.toMillis());
+    }
+    task.run();
+  }
+
+  @SuppressWarnings("ReferenceEquality") // Each reservation is its own.
+  private synchronized void dropUnused(Reservation reserved) {
+    if (granted == reserved) {
+      granted = null;
+      reserved.close();
+    }
+  }
+
+  public Account memory() {
+    return control.memory();
+  }
+
+  /** Counts the call as one that stays open, not as one with a deadline. False if it cannot. */
+  public boolean keepOpen() {
+    return control.admit(Purpose.STREAM);
   }
 
   /** The connection that the call uses. */
   public Connection connection() {
-    return tracer.connection();
+    return control.connection();
   }
 
-  /** The room that the connection has for calls inside of this stream. */
-  public StreamQuota quota() {
-    return tracer.streamQuota();
+  /** A request has arrived. */
+  synchronized void received() {
+    lastRequest = control.takeRequest();
   }
 
-  /** The last request no longer counts: the method counts on its own what it keeps of it. */
-  public void releaseRequest() {
-    tracer.giveBack();
+  /** Takes over the memory of the last request. Otherwise {@link #requestNext} frees it. */
+  public synchronized HeldRequest takeRequest() {
+    HeldRequest taken = lastRequest;
+    lastRequest = HeldRequest.NONE;
+    return taken;
   }
 
   /** Sets the time by which the caller must take what was sent. Otherwise the call is cut. */
   public void expireAt(long nanos) {
-    tracer.expireAt(nanos);
+    control.expireAt(nanos);
   }
 
   /** The caller takes what is sent: the call may last as long as it likes. */
   public void expireNever() {
-    tracer.expireNever();
+    control.expireNever();
   }
 
   /** The last request brought {@code count} things that will be answered. */
@@ -124,7 +191,7 @@ public final class ResponseStream {
       queued.add(new Queued(parts, null));
       return;
     }
-    sendHeaders();
+
     call.sendMessage(ResponseBytes.of(parts));
   }
 
@@ -138,16 +205,16 @@ public final class ResponseStream {
     } else if (writer != null) {
       queued.add(new Queued(List.of(), pieces));
     } else {
-      sendHeaders();
-      PieceWriter started = new PieceWriter(call, tracer, runtime, required, pieces, this::sent);
+
+      PieceWriter started = new PieceWriter(call, control, runtime, required, pieces, this::sent);
       writer = started;
-      started.start();
+      started.start(Deadlines.MAX);
     }
   }
 
-  /** {@code task} runs on the event loop after each message in pieces. */
-  synchronized void afterPieces(Runnable task) {
-    afterPieces = task;
+  /** {@code task} runs on the event loop after each message in pieces or wait for memory. */
+  synchronized void onResume(Runnable task) {
+    onResume = task;
   }
 
   private void sent(Optional<Failure> failure) {
@@ -158,9 +225,9 @@ public final class ResponseStream {
       if (ended) {
         return;
       }
-      tracer.expireNever();
+      control.expireNever();
       sendQueued();
-      task = afterPieces;
+      task = onResume;
     }
     task.run();
   }
@@ -202,19 +269,12 @@ public final class ResponseStream {
     return true;
   }
 
-  private void sendHeaders() {
-    if (!headersSent) {
-      headersSent = true;
-      call.sendHeaders(new Metadata());
-    }
-  }
-
   /**
    * Asks for the next request, because the last one was dealt with. If there is no room for it, or
    * the caller does not take its responses, this happens later.
    */
   public synchronized void requestNext() {
-    tracer.giveBack();
+    takeRequest().close();
     awaitsRequest = true;
     requestIfReady();
   }
@@ -244,7 +304,7 @@ public final class ResponseStream {
     endsAfterPieces = writer != null;
     if (!ended && !endsAfterPieces) {
       ended = true;
-      sendHeaders();
+
       call.close(Status.OK, new Metadata());
     }
   }
@@ -256,11 +316,6 @@ public final class ResponseStream {
       dropPieces();
       call.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
     }
-  }
-
-  /** Ends the call at once, and drops the responses that the caller has not taken. */
-  public void cut(String why) {
-    tracer.cut(why);
   }
 
   synchronized void closed() {

@@ -2,8 +2,6 @@
 package dev.stele.server.transport.call;
 
 import com.google.protobuf.Message;
-import dev.stele.server.transport.call.MessageBytes.RequestBytes;
-import dev.stele.server.transport.call.MessageBytes.ResponseBytes;
 import dev.stele.server.transport.call.StreamCall.StreamMethod;
 import dev.stele.server.transport.call.UnaryCall.Access;
 import dev.stele.server.transport.call.UnaryCall.Handler;
@@ -14,6 +12,7 @@ import io.grpc.ServiceDescriptor;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /** Builds a gRPC service from the handlers of its methods. */
 public final class ServiceBuilder {
@@ -38,12 +37,11 @@ public final class ServiceBuilder {
     roles.put(method.getFullMethodName(), role);
     methods.add(
         ServerMethodDefinition.create(
-            method.toBuilder(RequestBytes.MARSHALLER, ResponseBytes.MARSHALLER)
-                // So UnaryCall can refuse a call with two requests. gRPC itself ends it as
-                // INTERNAL.
+            unparsed(method)
+                // So that the interceptors can tell it from a stream method with one request.
                 .setType(MethodDescriptor.MethodType.CLIENT_STREAMING)
                 .build(),
-            new UnaryCall<>(method, prototype(method), effect, handler, runtime)));
+            new UnaryCall<>(method, typedPrototype(method), effect, handler, runtime)));
     return this;
   }
 
@@ -53,19 +51,28 @@ public final class ServiceBuilder {
     roles.put(method.getFullMethodName(), role);
     methods.add(
         ServerMethodDefinition.create(
-            method.toBuilder(RequestBytes.MARSHALLER, ResponseBytes.MARSHALLER).build(),
-            new StreamCall<>(prototype(method), handler, runtime)));
+            unparsed(method).build(), new StreamCall<>(typedPrototype(method), handler, runtime)));
     return this;
   }
 
-  private static <Q extends Message> Q prototype(MethodDescriptor<Q, ?> method) {
-    MethodDescriptor.PrototypeMarshaller<Q> marshaller =
-        (MethodDescriptor.PrototypeMarshaller<Q>) method.getRequestMarshaller();
-    Q prototype = marshaller.getMessagePrototype();
-    if (prototype == null) {
-      throw new IllegalArgumentException(method.getFullMethodName() + " has no prototype");
-    }
-    return prototype;
+  private static MethodDescriptor.Builder<RequestBytes, ResponseBytes> unparsed(
+      MethodDescriptor<? extends Message, ?> method) {
+    return method.toBuilder(
+        new RequestBytes.Marshaller(prototype(method).getDescriptorForType()),
+        ResponseBytes.MARSHALLER);
+  }
+
+  /** The empty request of a generated {@code method}. */
+  public static <Q> Message prototype(MethodDescriptor<Q, ?> method) {
+    return (Message)
+        Objects.requireNonNull(
+            ((MethodDescriptor.PrototypeMarshaller<Q>) method.getRequestMarshaller())
+                .getMessagePrototype());
+  }
+
+  @SuppressWarnings("unchecked") // A method's prototype has its request type.
+  private static <Q extends Message> Q typedPrototype(MethodDescriptor<Q, ?> method) {
+    return (Q) prototype(method);
   }
 
   /** Builds the service. All of its methods must have been added. */

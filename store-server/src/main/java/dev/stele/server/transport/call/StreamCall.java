@@ -5,10 +5,6 @@ import com.google.protobuf.Message;
 import dev.stele.server.request.Credential;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
-import dev.stele.server.transport.call.LimitInterceptor.CallTracer;
-import dev.stele.server.transport.call.MessageBytes.Parsing;
-import dev.stele.server.transport.call.MessageBytes.RequestBytes;
-import dev.stele.server.transport.call.MessageBytes.ResponseBytes;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
@@ -30,24 +26,24 @@ public final class StreamCall<Q extends Message>
    */
   private static final long REFUSING_MILLIS = 2_000;
 
-  private final Parsing<Q> parsing;
+  private final Q prototype;
   private final StreamMethod<Q> method;
   private final CallRuntime runtime;
 
   StreamCall(Q prototype, StreamMethod<Q> method, CallRuntime runtime) {
     this.runtime = runtime;
-    this.parsing = new Parsing<>(prototype, false);
+    this.prototype = prototype;
     this.method = method;
   }
 
   @Override
   public ServerCall.Listener<RequestBytes> startCall(
       ServerCall<RequestBytes, ResponseBytes> call, Metadata headers) {
-    CallTracer tracer = CallTracer.KEY.get();
+
     Credential credential = CallRuntime.SOURCE.get().credential();
-    ResponseStream responses = new ResponseStream(call, tracer, runtime);
-    Listener listener = new Listener(method.open(responses), responses, tracer, credential);
-    responses.afterPieces(listener::onReady);
+    ResponseStream responses = new ResponseStream(call, CallControl.KEY.get(), runtime);
+    Listener listener = new Listener(method.open(responses), responses, credential);
+    responses.onResume(listener::onReady);
     listener.follow();
     call.request(1);
     return listener;
@@ -56,7 +52,7 @@ public final class StreamCall<Q extends Message>
   private final class Listener extends ServerCall.Listener<RequestBytes> {
     private final RequestListener<Q> requests;
     private final ResponseStream responses;
-    private final CallTracer tracer;
+
     private final Credential credential;
     private Runnable unfollow = () -> {};
     private boolean failed;
@@ -65,14 +61,10 @@ public final class StreamCall<Q extends Message>
     private boolean expired;
     private boolean withdrawn;
 
-    Listener(
-        RequestListener<Q> requests,
-        ResponseStream responses,
-        CallTracer tracer,
-        Credential credential) {
+    Listener(RequestListener<Q> requests, ResponseStream responses, Credential credential) {
       this.requests = requests;
       this.responses = responses;
-      this.tracer = tracer;
+
       this.credential = credential;
     }
 
@@ -137,20 +129,11 @@ public final class StreamCall<Q extends Message>
       if (failed || expired) {
         return;
       }
-      byte[] bytes = message.bytes();
-      if (bytes == null) {
-        fail(message.failure());
-        return;
-      }
-      // A compressed request is longer than the bytes that were received.
-      long unfolded = bytes.length - tracer.held();
-      if (unfolded > 0 && !tracer.hold(unfolded)) {
-        return;
-      }
+      responses.received();
       // Work that this request starts for many callers must not be cancelled with this call.
       Context callers = Context.ROOT.attach();
       try {
-        requests.request(parsing.parse(bytes));
+        requests.request(message.parse(prototype, false));
       } catch (RefusedException e) {
         fail(e.failure());
       } finally {

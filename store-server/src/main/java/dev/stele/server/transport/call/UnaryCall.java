@@ -6,33 +6,36 @@ import com.google.protobuf.Message;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.CallTiming;
-import dev.stele.server.request.Credential;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.Forwarded;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.Request;
 import dev.stele.server.transport.CallLimits;
-import dev.stele.server.transport.call.LimitInterceptor.CallTracer;
-import dev.stele.server.transport.call.MessageBytes.Parsing;
-import dev.stele.server.transport.call.MessageBytes.RequestBytes;
-import dev.stele.server.transport.call.MessageBytes.ResponseBytes;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.Status;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Serves the calls of one unary method with its {@link UnaryCall.Handler}. */
+/**
+ * Serves the calls of one unary method with its {@link UnaryCall.Handler}.
+ *
+ * <p>The size of a read's response is known only afterwards. If it does not fit into the budget, it
+ * is dropped, and the read is repeated once that much is reserved.
+ */
 public final class UnaryCall<Q extends Message, R extends Message>
     implements ServerCallHandler<RequestBytes, ResponseBytes> {
   /**
@@ -45,7 +48,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
 
   private final MethodDescriptor<Q, R> method;
   private final CallTiming timing;
-  private final Parsing<Q> parsing;
+  private final Q prototype;
   private final Access effect;
   private final Handler<Q, R> handler;
   private final CallRuntime runtime;
@@ -57,7 +60,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
       Handler<Q, R> handler,
       CallRuntime runtime) {
     this.method = method;
-    this.parsing = new Parsing<>(prototype, true);
+    this.prototype = prototype;
     this.effect = effect;
     this.handler = handler;
     this.timing =
@@ -68,13 +71,13 @@ public final class UnaryCall<Q extends Message, R extends Message>
   @Override
   public ServerCall.Listener<RequestBytes> startCall(
       ServerCall<RequestBytes, ResponseBytes> call, Metadata headers) {
-    CallTracer tracer = CallTracer.KEY.get();
+    CallControl control = CallControl.KEY.get();
     long beganNanos = runtime.ticker().nanos();
-    tracer.expireAt(beganNanos + CallLimits.REQUEST_TIME.toNanos());
+    control.expireAt(beganNanos + CallLimits.REQUEST_TIME.toNanos());
     // Asks for two messages, to find callers that send more than one.
     call.request(2);
     String traceparent = timing.traces() ? headers.get(PeerClient.TRACEPARENT) : null;
-    return new Listener(new Responder<>(call, effect, runtime), tracer, beganNanos, traceparent);
+    return new Listener(call, control, beganNanos, traceparent);
   }
 
   /**
@@ -91,16 +94,265 @@ public final class UnaryCall<Q extends Message, R extends Message>
     return metadata != null && (own.isEmpty() || call.source().forwarded()) ? metadata : own;
   }
 
-  private final class UnaryRequest implements Request, CallTiming.Subject {
-    private final byte[] bytes;
+  private final class Listener extends ServerCall.Listener<RequestBytes> {
+    private final ServerCall<RequestBytes, ResponseBytes> grpc;
+    private final CallControl control;
+    private final long beganNanos;
+    private final @Nullable String traceparent;
+    private byte @Nullable [] request;
+    private @Nullable Served served;
+    private boolean refused;
 
-    UnaryRequest(byte[] bytes) {
-      this.bytes = bytes;
+    Listener(
+        ServerCall<RequestBytes, ResponseBytes> grpc,
+        CallControl control,
+        long beganNanos,
+        @Nullable String traceparent) {
+      this.grpc = grpc;
+      this.control = control;
+      this.beganNanos = beganNanos;
+      this.traceparent = traceparent;
+    }
+
+    @Override
+    public void onMessage(RequestBytes message) {
+      try {
+        if (request != null) {
+          throw new RefusedException(Reason.INVALID_FIELD, "request", "more than one request");
+        }
+        request = message.bytes();
+      } catch (RefusedException e) {
+        refuse(e.failure());
+      }
+    }
+
+    private void refuse(Failure failure) {
+      request = null;
+      refused = true;
+      grpc.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
+    }
+
+    @Override
+    public void onHalfClose() {
+      if (request != null && !refused) {
+        served = new Served(grpc, control, request);
+        served.begin(beganNanos, traceparent);
+      } else if (!refused) {
+        refuse(Failure.of(Reason.INVALID_FIELD, "request", "no request"));
+      }
+    }
+
+    @Override
+    public void onReady() {
+      if (served != null) {
+        served.ready();
+      }
+    }
+
+    @Override
+    public void onCancel() {
+      if (served != null) {
+        served.cancel();
+      }
+    }
+  }
+
+  /** One call, from its complete request to its response. Thread-safe. */
+  private final class Served implements Request, CallTiming.Subject {
+    private final ServerCall<RequestBytes, ResponseBytes> grpc;
+    private final CallControl control;
+    private final byte[] request;
+    private final Call call;
+    private volatile @Nullable PieceWriter writer;
+    private boolean timed = true;
+
+    Served(ServerCall<RequestBytes, ResponseBytes> grpc, CallControl control, byte[] request) {
+      this.grpc = grpc;
+      this.control = control;
+      this.request = request;
+      call =
+          new Call(
+              CallRuntime.SOURCE.get(),
+              this,
+              Deadlines.ofThisCall(runtime.ticker()),
+              runtime.ticker());
+    }
+
+    void begin(long beganNanos, @Nullable String traceparent) {
+      timing.began(call, beganNanos);
+      control.expireAt(call.deadlineNanos() + CallLimits.REPLY_TIME.toNanos());
+      Q parsed;
+      try {
+        parsed = RequestBytes.parse(prototype, request, true);
+      } catch (RefusedException e) {
+        refuse(e.failure());
+        return;
+      }
+      if (timing.traces()) {
+        timing.trace(call, methodName(), traceparent(call, parsed, traceparent), beganNanos);
+      }
+      serve(parsed, null);
+    }
+
+    /**
+     * @param reserved for the response, if an earlier one did not fit
+     */
+    private void serve(Q parsed, @Nullable Reservation reserved) {
+      // The queues of the handler keep the request even if the client cancels the call.
+      control.memory().retain();
+      // Work that the handler starts for many callers must not be cancelled with this call.
+      Context callers = Context.ROOT.attach();
+      CompletableFuture<CallResult<R>> result;
+      try {
+        result = handler.handle(call, parsed);
+      } catch (RefusedException e) {
+        result = CallResult.now(e.failure());
+      } catch (RuntimeException | Error e) {
+        result = CompletableFuture.failedFuture(e);
+      } finally {
+        Context.ROOT.detach(callers);
+      }
+      CompletableFuture<CallResult<R>> unused =
+          result.whenComplete(
+              (answer, thrown) -> {
+                try (Account held = control.memory();
+                    Reservation earlier = reserved) {
+                  if (answer == null) {
+                    refuse(runtime.unexpected(thrown));
+                  } else {
+                    answer(answer, parsed, earlier);
+                  }
+                }
+              });
+    }
+
+    private boolean isRead() {
+      return effect == Access.READ || call.isReadOnly();
+    }
+
+    private void answer(CallResult<R> answer, Q parsed, @Nullable Reservation reserved) {
+      if (answer instanceof CallResult.Given<R> given) {
+        R message = given.message();
+        if (hasRoom(message.getSerializedSize(), parsed, reserved)) {
+          send(Bytes.wrap(message.toByteArray()));
+        }
+      } else if (answer instanceof CallResult.Passed<R> passed) {
+        if (hasRoom(passed.message().length(), parsed, reserved)) {
+          send(passed.message());
+        }
+      } else if (answer instanceof Pieces.Answer<R> large) {
+        send(large.pieces());
+      } else if (answer instanceof PeerFailure<R> passed) {
+        close(passed.status(), passed.trailers());
+      } else if (answer instanceof CallResult.Failed<R> failed) {
+        refuse(failed.failure());
+      }
+    }
+
+    /** If not, the read is repeated or refused. A write has reserved before it was proposed. */
+    private boolean hasRoom(int bytes, Q parsed, @Nullable Reservation reserved) {
+      if (bytes <= CallLimits.FREE_RESPONSE_BYTES || !isRead()) {
+        return true;
+      }
+      long cost = control.responseCost(bytes);
+      if (reserved != null) {
+        boolean fits = reserved.tryResize(cost);
+        if (!fits) {
+          refuse(Failure.noMemory(control.memory()));
+        }
+        return fits;
+      }
+      if (control.memory().fits(Purpose.RESPONSE, cost)) {
+        return true;
+      }
+      control
+          .memory()
+          .reserve(
+              Purpose.RESPONSE,
+              cost,
+              call.memoryWait(),
+              control.connection()::execute,
+              granted -> {
+                if (granted == null) {
+                  refuse(Failure.noMemory(control.memory()));
+                } else {
+                  serve(parsed, granted);
+                }
+              });
+      return false;
+    }
+
+    private void send(Bytes response) {
+      Metadata trailers = withStages(new Metadata(), Status.Code.OK.name(), response.length());
+      grpc.sendMessage(ResponseBytes.of(List.of(response)));
+      grpc.close(Status.OK, trailers);
+    }
+
+    private void send(Pieces pieces) {
+      // From here on, the client sets the pace.
+      stopClock(Status.Code.OK.name(), pieces.totalBytes());
+      PieceWriter started =
+          new PieceWriter(grpc, control, runtime, call.source().credential(), pieces, this::sent);
+      writer = started;
+      started.start(isRead() ? call.memoryWait() : Deadlines.MAX);
+      call.onCancel(started::cancel);
+    }
+
+    private void sent(Optional<Failure> failure) {
+      if (failure.isEmpty()) {
+        close(Status.OK, new Metadata());
+      } else if (failure.get().reason() == Reason.OVERLOADED && !isRead()) {
+        // OVERLOADED would claim that nothing has changed.
+        refuse(Failure.of(Reason.OUTCOME_UNKNOWN, failure.get().message()));
+      } else {
+        refuse(failure.get());
+      }
+    }
+
+    private void refuse(Failure failure) {
+      close(StatusMapping.status(failure), StatusMapping.trailers(failure));
+    }
+
+    private void close(Status status, Metadata trailers) {
+      String reason = trailers.get(StatusMapping.REASON);
+      grpc.close(
+          status, withStages(trailers, reason == null ? status.getCode().name() : reason, 0));
+    }
+
+    private Metadata withStages(Metadata trailers, String outcome, long responseBytes) {
+      String stages = stopClock(outcome, responseBytes);
+      if (stages != null) {
+        trailers.put(PeerClient.STAGES, stages);
+      }
+      return trailers;
+    }
+
+    /** Returns the stage times for the node that forwarded the call, or null. */
+    private @Nullable String stopClock(String outcome, long responseBytes) {
+      synchronized (this) {
+        if (!timed) {
+          return null;
+        }
+        timed = false;
+      }
+      return runtime.timing().ended(call, this, outcome, responseBytes, runtime.ticker().nanos());
+    }
+
+    void ready() {
+      PieceWriter running = writer;
+      if (running != null) {
+        running.ready();
+      }
+    }
+
+    void cancel() {
+      stopClock(Status.Code.CANCELLED.name(), 0);
+      call.cancel();
     }
 
     @Override
     public long bytes() {
-      return bytes.length;
+      return request.length;
     }
 
     @Override
@@ -112,142 +364,15 @@ public final class UnaryCall<Q extends Message, R extends Message>
     @Override
     public Bytes key() {
       try {
-        return RequestKeys.first(parsing.parse(bytes));
+        return RequestKeys.first(RequestBytes.parse(prototype, request, true));
       } catch (RefusedException malformed) {
         return Bytes.EMPTY;
       }
     }
 
     @Override
-    public <T> CompletableFuture<Forwarded<T>> forward(Call call, NodeAddress node) {
-      return runtime.peers().forward(call, method, bytes, node);
-    }
-  }
-
-  private final class Listener extends ServerCall.Listener<RequestBytes> {
-    private final Responder<R> responder;
-    private @Nullable RequestBytes request;
-    private @Nullable Call call;
-    private final CallTracer tracer;
-    private final long beganNanos;
-    private final @Nullable String traceparent;
-    private boolean refused;
-
-    Listener(
-        Responder<R> responder, CallTracer tracer, long beganNanos, @Nullable String traceparent) {
-      this.traceparent = traceparent;
-      this.beganNanos = beganNanos;
-      this.responder = responder;
-      this.tracer = tracer;
-    }
-
-    @Override
-    public void onMessage(RequestBytes message) {
-      if (refused) {
-        return;
-      }
-      if (request != null) {
-        refuse(Failure.of(Reason.INVALID_FIELD, "request", "more than one request"));
-        return;
-      }
-      byte[] bytes = message.bytes();
-      if (bytes == null) {
-        refuse(message.failure());
-        return;
-      }
-      // A compressed request is longer than the bytes that were received.
-      long unfolded = bytes.length - tracer.held();
-      if (unfolded <= 0 || tracer.hold(unfolded)) {
-        request = message;
-      }
-    }
-
-    /** Refuses the call at once, without waiting for the rest of its messages. */
-    private void refuse(Failure failure) {
-      refused = true;
-      request = null;
-      responder.refuse(failure);
-    }
-
-    @Override
-    public void onHalfClose() {
-      byte[] bytes = request == null ? null : request.bytes();
-      if (bytes == null) {
-        if (!refused) {
-          refuse(Failure.of(Reason.INVALID_FIELD, "request", "no request"));
-        }
-        return;
-      }
-      // The request may be freed before the call ends.
-      request = null;
-      UnaryRequest received = new UnaryRequest(bytes);
-      call =
-          new Call(
-              CallRuntime.SOURCE.get(),
-              received,
-              Deadlines.ofThisCall(runtime.ticker()),
-              runtime.ticker());
-      timing.began(call, beganNanos);
-      responder.time(call, received);
-      tracer.expireAt(call.deadlineNanos() + CallLimits.REPLY_TIME.toNanos());
-      // Work that the handler starts for many callers must not be cancelled with this call.
-      Context callers = Context.ROOT.attach();
-      try {
-        CompletableFuture<CallResult<R>> unused = serve(call, bytes).whenComplete(this::answer);
-      } catch (RuntimeException | Error e) {
-        responder.refuse(runtime.unexpected(e));
-        rethrowError(e);
-      } finally {
-        Context.ROOT.detach(callers);
-      }
-    }
-
-    private CompletableFuture<CallResult<R>> serve(Call served, byte[] bytes) {
-      try {
-        Q parsed = parsing.parse(bytes);
-        if (timing.traces()) {
-          String parent = traceparent(served, parsed, traceparent);
-          timing.trace(served, method.getFullMethodName(), parent, beganNanos);
-        }
-        return handler.handle(served, parsed);
-      } catch (RefusedException e) {
-        return CallResult.now(e.failure());
-      }
-    }
-
-    private void answer(@Nullable CallResult<R> answer, @Nullable Throwable thrown) {
-      if (answer instanceof Pieces.Answer<R> large && call != null) {
-        responder.send(large.pieces(), tracer, call.source().credential());
-      } else if (answer != null) {
-        responder.answer(answer);
-      } else if (thrown != null) {
-        responder.refuse(runtime.unexpected(thrown));
-      }
-    }
-
-    @Override
-    public void onReady() {
-      responder.ready();
-    }
-
-    @Override
-    public void onCancel() {
-      responder.stopClock(Status.Code.CANCELLED.name(), 0);
-      if (call != null) {
-        call.cancel();
-      }
-      responder.ended();
-    }
-
-    @Override
-    public void onComplete() {
-      responder.ended();
-    }
-  }
-
-  private static void rethrowError(Throwable e) {
-    if (e instanceof Error error) {
-      throw error;
+    public <T> CompletableFuture<Forwarded<T>> forward(Call forwarded, NodeAddress node) {
+      return runtime.peers().forward(forwarded, method, request, node);
     }
   }
 
@@ -267,176 +392,11 @@ public final class UnaryCall<Q extends Message, R extends Message>
     CompletableFuture<CallResult<R>> handle(Call call, Q request);
   }
 
-  /**
-   * Answers one call, once. The answer is counted until the caller has taken it, so slow callers
-   * can't fill the memory.
-   *
-   * @param <R> the response
-   */
-  static final class Responder<R extends Message> {
-    private static final long NOTHING = -1;
-
-    private final ServerCall<RequestBytes, ResponseBytes> call;
-    private final Access effect;
-    private final CallRuntime runtime;
-    private final AtomicBoolean answered = new AtomicBoolean();
-
-    /** Bytes of the answer that are counted. */
-    private long held = NOTHING;
-
-    private boolean ended;
-    private volatile @Nullable PieceWriter writer;
-
-    /** Null before the request has arrived, and after the end of the call was reported. */
-    private @Nullable Call timed;
-
-    private CallTiming.@Nullable Subject subject;
-
-    Responder(ServerCall<RequestBytes, ResponseBytes> call, Access effect, CallRuntime runtime) {
-      this.call = call;
-      this.effect = effect;
-      this.runtime = runtime;
-    }
-
-    /** Reports the end of {@code served} later. Call it before the handler runs. */
-    void time(Call served, CallTiming.Subject request) {
-      timed = served;
-      subject = request;
-    }
-
-    /** Returns the stage times for the node that forwarded the call, or null. */
-    @Nullable String stopClock(String outcome, long responseBytes) {
-      Call served;
-      synchronized (this) {
-        served = timed;
-        timed = null;
-      }
-      return served == null || subject == null
-          ? null
-          : runtime
-              .timing()
-              .ended(served, subject, outcome, responseBytes, runtime.ticker().nanos());
-    }
-
-    private Metadata withStages(Metadata trailers, String outcome, long responseBytes) {
-      String stages = stopClock(outcome, responseBytes);
-      if (stages != null) {
-        trailers.put(PeerClient.STAGES, stages);
-      }
-      return trailers;
-    }
-
-    void answer(CallResult<R> answer) {
-      if (answer instanceof CallResult.Given<R> given) {
-        send(ResponseBytes.of(given.message()));
-      } else if (answer instanceof CallResult.Passed<R> passed) {
-        send(ResponseBytes.of(passed.message()));
-      } else if (answer instanceof PeerFailure<R> passed) {
-        close(passed.status(), passed.trailers());
-      } else if (answer instanceof CallResult.Failed<R> failed) {
-        refuse(failed.failure());
-      }
-    }
-
-    void refuse(Failure failure) {
-      close(StatusMapping.status(failure), StatusMapping.trailers(failure));
-    }
-
-    private void close(Status status, Metadata trailers) {
-      if (answered.compareAndSet(false, true)) {
-        String reason = trailers.get(StatusMapping.REASON);
-        call.close(
-            status, withStages(trailers, reason == null ? status.getCode().name() : reason, 0));
-      }
-    }
-
-    private void send(ResponseBytes reply) {
-      if (!hold(reply.sizeBytes())) {
-        refuse(
-            Failure.of(
-                    Reason.OVERLOADED,
-                    "too many responses are waiting for slow clients: retry with backoff")
-                .retryAfter(runtime.replies().refuse(runtime.ticker().nanos())));
-        return;
-      }
-      if (answered.compareAndSet(false, true)) {
-        Metadata trailers = withStages(new Metadata(), Status.Code.OK.name(), reply.sizeBytes());
-        call.sendHeaders(new Metadata());
-        call.sendMessage(reply);
-        call.close(Status.OK, trailers);
-      }
-    }
-
-    void send(Pieces pieces, CallTracer tracer, Credential credential) {
-      // From here on, the client sets the pace.
-      stopClock(Status.Code.OK.name(), pieces.totalBytes());
-      PieceWriter started = new PieceWriter(call, tracer, runtime, credential, pieces, this::sent);
-      boolean isWanted;
-      synchronized (this) {
-        isWanted = !ended;
-        writer = started;
-      }
-      if (isWanted) {
-        call.sendHeaders(new Metadata());
-        started.start();
-      } else {
-        started.cancel();
-      }
-    }
-
-    private void sent(Optional<Failure> failure) {
-      failure.ifPresentOrElse(this::refuse, () -> close(Status.OK, new Metadata()));
-    }
-
-    /** The caller can take more. */
-    void ready() {
-      PieceWriter running = writer;
-      if (running != null) {
-        running.ready();
-      }
-    }
-
-    private boolean hold(long bytes) {
-      if (effect == Access.WRITE) {
-        runtime.replies().take(bytes);
-      } else if (!runtime.replies().tryTake(bytes)) {
-        return false;
-      }
-      synchronized (this) {
-        if (!ended) {
-          held = bytes;
-          return true;
-        }
-      }
-      runtime.replies().giveBack(bytes);
-      return true;
-    }
-
-    /** The caller has taken the answer, or went away. */
-    void ended() {
-      long bytes;
-      synchronized (this) {
-        bytes = held;
-        held = NOTHING;
-        ended = true;
-      }
-      if (bytes != NOTHING) {
-        runtime.replies().giveBack(bytes);
-      }
-      PieceWriter running = writer;
-      if (running != null) {
-        running.cancel();
-      }
-    }
-  }
-
-  /** Whether the answer of a method may be replaced by a refusal. */
+  /** Whether a method changes anything. */
   public enum Access {
-    /**
-     * It may: the method changes nothing. If there is no room for the answer, the call is refused.
-     */
+    /** It does not, so a call may be repeated or refused if its response does not fit. */
     READ,
-    /** It may not: the method may have changed something, and the caller must know. */
+    /** It may, unless its handler calls {@link Call#readOnly}. */
     WRITE
   }
 }

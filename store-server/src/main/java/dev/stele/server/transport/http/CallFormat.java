@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.http;
 
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.RefusedException;
+import dev.stele.server.transport.call.ResponseBytes;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 
 /** How one call's messages and status look in HTTP. Used only on the event loop. */
 interface CallFormat {
-  /** Free bytes at the start of each response's array, for a format that needs a prefix. */
-  int HEADROOM = Framing.LengthPrefixed.PREFIX_BYTES;
+  /** Whether messages are converted to and from text, which takes more memory. */
+  boolean isText();
 
   /** Creates the framing of the request body. */
   Framing framing();
@@ -24,11 +25,10 @@ interface CallFormat {
   /**
    * Sends a response, or a piece of one.
    *
-   * @param bytes {@link #HEADROOM}, and then Protobuf
-   * @param pieceOf the length of the whole response, if this is a piece
+   * @param held accounts for the response. It is closed once the response is written
    * @param taken runs when these bytes are no reason to wait with further ones
    */
-  void send(byte[] bytes, OptionalInt pieceOf, Runnable taken);
+  void send(ResponseBytes bytes, Reservation held, Runnable taken);
 
   /** Ends the call after what was sent. */
   void close(Status status, Metadata trailers);

@@ -28,6 +28,9 @@ final class Dispatcher {
   /** A longer name is cut in error messages. */
   private static final int NAME_MAX_CHARS = 200;
 
+  /** The objects of one decoded header or query parameter. */
+  private static final int ENTRY_BYTES = 160;
+
   private final Site site;
   private final JsonDialect dialect;
   private final Map<String, ServerMethodDefinition<?, ?>> methods = new HashMap<>();
@@ -57,6 +60,15 @@ final class Dispatcher {
       String method,
       String target,
       Iterable<? extends Map.Entry<? extends CharSequence, ? extends CharSequence>> headers) {
+    serve(exchange, method, target, headers);
+    exchange.ensureAdmitted();
+  }
+
+  private void serve(
+      Exchange exchange,
+      String method,
+      String target,
+      Iterable<? extends Map.Entry<? extends CharSequence, ? extends CharSequence>> headers) {
     RequestHead head;
     try {
       // The size limit of the head bounds the parameters. The decoder's own would drop some.
@@ -75,11 +87,20 @@ final class Dispatcher {
       exchange.respond(reply, Map.of(), method.equals("HEAD"));
       return;
     }
+    int chars = target.length();
+    for (Map.Entry<String, String> header : head.headers().entrySet()) {
+      chars += header.getKey().length() + header.getValue().length();
+    }
+    exchange.link.partialInput.parsed(chars);
+    exchange.headBytes = chars;
     exchange.link.connection.stats().userAgent(head.header("user-agent").orElse(""));
     try {
       if (site.servesGrpc() && exchange.isHttp2() && GrpcFormat.isGrpc(head)) {
         grpc(exchange, head);
       } else {
+        // Unlike a gRPC call, a JSON call keeps its whole head.
+        int values = head.query().values().stream().mapToInt(List::size).sum();
+        exchange.headBytes += chars + ENTRY_BYTES * (head.headers().size() + values);
         json(exchange, head);
       }
     } catch (RuntimeException e) {
@@ -107,12 +128,13 @@ final class Dispatcher {
     ServerMethodDefinition<?, ?> method = methods.get(name);
     boolean oneResponse =
         method == null || method.getMethodDescriptor().getType().serverSendsOneMessage();
-    CallFormat format = new GrpcFormat(exchange, oneResponse);
-    if (head.header("grpc-encoding").filter(it -> !it.equals("identity")).isPresent()) {
+    String encoding = head.headers().getOrDefault("grpc-encoding", "identity");
+    CallFormat format = new GrpcFormat(exchange, oneResponse, encoding.equals("gzip"));
+    if (!encoding.equals("identity") && !encoding.equals("gzip")) {
       exchange.link.rejected(Reason.INVALID_FIELD);
       format.refuse(
           Status.UNIMPLEMENTED.withDescription(
-              "this listener does not support compression: turn it off in the client"),
+              "the only supported compression is gzip: use it, or turn compression off"),
           new Metadata());
     } else {
       call(exchange, head, format, name, head::grpcTimeout);

@@ -1,28 +1,52 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.http;
 
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.transport.CallLimits;
+import dev.stele.server.transport.call.CallControl;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOutboundBuffer;
 import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One request and its response, in either version of HTTP. Used only on the event loop. Writes
  * after the end are dropped.
  */
 abstract class Exchange {
+  /** The largest frame of HTTP/2, and the usual limit of a head. */
+  static final int FRAME_BYTES = 16 << 10;
+
+  /** The objects of a stream and its call, from the transport to the queue in which it waits. */
+  private static final int OBJECT_BYTES = 3 << 10;
+
   private static final Listener DISCARDING = new Listener() {};
 
   final Link link;
+
+  /** Closed when the exchange is over. */
+  final Account memory;
+
+  /** The memory of the request's head, if the call keeps it. */
+  int headBytes;
+
+  private @Nullable Reservation admission;
+  private int unwrittenParts;
+  private long lastSentMarker;
+
   private Listener listener = DISCARDING;
   private boolean begun;
   private boolean finished;
   private boolean over;
 
-  /** When the response was finished, or the client last took a part of it. */
+  /** When the client last took a part of the response, or had nothing left to take. */
   private long progressNanos;
 
   /** Receives the request body and the end of an exchange. */
@@ -49,6 +73,48 @@ abstract class Exchange {
 
   Exchange(Link link) {
     this.link = link;
+    memory = link.connection.openAccount();
+  }
+
+  /** See {@link CallControl#admit}. */
+  final boolean admit(Purpose purpose) {
+    Reservation reserved = memory.tryReserve(purpose, OBJECT_BYTES + headBytes);
+    if (reserved == null) {
+      return false;
+    }
+    if (admission != null) {
+      admission.close();
+    }
+    admission = reserved;
+    return true;
+  }
+
+  /**
+   * Runs after the request was dispatched. A page, a refusal or a call that waits for its
+   * authentication has no reservation yet. If it gets none, it lasts only until the next flush.
+   */
+  final void ensureAdmitted() {
+    if (admission == null && !over && !admit(Purpose.CALL)) {
+      link.execute(
+          () -> {
+            link.channel.flush();
+            reset();
+          });
+    }
+  }
+
+  /** Lets the client send much at a time. Its memory must be reserved. */
+  void widenWindow() {}
+
+  /** A number that changes when the client takes a part of an unwritten message. */
+  long sentMarker() {
+    ChannelOutboundBuffer unsent = link.channel.unsafe().outboundBuffer();
+    return unsent == null ? 0 : unsent.currentProgress();
+  }
+
+  /** Whether the client has taken nothing of what is unwritten for {@code time}. */
+  final boolean isStalledFor(Duration time) {
+    return (finished || unwrittenParts > 0) && link.hasPassed(time, progressNanos);
   }
 
   /** Whether the response can have trailers, which gRPC needs. */
@@ -98,6 +164,9 @@ abstract class Exchange {
     if (finished || over) {
       return;
     }
+    if (unwrittenParts++ == 0) {
+      progressNanos = link.nanos();
+    }
     writeData(
         bytes,
         false,
@@ -105,6 +174,7 @@ abstract class Exchange {
             .newPromise()
             .addListener(
                 written -> {
+                  unwrittenParts--;
                   if (written.isSuccess()) {
                     progressNanos = link.nanos();
                     taken.run();
@@ -165,11 +235,13 @@ abstract class Exchange {
       Listener last = listener;
       listener = DISCARDING;
       last.closed(sent);
+      memory.close();
       release(sent);
     }
   }
 
   final void onData(ByteBuf bytes) {
+    link.partialInput.parsed(bytes.readableBytes());
     if (listener == DISCARDING) {
       consumed(bytes.readableBytes());
     } else {
@@ -182,7 +254,12 @@ abstract class Exchange {
   }
 
   final void tick() {
-    if (finished && link.hasPassed(CallLimits.REPLY_TIME, progressNanos)) {
+    long marker = sentMarker();
+    if (marker != lastSentMarker) {
+      lastSentMarker = marker;
+      progressNanos = link.nanos();
+    }
+    if (finished && isStalledFor(CallLimits.REPLY_TIME)) {
       reset();
     } else {
       listener.tick();

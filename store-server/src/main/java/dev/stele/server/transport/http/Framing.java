@@ -5,21 +5,34 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.CallLimits;
-import dev.stele.server.transport.call.MessageBytes;
+import dev.stele.server.transport.call.RequestBytes;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 
 /** Finds the requests in the body of one call. */
 interface Framing {
   /**
-   * Moves bytes of the current request from {@code in} to {@code request}. Consumes at least one.
+   * The capacity that {@code request} needs for the next {@link #read} from {@code in}: the whole
+   * request's, if its length is known. May consume what precedes the request.
+   *
+   * @throws RefusedException if it is malformed or too large
+   */
+  int sizeAfter(ByteBuf in, ByteBuf request);
+
+  /**
+   * Moves bytes of the current request from {@code in} to {@code request}, after {@link
+   * #sizeAfter}.
    *
    * @return whether the request is complete
-   * @throws RefusedException if it is malformed or too large
    */
   boolean read(ByteBuf in, ByteBuf request);
 
   /** Whether a request has begun and is not complete. */
   boolean isPartial();
+
+  /** Whether {@link #end} would complete a request or refuse one. */
+  default boolean needsDemandToEnd() {
+    return isPartial();
+  }
 
   /**
    * The body has ended. Called once.
@@ -35,7 +48,7 @@ interface Framing {
 
   private static void requireAtMost(int maxBytes, long bytes) {
     if (bytes > maxBytes) {
-      throw new RefusedException(MessageBytes.tooLarge(maxBytes));
+      throw new RefusedException(RequestBytes.tooLarge(maxBytes));
     }
   }
 
@@ -46,20 +59,38 @@ interface Framing {
     private int prefixBytes;
     private long prefix;
     private int missing;
+    private final boolean mayBeCompressed;
+    private boolean compressed;
+
+    LengthPrefixed(boolean mayBeCompressed) {
+      this.mayBeCompressed = mayBeCompressed;
+    }
+
+    /** Whether the last request is compressed. */
+    boolean isCompressed() {
+      return compressed;
+    }
+
+    @Override
+    public int sizeAfter(ByteBuf in, ByteBuf request) {
+      while (prefixBytes < PREFIX_BYTES && in.isReadable()) {
+        prefix = prefix << Byte.SIZE | in.readUnsignedByte();
+        if (++prefixBytes == PREFIX_BYTES) {
+          missing = length();
+        }
+      }
+      return request.readableBytes() + missing;
+    }
 
     @Override
     public boolean read(ByteBuf in, ByteBuf request) {
-      while (prefixBytes < PREFIX_BYTES) {
-        if (!in.isReadable()) {
-          return false;
-        }
-        prefix = prefix << Byte.SIZE | in.readUnsignedByte();
-        if (++prefixBytes == PREFIX_BYTES) {
-          missing = length(prefix);
-        }
+      if (prefixBytes < PREFIX_BYTES) {
+        return false;
       }
       int count = Math.min(missing, in.readableBytes());
-      request.writeBytes(in, count);
+      if (count > 0) {
+        request.writeBytes(in, count);
+      }
       missing -= count;
       if (missing == 0) {
         prefixBytes = 0;
@@ -68,11 +99,13 @@ interface Framing {
       return missing == 0;
     }
 
-    private static int length(long prefix) {
-      if (prefix >> Integer.SIZE != 0) {
-        throw malformed("the request is compressed, which this listener does not support");
+    private int length() {
+      long flags = prefix >> Integer.SIZE;
+      compressed = flags == 1;
+      if (flags > (mayBeCompressed ? 1 : 0)) {
+        throw malformed("the request is marked as compressed, but the call has no grpc-encoding");
       }
-      requireAtMost(ApiSettings.REQUEST_MAX_BYTES, prefix);
+      requireAtMost(ApiSettings.REQUEST_MAX_BYTES, Integer.toUnsignedLong((int) prefix));
       return (int) prefix;
     }
 
@@ -92,12 +125,25 @@ interface Framing {
 
   /** The whole body is one request. */
   final class WholeBody implements Framing {
+    private final long declaredBytes;
     private boolean partial = true;
+
+    /**
+     * @param declaredBytes 0 if the length is unknown
+     */
+    WholeBody(long declaredBytes) {
+      this.declaredBytes = declaredBytes;
+    }
+
+    @Override
+    public int sizeAfter(ByteBuf in, ByteBuf request) {
+      long bytes = Math.max(declaredBytes, (long) request.readableBytes() + in.readableBytes());
+      requireAtMost(CallLimits.JSON_MAX_BYTES, bytes);
+      return (int) bytes;
+    }
 
     @Override
     public boolean read(ByteBuf in, ByteBuf request) {
-      requireAtMost(
-          CallLimits.TRANSPORT_MAX_BYTES, (long) request.readableBytes() + in.readableBytes());
       request.writeBytes(in);
       return false;
     }
@@ -119,21 +165,39 @@ interface Framing {
    * syntax to the dialect. A body without any object is one empty request.
    */
   final class JsonObjects implements Framing {
+    /** The end of an object is unknown, so its buffer starts small. */
+    private static final int STEP_BYTES = 512;
+
     private int depth;
     private boolean inString;
     private boolean escaped;
     private boolean anyRequest;
 
     @Override
-    public boolean read(ByteBuf in, ByteBuf request) {
+    public int sizeAfter(ByteBuf in, ByteBuf request) {
       if (depth == 0 && !findStart(in)) {
+        return 0;
+      }
+      requireAtMost(CallLimits.JSON_MAX_BYTES, request.readableBytes() + 1L);
+      int more = Math.min(in.readableBytes(), STEP_BYTES);
+      return Math.min(request.readableBytes() + more, CallLimits.JSON_MAX_BYTES);
+    }
+
+    @Override
+    public boolean needsDemandToEnd() {
+      return isPartial() || !anyRequest;
+    }
+
+    @Override
+    public boolean read(ByteBuf in, ByteBuf request) {
+      int most = Math.min(in.readableBytes(), request.writableBytes());
+      if (most == 0) {
         return false;
       }
       int count = 0;
       do {
         scan(in.getByte(in.readerIndex() + count++));
-      } while (depth > 0 && count < in.readableBytes());
-      requireAtMost(CallLimits.TRANSPORT_MAX_BYTES, (long) request.readableBytes() + count);
+      } while (depth > 0 && count < most);
       request.writeBytes(in, count);
       anyRequest = true;
       return depth == 0;

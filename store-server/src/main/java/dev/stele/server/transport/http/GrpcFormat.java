@@ -1,40 +1,57 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.http;
 
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.RefusedException;
+import dev.stele.server.transport.ApiSettings;
+import dev.stele.server.transport.call.RequestBytes;
+import dev.stele.server.transport.call.ResponseBytes;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.zip.GZIPInputStream;
 
-/** gRPC over HTTP/2, without compression. */
+/** gRPC over HTTP/2. Requests may be compressed with gzip; responses never are. */
 final class GrpcFormat implements CallFormat {
   private static final Pattern CONTENT_TYPE =
       Pattern.compile("application/grpc(\\+proto)?(;.*)?", Pattern.CASE_INSENSITIVE);
   private static final Pattern TIMEOUT = Pattern.compile("([0-9]{1,8})([HMSmun])");
-  private static final Map<String, String> HEADERS =
-      Map.of(Reply.CONTENT_TYPE, "application/grpc", "grpc-accept-encoding", "identity");
+
+  /** A response is copied into one array unless its parts are this large on average. */
+  private static final int SHARED_PART_BYTES = 1 << 10;
+
+  static final Map<String, String> OK = Map.of("grpc-status", "0");
+
+  static final Map<String, String> HEADERS =
+      Map.of(Reply.CONTENT_TYPE, "application/grpc", "grpc-accept-encoding", "gzip");
   private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
   private final Exchange exchange;
   private final boolean oneResponse;
+  private final Framing.LengthPrefixed framing;
 
   /** Bytes that the current response still lacks. */
   private int missing;
 
-  GrpcFormat(Exchange exchange, boolean oneResponse) {
+  GrpcFormat(Exchange exchange, boolean oneResponse, boolean gzip) {
+    framing = new Framing.LengthPrefixed(gzip);
     this.exchange = exchange;
     this.oneResponse = oneResponse;
   }
@@ -67,7 +84,12 @@ final class GrpcFormat implements CallFormat {
 
   @Override
   public Framing framing() {
-    return new Framing.LengthPrefixed();
+    return framing;
+  }
+
+  @Override
+  public boolean isText() {
+    return false;
   }
 
   @Override
@@ -77,26 +99,59 @@ final class GrpcFormat implements CallFormat {
 
   @Override
   public CompletableFuture<byte[]> request(byte[] framed) {
-    return CompletableFuture.completedFuture(framed);
+    return framing.isCompressed()
+        ? exchange.link.runtime.convert(ApiSettings.REQUEST_MAX_BYTES, () -> inflate(framed))
+        : CompletableFuture.completedFuture(framed);
+  }
+
+  private static byte[] inflate(byte[] compressed) {
+    try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(compressed))) {
+      byte[] bytes = in.readNBytes(ApiSettings.REQUEST_MAX_BYTES + 1);
+      if (bytes.length > ApiSettings.REQUEST_MAX_BYTES) {
+        throw new RefusedException(RequestBytes.tooLarge(ApiSettings.REQUEST_MAX_BYTES));
+      }
+      return bytes;
+    } catch (IOException e) {
+      throw new RefusedException(
+          Reason.INVALID_FIELD, "request", "is not valid gzip: " + e.getMessage());
+    }
   }
 
   @Override
-  public void send(byte[] bytes, OptionalInt pieceOf, Runnable taken) {
-    int size = bytes.length - HEADROOM;
-    ByteBuf buffer = Unpooled.wrappedBuffer(bytes);
-    if (missing == 0) {
-      missing = pieceOf.orElse(size);
+  public void send(ResponseBytes bytes, Reservation held, Runnable taken) {
+    boolean isFirst = missing == 0;
+    ByteBuf buffer = buffer(bytes, isFirst ? Framing.LengthPrefixed.PREFIX_BYTES : 0);
+    if (isFirst) {
+      missing = bytes.totalBytes();
       buffer.setInt(1, missing);
-    } else {
-      buffer.skipBytes(HEADROOM);
     }
-    missing -= size;
+    missing -= bytes.sizeBytes();
     exchange.begin(200, HEADERS);
-    exchange.write(buffer, taken);
+    exchange.write(
+        buffer,
+        () -> {
+          held.close();
+          taken.run();
+        });
     // Otherwise the trailers follow at once, and share the system call.
-    if (!oneResponse || pieceOf.isPresent()) {
+    if (!oneResponse
+        || bytes.sizeBytes() < bytes.totalBytes()
+        || bytes.sizeBytes() > Exchange.FRAME_BYTES) {
       exchange.link.flushSoon();
     }
+  }
+
+  private static ByteBuf buffer(ResponseBytes bytes, int headroom) {
+    List<Bytes> parts = bytes.parts();
+    if (bytes.sizeBytes() / SHARED_PART_BYTES <= parts.size()) {
+      return Unpooled.wrappedBuffer(bytes.join(headroom));
+    }
+    byte[][] arrays = new byte[parts.size() + 1][];
+    arrays[0] = new byte[headroom];
+    for (int i = 0; i < parts.size(); i++) {
+      arrays[i + 1] = parts.get(i).unsafeArray();
+    }
+    return Unpooled.wrappedBuffer(Integer.MAX_VALUE, arrays);
   }
 
   @Override
@@ -121,6 +176,9 @@ final class GrpcFormat implements CallFormat {
   public void closed() {}
 
   private static Map<String, String> trailers(Status status, Metadata more) {
+    if (status.isOk() && more.keys().isEmpty()) {
+      return OK;
+    }
     Map<String, String> trailers = new LinkedHashMap<>();
     trailers.put("grpc-status", Integer.toString(status.getCode().value()));
     if (status.getDescription() != null) {

@@ -5,6 +5,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.TransportLimits;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
@@ -25,20 +26,33 @@ import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2FrameAdapter;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Headers;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Settings;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Stream;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.ReadOnlyHttp2Headers;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.UniformStreamByteDistributor;
+import io.grpc.netty.shaded.io.netty.util.AsciiString;
+import io.grpc.netty.shaded.io.netty.util.concurrent.Promise;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ScheduledFuture;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Serves the streams of one HTTP/2 connection. */
 final class Http2Handler extends Http2ConnectionHandler {
-  /** Streams that a connection can always open, however many the node has. */
-  private static final int STREAMS_GUARANTEED = 16;
+  private static final int FRAME_HEADER_BYTES = 9;
+
+  /** The payload of the ping that follows the first GOAWAY. */
+  private static final long CLOSING_PING = 1;
+
+  private static final long CLOSING_PING_MILLIS = 1_000;
+
+  /** Nearly every response has these, and Netty encodes them faster in this form. */
+  private static final Http2Headers GRPC_HEAD = constant(AsciiString.of("200"), GrpcFormat.HEADERS);
+
+  private static final Http2Headers GRPC_OK = constant(null, GrpcFormat.OK);
 
   private static final Logger log = LoggerFactory.getLogger(Http2Handler.class);
 
@@ -47,6 +61,9 @@ final class Http2Handler extends Http2ConnectionHandler {
   private final KeepAlives keepAlives;
   private final Http2Connection.PropertyKey exchangeKey;
   private final Set<StreamExchange> open = new HashSet<>();
+
+  /** Completes when the client has seen the first GOAWAY. Null until the connection closes. */
+  private @Nullable Promise<Void> warned;
 
   private Http2Handler(
       Http2ConnectionDecoder decoder,
@@ -59,6 +76,17 @@ final class Http2Handler extends Http2ConnectionHandler {
     this.dispatcher = dispatcher;
     keepAlives = new KeepAlives(link.nanos());
     exchangeKey = decoder.connection().newKey();
+  }
+
+  private static Http2Headers constant(@Nullable AsciiString status, Map<String, String> headers) {
+    AsciiString[] all =
+        headers.entrySet().stream()
+            .flatMap(header -> Stream.of(header.getKey(), header.getValue()))
+            .map(AsciiString::of)
+            .toArray(AsciiString[]::new);
+    return status == null
+        ? ReadOnlyHttp2Headers.trailers(false, all)
+        : ReadOnlyHttp2Headers.serverHeaders(false, status, all);
   }
 
   static Http2Handler create(Link link, Dispatcher dispatcher) {
@@ -90,7 +118,7 @@ final class Http2Handler extends Http2ConnectionHandler {
       connection(streams);
       initialSettings(
           new Http2Settings()
-              .initialWindowSize(TransportLimits.WINDOW_BYTES)
+              .initialWindowSize(TransportLimits.FIRST_WINDOW_BYTES)
               .maxConcurrentStreams(limits.maxCallsPerConnection())
               .maxHeaderListSize(limits.maxMetadataBytes()));
       decoderEnforceMaxRstFramesPerWindow(
@@ -145,6 +173,48 @@ final class Http2Handler extends Http2ConnectionHandler {
     }
   }
 
+  /** Closes in the two steps of RFC 9113, 6.8, so that calls already in flight are served. */
+  @Override
+  public void close(ChannelHandlerContext context, ChannelPromise promise) {
+    if (warned == null) {
+      Promise<Void> seen = context.executor().newPromise();
+      warned = seen;
+      if (connection().goAwaySent() || !context.channel().isActive()) {
+        seen.trySuccess(null);
+      } else {
+        ChannelFuture unused =
+            goAway(
+                context,
+                Integer.MAX_VALUE,
+                Http2Error.NO_ERROR.code(),
+                Unpooled.EMPTY_BUFFER,
+                context.newPromise());
+        unused = encoder().writePing(context, false, CLOSING_PING, context.newPromise());
+        link.flushSoon();
+        unused = context.channel().closeFuture().addListener(closed -> seen.trySuccess(null));
+        ScheduledFuture<?> unusedTimer =
+            link.connection.schedule(() -> seen.trySuccess(null), CLOSING_PING_MILLIS);
+      }
+    }
+    Promise<Void> unused = warned.addListener(seen -> closeNow(context, promise));
+  }
+
+  private void closeNow(ChannelHandlerContext context, ChannelPromise promise) throws Exception {
+    if (context.channel().isActive()
+        && connection().remote().lastStreamKnownByPeer() == Integer.MAX_VALUE) {
+      int last = connection().remote().lastStreamCreated();
+      ChannelFuture unused =
+          goAway(
+              context,
+              last,
+              Http2Error.NO_ERROR.code(),
+              Unpooled.EMPTY_BUFFER,
+              context.newPromise());
+      context.flush();
+    }
+    super.close(context, promise);
+  }
+
   @Override
   public void channelInactive(ChannelHandlerContext context) throws Exception {
     super.channelInactive(context);
@@ -195,18 +265,11 @@ final class Http2Handler extends Http2ConnectionHandler {
   }
 
   private void begin(ChannelHandlerContext context, Http2Stream stream, Http2Headers headers) {
-    ApiSettings limits = link.runtime.settings;
-    if (open.size() >= STREAMS_GUARANTEED
-        && link.runtime.streams.get()
-            >= limits.limits().maxCalls() + limits.maxCallsPerConnection()) {
-      link.rejected(Reason.OVERLOADED);
-      resetStream(context, stream, Http2Error.REFUSED_STREAM);
-      return;
-    }
+
     StreamExchange exchange = new StreamExchange(context, stream);
     stream.setProperty(exchangeKey, exchange);
     open.add(exchange);
-    link.runtime.streams.incrementAndGet();
+
     dispatcher.dispatch(
         exchange, String.valueOf(headers.method()), String.valueOf(headers.path()), headers);
   }
@@ -217,6 +280,11 @@ final class Http2Handler extends Http2ConnectionHandler {
   }
 
   private final class Frames extends Http2FrameAdapter {
+    private void heard() {
+      keepAlives.heard(link.nanos());
+      link.partialInput.parsed(FRAME_HEADER_BYTES);
+    }
+
     @Override
     public void onHeadersRead(
         ChannelHandlerContext context,
@@ -227,7 +295,7 @@ final class Http2Handler extends Http2ConnectionHandler {
         boolean exclusive,
         int padding,
         boolean last) {
-      keepAlives.heard(link.nanos());
+      heard();
       if (exchange(streamId) == null) {
         begin(context, connection().stream(streamId), headers);
       }
@@ -240,9 +308,10 @@ final class Http2Handler extends Http2ConnectionHandler {
     @Override
     public int onDataRead(
         ChannelHandlerContext context, int streamId, ByteBuf data, int padding, boolean last) {
-      keepAlives.heard(link.nanos());
+      heard();
       StreamExchange exchange = exchange(streamId);
       if (exchange == null) {
+        link.partialInput.parsed(data.readableBytes());
         return data.readableBytes() + padding;
       }
       exchange.onData(data.slice());
@@ -262,7 +331,7 @@ final class Http2Handler extends Http2ConnectionHandler {
 
     @Override
     public void onPingRead(ChannelHandlerContext context, long data) throws Http2Exception {
-      keepAlives.heard(link.nanos());
+      heard();
       if (!keepAlives.allowsPing(link.nanos())) {
         // gRPC clients know this text, and ping less often after it.
         throw Http2Exception.connectionError(Http2Error.ENHANCE_YOUR_CALM, "too_many_pings");
@@ -271,12 +340,19 @@ final class Http2Handler extends Http2ConnectionHandler {
 
     @Override
     public void onPingAckRead(ChannelHandlerContext context, long data) {
-      keepAlives.heard(link.nanos());
+      heard();
+      if (data == CLOSING_PING && warned != null) {
+        warned.trySuccess(null);
+      }
     }
 
     @Override
     public void onWindowUpdateRead(ChannelHandlerContext context, int streamId, int increment) {
-      keepAlives.heard(link.nanos());
+      heard();
+      StreamExchange exchange = exchange(streamId);
+      if (exchange != null) {
+        exchange.granted += increment;
+      }
     }
   }
 
@@ -284,6 +360,9 @@ final class Http2Handler extends Http2ConnectionHandler {
     private final ChannelHandlerContext context;
     private final Http2Stream stream;
     private boolean resetByClient;
+
+    /** The sum of the client's window updates. */
+    private long granted;
 
     StreamExchange(ChannelHandlerContext context, Http2Stream stream) {
       super(Http2Handler.this.link);
@@ -294,6 +373,22 @@ final class Http2Handler extends Http2ConnectionHandler {
     @Override
     boolean isHttp2() {
       return true;
+    }
+
+    @Override
+    long sentMarker() {
+      return granted - encoder().flowController().windowSize(stream);
+    }
+
+    @Override
+    void widenWindow() {
+      try {
+        int more = TransportLimits.WINDOW_BYTES - TransportLimits.FIRST_WINDOW_BYTES;
+        decoder().flowController().incrementWindowSize(stream, more);
+        link.flushSoon();
+      } catch (Http2Exception e) {
+        onError(context, true, e);
+      }
     }
 
     @Override
@@ -308,18 +403,29 @@ final class Http2Handler extends Http2ConnectionHandler {
     }
 
     @Override
+    @SuppressWarnings("ReferenceEquality") // Recognizes the constant.
     void writeHead(int status, Map<String, String> headers, boolean last, ChannelPromise done) {
-      write(new DefaultHttp2Headers(false).status(Integer.toString(status)), headers, last, done);
+      write(
+          headers == GrpcFormat.HEADERS
+              ? GRPC_HEAD
+              : frame(headers).status(Integer.toString(status)),
+          last,
+          done);
     }
 
     @Override
+    @SuppressWarnings("ReferenceEquality") // Recognizes the constant.
     void writeTrailers(Map<String, String> trailers, ChannelPromise done) {
-      write(new DefaultHttp2Headers(false), trailers, true, done);
+      write(trailers == GrpcFormat.OK ? GRPC_OK : frame(trailers), true, done);
     }
 
-    private void write(
-        Http2Headers frame, Map<String, String> headers, boolean last, ChannelPromise done) {
+    private static Http2Headers frame(Map<String, String> headers) {
+      Http2Headers frame = new DefaultHttp2Headers(false);
       headers.forEach(frame::add);
+      return frame;
+    }
+
+    private void write(Http2Headers frame, boolean last, ChannelPromise done) {
       keepAlives.responded();
       ChannelFuture unused = encoder().writeHeaders(context, stream.id(), frame, 0, last, done);
     }
@@ -341,14 +447,14 @@ final class Http2Handler extends Http2ConnectionHandler {
     @Override
     void release(boolean sent) {
       open.remove(this);
-      link.runtime.streams.decrementAndGet();
+
       if (!resetByClient) {
         // Later, because this may run while Netty changes the stream's state.
         link.execute(() -> closeStream(sent));
       }
     }
 
-    /** Etcd's clients resume a watch after INTERNAL_ERROR, but not after CANCEL. */
+    /** etcd's clients resume a watch after INTERNAL_ERROR, but not after CANCEL. */
     private void closeStream(boolean sent) {
       if (stream.state() != Http2Stream.State.CLOSED && link.channel.isActive()) {
         resetStream(context, stream, sent ? Http2Error.NO_ERROR : Http2Error.INTERNAL_ERROR);

@@ -1,49 +1,66 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.http;
 
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Message;
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
+import dev.stele.server.request.Call;
 import dev.stele.server.request.Failure;
-import dev.stele.server.transport.call.LimitInterceptor;
-import dev.stele.server.transport.call.MessageBytes;
+import dev.stele.server.transport.CallLimits;
+import dev.stele.server.transport.Connection;
+import dev.stele.server.transport.call.CallControl;
+import dev.stele.server.transport.call.CallRuntime;
+import dev.stele.server.transport.call.RequestBytes;
+import dev.stele.server.transport.call.ResponseBytes;
+import dev.stele.server.transport.call.ServiceBuilder;
 import dev.stele.server.transport.call.StatusMapping;
 import io.grpc.Attributes;
 import io.grpc.Context;
+import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerMethodDefinition;
-import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Presents one exchange to interceptors and handlers, with the contract of gRPC's own server: any
  * thread may call its methods, one at a time, and the listener runs on the event loop in the call's
  * {@link Context}, never inside of those methods.
  */
-final class HttpCall<Q, R> extends ServerCall<Q, R> {
+final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
   /** The call is not ready while this many of its bytes are unwritten. */
   private static final int READY_BELOW_BYTES = 32 << 10;
+
+  /** The buffer, promise and listeners of an unwritten message. */
+  private static final int MESSAGE_OVERHEAD_BYTES = 320;
+
+  private static final long NEVER = Long.MIN_VALUE;
 
   private final Exchange exchange;
   private final Link link;
   private final CallFormat format;
   private final MethodDescriptor<Q, R> method;
-  private final ServerStreamTracer tracer;
+  private final boolean isStream;
   private final RequestReader reader;
-  private final Context.@Nullable CancellableContext deadline;
-  private final Context context;
+  private final Context.CancellableContext context;
   private final AtomicLong unwritten = new AtomicLong();
   private Listener<Q> listener = new Listener<>() {};
+  private volatile long expiresNanos = NEVER;
+
+  /** Whether {@link #isReady} was false for lack of memory, and waits for everything unwritten. */
+  private volatile boolean awaitsEmpty;
+
   private volatile boolean closeCalled;
   private volatile boolean cancelled;
   private volatile boolean over;
@@ -57,18 +74,22 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> {
     this.link = exchange.link;
     this.format = format;
     this.method = method;
-    tracer =
-        LimitInterceptor.tracers()
-            .newServerStreamTracer(method.getFullMethodName(), new Metadata());
-    reader = new RequestReader(exchange, format, tracer, new Requests());
-    deadline =
+    isStream = method.getType() == MethodDescriptor.MethodType.BIDI_STREAMING;
+    reader = new RequestReader(exchange, format, requestType(), isStream, new Requests());
+    Context own = Context.ROOT.withValues(KEY, this, CallRuntime.MEMORY, exchange.memory);
+    context =
         timeout.isEmpty()
-            ? null
-            : Context.ROOT.withDeadlineAfter(
+            ? own.withCancellation()
+            : own.withDeadlineAfter(
                 TimeUnit.NANOSECONDS.convert(timeout.get()),
                 TimeUnit.NANOSECONDS,
                 link.channel.eventLoop());
-    context = tracer.filterContext(deadline == null ? Context.ROOT : deadline);
+  }
+
+  private Descriptor requestType() {
+    return method.getRequestMarshaller() instanceof RequestBytes.Marshaller unparsed
+        ? unparsed.type()
+        : ServiceBuilder.prototype(method).getDescriptorForType();
   }
 
   /** Starts a call of {@code definition}, whose handler includes the interceptors. */
@@ -81,21 +102,19 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> {
     HttpCall<Q, R> call =
         new HttpCall<>(exchange, format, definition.getMethodDescriptor(), timeout);
     exchange.listen(call.new Events());
-    call.context.addListener(ended -> call.contextEnded(), Runnable::run);
+    if (timeout.isPresent()) {
+      call.context.addListener(ended -> call.deadlinePassed(), Runnable::run);
+    }
     call.callHandler(
         () -> call.listener = definition.getServerCallHandler().startCall(call, headers));
   }
 
-  /** The deadline has passed, or a limit has cut the call. Any thread. */
-  private void contextEnded() {
-    if (over) {
-      return;
+  /** Any thread. */
+  private void deadlinePassed() {
+    if (!over) {
+      Failure failure = Failure.of(Reason.OUTCOME_UNKNOWN, "the call's deadline has passed");
+      link.execute(() -> fail(failure.afterDeadline()));
     }
-    Failure failure =
-        deadline != null && deadline.isCancelled()
-            ? Failure.of(Reason.OUTCOME_UNKNOWN, "the call's deadline has passed").afterDeadline()
-            : Failure.of(Reason.OUTCOME_UNKNOWN, context.cancellationCause().getMessage());
-    link.execute(() -> fail(failure));
   }
 
   private void callHandler(Runnable step) {
@@ -132,21 +151,20 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> {
     try {
       callHandler(completed ? listener::onComplete : listener::onCancel);
     } finally {
-      tracer.streamClosed(completed ? Status.OK : Status.CANCELLED);
-      if (deadline != null) {
-        deadline.cancel(null);
-      }
+      context.cancel(null);
     }
   }
 
   @Override
   public void request(int count) {
-    if (link.channel.eventLoop().inEventLoop()) {
-      // The first request usually arrives with the headers, and then needs no copy.
-      reader.request(count);
-      link.execute(reader::drain);
-    } else {
+    if (!link.channel.eventLoop().inEventLoop()) {
       link.execute(() -> request(count));
+      return;
+    }
+    // The first request usually follows the headers, and then needs no copy.
+    reader.request(count);
+    if (reader.hasInput()) {
+      link.execute(reader::drain);
     }
   }
 
@@ -159,36 +177,26 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> {
     if (over || closeCalled) {
       return;
     }
-    InputStream stream = method.streamResponse(message);
-    OptionalInt pieceOf = MessageBytes.pieceOf(stream);
-    byte[] bytes = withHeadroom(stream);
-    int size = bytes.length;
-    unwritten.addAndGet(size);
+    ResponseBytes bytes =
+        message instanceof ResponseBytes encoded
+            ? encoded
+            : ResponseBytes.of(List.of(Bytes.wrap(((Message) message).toByteArray())));
+    int size = bytes.sizeBytes();
+    Reservation held = exchange.memory.record(responsePurpose(), responseCost(size));
+    unwritten.addAndGet(size + MESSAGE_OVERHEAD_BYTES);
     link.execute(
         () -> {
           if (!over) {
-            format.send(bytes, pieceOf, () -> taken(size));
+            format.send(bytes, held, () -> taken(size + MESSAGE_OVERHEAD_BYTES));
           }
         });
   }
 
-  /** The marshallers of all services know the exact length. */
-  private static byte[] withHeadroom(InputStream stream) {
-    try (stream) {
-      int size = stream.available();
-      byte[] bytes = new byte[CallFormat.HEADROOM + size];
-      if (stream.readNBytes(bytes, CallFormat.HEADROOM, size) < size || stream.read() >= 0) {
-        throw new IllegalStateException("a response does not have the " + size + " bytes it told");
-      }
-      return bytes;
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
   private void taken(int bytes) {
     long left = unwritten.addAndGet(-bytes);
-    if (left < READY_BELOW_BYTES && left + bytes >= READY_BELOW_BYTES) {
+    boolean crossed = left < READY_BELOW_BYTES && left + bytes >= READY_BELOW_BYTES;
+    if (crossed || (left == 0 && awaitsEmpty)) {
+      awaitsEmpty &= left > 0;
       link.execute(
           () -> {
             if (!over && !closeCalled) {
@@ -198,9 +206,18 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> {
     }
   }
 
+  /** While memory is scarce, a call may have only one unwritten message. */
   @Override
   public boolean isReady() {
-    return !over && !closeCalled && unwritten.get() < READY_BELOW_BYTES;
+    if (over || closeCalled) {
+      return false;
+    }
+    long bytes = unwritten.get();
+    if (bytes == 0 || !exchange.memory.isContended()) {
+      return bytes < READY_BELOW_BYTES;
+    }
+    awaitsEmpty = true;
+    return unwritten.get() == 0;
   }
 
   @Override
@@ -233,6 +250,73 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> {
     return method;
   }
 
+  @Override
+  public Connection connection() {
+    return link.connection;
+  }
+
+  @Override
+  public Account memory() {
+    return exchange.memory;
+  }
+
+  @Override
+  public boolean admit(Purpose purpose) {
+    return exchange.admit(purpose);
+  }
+
+  @Override
+  public HeldRequest takeRequest() {
+    return reader.takeDelivered();
+  }
+
+  /** Stele's and etcd's methods have the same name. */
+  @Override
+  public Purpose responsePurpose() {
+    return isStream && method.getFullMethodName().endsWith("/Watch")
+        ? Purpose.BACKLOG
+        : Purpose.RESPONSE;
+  }
+
+  @Override
+  public long responseCost(long bytes) {
+    long cost = format.isText() ? JsonCallFormat.COPIES * bytes : bytes;
+    return Math.min(cost + MESSAGE_OVERHEAD_BYTES, link.largestReservation());
+  }
+
+  @Override
+  public int wholeResponseMaxBytes() {
+    return format.isText() ? JsonCallFormat.RESPONSE_MAX_BYTES : 0;
+  }
+
+  @Override
+  public void expireAt(long nanos) {
+    expiresNanos = nanos == NEVER ? nanos + 1 : nanos;
+  }
+
+  @Override
+  public void expireNever() {
+    expiresNanos = NEVER;
+  }
+
+  /** Cuts a client that is too slow. A stream may pause until others need its memory. */
+  private void checkClient() {
+    long expires = expiresNanos;
+    if (expires != NEVER && link.nanos() - expires >= 0) {
+      fail(
+          Failure.of(
+              Reason.OUTCOME_UNKNOWN,
+              "the client took too long to send its request or to read the response"));
+    } else if (!method.getType().serverSendsOneMessage()
+        && exchange.isStalledFor(CallLimits.STALL_TIME)
+        && exchange.memory.isContended()) {
+      if (responsePurpose() == Purpose.BACKLOG) {
+        link.runtime.watchCut();
+      }
+      fail(Failure.of(Reason.OUTCOME_UNKNOWN, "the client stopped reading its stream"));
+    }
+  }
+
   private final class Requests implements RequestReader.Receiver {
     @Override
     public boolean isOpen() {
@@ -240,8 +324,21 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> {
     }
 
     @Override
-    public void message(InputStream request) {
-      callHandler(() -> listener.onMessage(method.parseRequest(request)));
+    public void message(RequestBytes request) {
+      callHandler(() -> deliver(request));
+    }
+
+    /** The plain handlers of gRPC's own services take parsed messages, and keep none. */
+    @SuppressWarnings("unchecked") // The marshaller of a method has its request type.
+    private void deliver(RequestBytes request) {
+      if (method.getRequestMarshaller() instanceof RequestBytes.Marshaller) {
+        listener.onMessage((Q) request);
+        return;
+      }
+      listener.onMessage((Q) request.parse(ServiceBuilder.prototype(method), true));
+      if (isStream) {
+        takeRequest().close();
+      }
     }
 
     @Override
@@ -250,8 +347,17 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> {
     }
 
     @Override
-    public void cut(String why) {
-      fail(Failure.of(Reason.OUTCOME_UNKNOWN, why));
+    public Duration memoryWait() {
+      Deadline deadline = context.getDeadline();
+      return isStream
+          ? CallLimits.STREAM_MEMORY_WAIT
+          : Call.memoryWait(
+              deadline == null ? Long.MAX_VALUE : deadline.timeRemaining(TimeUnit.NANOSECONDS));
+    }
+
+    @Override
+    public void cut(Failure failure) {
+      fail(failure);
     }
   }
 
@@ -269,6 +375,7 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> {
     @Override
     public void tick() {
       reader.tick();
+      checkClient();
     }
 
     @Override

@@ -12,12 +12,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/** What the HTTP listeners of a node share, with the limits that only they need. Thread-safe. */
+/** What the HTTP listeners of a node share. Thread-safe. */
 public final class HttpRuntime {
   /** Larger messages are converted to and from JSON off the event loop. */
   static final int INLINE_JSON_BYTES = 16 << 10;
@@ -27,15 +25,6 @@ public final class HttpRuntime {
   private final Function<Throwable, Failure> unexpected;
   private final CallTimes times;
   private final Executor readers;
-
-  /** Open HTTP/2 streams, including those that are no calls and so pass no other limit. */
-  final AtomicInteger streams = new AtomicInteger();
-
-  /** Request bytes that have arrived before their call asked for them. */
-  final AtomicLong unrequestedBytes = new AtomicLong();
-
-  /** Bytes of the responses that were assembled from pieces for JSON, and not yet sent. */
-  final AtomicLong assembledBytes = new AtomicLong();
 
   /**
    * @param readers convert large messages
@@ -59,19 +48,27 @@ public final class HttpRuntime {
   }
 
   /**
-   * Runs {@code conversion} of a message of {@code bytes}: at once if that is small.
-   *
-   * @throws RejectedExecutionException if the readers' queue is full
+   * Runs {@code conversion} of a message of {@code bytes}: at once if that is small. The future
+   * fails if the node is stopping.
    */
   <T> CompletableFuture<T> convert(int bytes, Supplier<T> conversion) {
-    return CompletableFuture.supplyAsync(
-        conversion, bytes > INLINE_JSON_BYTES ? readers : Runnable::run);
+    try {
+      return CompletableFuture.supplyAsync(
+          conversion, bytes > INLINE_JSON_BYTES ? readers : Runnable::run);
+    } catch (RejectedExecutionException stopping) {
+      return CompletableFuture.failedFuture(
+          new RefusedException(Reason.OUTCOME_UNKNOWN, "", "this node is stopping"));
+    }
   }
 
   /** The failure for an exception of a conversion or a handler. */
   Failure failure(Throwable thrown) {
     Throwable cause = thrown instanceof CompletionException ? thrown.getCause() : thrown;
     return cause instanceof RefusedException refused ? refused.failure() : unexpected.apply(thrown);
+  }
+
+  void watchCut() {
+    times.watchCut();
   }
 
   /** Counts a request or connection that was rejected before any interceptor saw it. */

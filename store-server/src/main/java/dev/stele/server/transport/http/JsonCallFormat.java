@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.http;
 
+import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
-import dev.stele.server.transport.call.MessageBytes;
+import dev.stele.server.transport.call.FieldCount;
+import dev.stele.server.transport.call.ResponseBytes;
 import dev.stele.server.transport.call.StatusMapping;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -19,30 +22,24 @@ import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.OptionalInt;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledFuture;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/**
- * JSON in a {@link JsonDialect}. A response that its handler sends in pieces is assembled first,
- * because only a whole message can be converted.
- */
+/** JSON in a {@link JsonDialect}. Only a whole message can be converted. */
 final class JsonCallFormat implements CallFormat {
   /** The largest response, in bytes of Protobuf. */
   static final int RESPONSE_MAX_BYTES = 16 << 20;
 
-  /** How often a full budget is polled, or a full queue of the readers. */
-  private static final long RETRY_MILLIS = 10;
+  /** A response exists as Protobuf, parsed, and as text that is longer than either. */
+  static final int COPIES = 4;
+
+  private static final int TEXT_OVERHEAD_BYTES = 768;
 
   private final Exchange exchange;
   private final HttpRuntime runtime;
@@ -50,12 +47,10 @@ final class JsonCallFormat implements CallFormat {
   private final RequestHead head;
   private final Route.Rpc route;
 
-  /** Responses and the close, in order. Each returns false if it must be tried again later. */
-  private final Queue<BooleanSupplier> steps = new ArrayDeque<>();
+  /** Responses and the close, in order. */
+  private final Queue<Runnable> steps = new ArrayDeque<>(2);
 
   private boolean busy;
-  private @Nullable ByteBuffer assembly;
-  private long reservedBytes;
 
   /** The only response, which waits for the call's status. */
   private @Nullable ByteBuf body;
@@ -71,8 +66,13 @@ final class JsonCallFormat implements CallFormat {
   @Override
   public Framing framing() {
     return route.method().getType().clientSendsOneMessage()
-        ? new Framing.WholeBody()
+        ? new Framing.WholeBody(head.header(Reply.CONTENT_LENGTH).map(Longs::tryParse).orElse(0L))
         : new Framing.JsonObjects();
+  }
+
+  @Override
+  public boolean isText() {
+    return true;
   }
 
   @Override
@@ -83,14 +83,7 @@ final class JsonCallFormat implements CallFormat {
   @Override
   public CompletableFuture<byte[]> request(byte[] json) {
     Message prototype = prototype(route.method().getRequestMarshaller());
-    try {
-      return runtime.convert(
-          json.length, () -> dialect.decode(prototype, head, json).toByteArray());
-    } catch (RejectedExecutionException full) {
-      return CompletableFuture.failedFuture(
-          new RefusedException(
-              Failure.of(Reason.OVERLOADED, "this node's readers are busy: retry with backoff")));
-    }
+    return runtime.convert(json.length, () -> dialect.decode(prototype, head, json).toByteArray());
   }
 
   private static Message prototype(MethodDescriptor.Marshaller<? extends Message> marshaller) {
@@ -100,75 +93,21 @@ final class JsonCallFormat implements CallFormat {
   }
 
   @Override
-  public void send(byte[] bytes, OptionalInt pieceOf, Runnable taken) {
-    ByteBuffer message = ByteBuffer.wrap(bytes, HEADROOM, bytes.length - HEADROOM);
-    steps.add(
-        () ->
-            pieceOf.isPresent()
-                ? assemble(message, pieceOf.getAsInt(), taken)
-                : convert(message, taken));
+  public void send(ResponseBytes bytes, Reservation held, Runnable taken) {
+    steps.add(() -> convert(bytes, held, taken));
     advance();
   }
 
   @Override
   public void close(Status status, Metadata trailers) {
-    steps.add(
-        () -> {
-          finish(status, trailers);
-          return true;
-        });
+    steps.add(() -> finish(status, trailers));
     advance();
   }
 
   private void advance() {
     while (!busy && !steps.isEmpty() && !exchange.isFinished() && !exchange.isOver()) {
-      if (steps.element().getAsBoolean()) {
-        steps.poll();
-      } else {
-        busy = true;
-        ScheduledFuture<?> unused = exchange.link.connection.schedule(this::resume, RETRY_MILLIS);
-      }
+      steps.remove().run();
     }
-  }
-
-  private void resume() {
-    busy = false;
-    advance();
-  }
-
-  /** Can be repeated with the same piece, whose bytes it consumes. */
-  private boolean assemble(ByteBuffer piece, int totalBytes, Runnable taken) {
-    if (totalBytes > RESPONSE_MAX_BYTES) {
-      fail(tooLarge(totalBytes + " bytes, more than the " + RESPONSE_MAX_BYTES + " that"));
-      return true;
-    }
-    if (assembly == null) {
-      // The last one may exceed the budget, or a large response would never get its turn.
-      if (runtime.assembledBytes.get() >= runtime.settings.limits().replyBytes()) {
-        return false;
-      }
-      reserve(totalBytes);
-      assembly = ByteBuffer.allocate(totalBytes);
-    }
-    ByteBuffer whole = assembly.put(piece);
-    if (whole.hasRemaining()) {
-      taken.run();
-      return true;
-    }
-    Runnable written =
-        () -> {
-          // An only response is kept until the exchange is over.
-          reserve(isStream() ? -Math.min(reservedBytes, totalBytes) : 0);
-          taken.run();
-        };
-    boolean started = convert(whole.duplicate().flip(), written);
-    assembly = started ? null : whole;
-    return started;
-  }
-
-  private void reserve(long bytes) {
-    reservedBytes += bytes;
-    runtime.assembledBytes.addAndGet(bytes);
   }
 
   private static Failure tooLarge(String what) {
@@ -177,35 +116,31 @@ final class JsonCallFormat implements CallFormat {
         "the response has " + what + " JSON allows: request less at a time, or use gRPC");
   }
 
-  /** Waits for a reader instead of failing, because the call may have changed something. */
-  private boolean convert(ByteBuffer message, Runnable taken) {
-    CompletableFuture<ByteBuf> json;
-    try {
-      json = runtime.convert(message.remaining(), () -> encode(message));
-    } catch (RejectedExecutionException full) {
-      return false;
-    }
+  private void convert(ResponseBytes message, Reservation held, Runnable taken) {
+    CompletableFuture<ByteBuf> json = runtime.convert(message.sizeBytes(), () -> encode(message));
     if (json.isDone()) {
-      converted(json, taken);
-    } else {
-      busy = true;
-      CompletableFuture<ByteBuf> unused =
-          json.whenComplete(
-              (text, thrown) ->
-                  exchange.link.execute(
-                      () -> {
-                        converted(json, taken);
-                        resume();
-                      }));
+      converted(json, held, taken);
+      return;
     }
-    return true;
+    busy = true;
+    exchange.memory.retain();
+    CompletableFuture<ByteBuf> unused =
+        json.whenComplete(
+            (text, thrown) ->
+                exchange.link.execute(
+                    () -> {
+                      converted(json, held, taken);
+                      exchange.memory.close();
+                      busy = false;
+                      advance();
+                    }));
   }
 
   /** Any thread. */
-  private ByteBuf encode(ByteBuffer message) {
+  private ByteBuf encode(ResponseBytes message) {
     Message prototype = prototype(route.method().getResponseMarshaller());
-    ByteString bytes = UnsafeByteOperations.unsafeWrap(message);
-    if (MessageBytes.hasTooManyFields(bytes, prototype.getDescriptorForType())) {
+    ByteString bytes = UnsafeByteOperations.unsafeWrap(message.join(0));
+    if (FieldCount.of(bytes.newCodedInput(), prototype.getDescriptorForType()) > FieldCount.MAX) {
       throw new RefusedException(tooLarge("more fields than"));
     }
     // It grows without copying.
@@ -230,7 +165,7 @@ final class JsonCallFormat implements CallFormat {
     return !route.method().getType().serverSendsOneMessage();
   }
 
-  private void converted(CompletableFuture<ByteBuf> json, Runnable taken) {
+  private void converted(CompletableFuture<ByteBuf> json, Reservation held, Runnable taken) {
     ByteBuf text;
     try {
       text = json.join();
@@ -238,9 +173,15 @@ final class JsonCallFormat implements CallFormat {
       fail(runtime.failure(e));
       return;
     }
+    held.adjust(text.unwrap().capacity() + TEXT_OVERHEAD_BYTES);
     if (isStream()) {
       beginStream();
-      exchange.write(text, taken);
+      exchange.write(
+          text,
+          () -> {
+            held.close();
+            taken.run();
+          });
       exchange.link.flushSoon();
     } else {
       body = text;
@@ -289,7 +230,7 @@ final class JsonCallFormat implements CallFormat {
 
   @Override
   public void closed() {
-    reserve(-reservedBytes);
+
     steps.clear();
   }
 }

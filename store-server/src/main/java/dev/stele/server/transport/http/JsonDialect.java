@@ -41,7 +41,7 @@ public interface JsonDialect {
 
   /**
    * The call's metadata, such as {@code authorization}. Also for gRPC. Nothing else of the head is
-   * passed on, so no caller can claim to be a node.
+   * passed on, so a caller can claim to be a node only at the API listener.
    */
   Metadata metadata(RequestHead head);
 
@@ -50,7 +50,9 @@ public interface JsonDialect {
    *
    * @throws RefusedException if it is malformed
    */
-  Optional<Duration> timeout(RequestHead head);
+  default Optional<Duration> timeout(RequestHead head) {
+    return Optional.empty();
+  }
 
   /**
    * Decodes one request.
@@ -59,20 +61,35 @@ public interface JsonDialect {
    * @param json UTF-8; empty if the request has no body
    * @throws RefusedException which ends the call as if its handler had thrown it
    */
-  Message decode(Message prototype, RequestHead head, byte[] json);
+  default Message decode(Message prototype, RequestHead head, byte[] json) {
+    throw noCalls();
+  }
 
   /** Writes the body for the response of a unary method. Must not close {@code out}. */
-  void encode(Message response, OutputStream out) throws IOException;
+  default void encode(Message response, OutputStream out) throws IOException {
+    throw noCalls();
+  }
 
   /** Writes one response of a stream, including the newline. Must not close {@code out}. */
-  void encodeLine(Message response, OutputStream out) throws IOException;
+  default void encodeLine(Message response, OutputStream out) throws IOException {
+    throw noCalls();
+  }
 
   /** The content type of streamed responses. */
-  String streamContentType();
+  default String streamContentType() {
+    throw noCalls();
+  }
 
   /** The response for a call that failed before it sent a message. */
   Reply error(Status status, Metadata trailers);
 
   /** The last line of a stream that failed after it sent a message, including the newline. */
-  byte[] errorLine(Status status, Metadata trailers);
+  default byte[] errorLine(Status status, Metadata trailers) {
+    throw noCalls();
+  }
+
+  /** Only a site without {@link Route.Rpc} routes may keep the defaults for messages. */
+  private static IllegalStateException noCalls() {
+    return new IllegalStateException("this listener serves no calls in JSON");
+  }
 }

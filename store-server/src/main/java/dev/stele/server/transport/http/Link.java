@@ -18,6 +18,7 @@ final class Link {
   final Channel channel;
   final Connection connection;
   final HttpRuntime runtime;
+  final PartialInput partialInput;
 
   /** Those of every call on this connection. */
   final Attributes attributes;
@@ -29,6 +30,11 @@ final class Link {
     this.connection = Connection.of(channel);
     this.runtime = runtime;
     this.attributes = connection.attributes();
+    partialInput = new PartialInput(connection.memory());
+  }
+
+  long largestReservation() {
+    return connection.budget().largestReservation();
   }
 
   long nanos() {

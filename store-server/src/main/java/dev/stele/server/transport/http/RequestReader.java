@@ -1,74 +1,112 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.http;
 
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.Descriptors.Descriptor;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
+import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.CallLimits;
-import dev.stele.server.transport.RequestQuota;
-import dev.stele.server.transport.call.MessageBytes;
-import io.grpc.KnownLength;
-import io.grpc.ServerStreamTracer;
+import dev.stele.server.transport.TransportLimits;
+import dev.stele.server.transport.call.CallControl.HeldRequest;
+import dev.stele.server.transport.call.FieldCount;
+import dev.stele.server.transport.call.RequestBytes;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBufUtil;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
-import java.io.ByteArrayInputStream;
-import java.io.InputStream;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the requests of one call as its handler asks for them, and counts their bytes as they
- * arrive. Used only on the event loop.
+ * Reads the requests of one call as its handler asks for them. A request is read only once its
+ * memory is reserved; until then flow control holds it back at the client. Used only on the event
+ * loop.
  */
 final class RequestReader {
+  /** A write exists as its bytes, as a command, and twice more while it is logged or forwarded. */
+  private static final int COPIES = 4;
+
+  /** A stream's request exists as bytes and parsed. Its handler reserves for what it keeps. */
+  private static final int STREAM_COPIES = 2;
+
+  /** The objects of a parsed field, and of what a handler makes of it. */
+  private static final int FIELD_BYTES = 128;
+
+  /** Reserved with the bytes, so that most requests need one reservation. */
+  private static final int USUAL_FIELDS = 6;
+
+  private static final int CHUNK_OVERHEAD_BYTES = 160;
+
   /** The call that gets the requests. */
   interface Receiver {
     /** Whether it still wants any. */
     boolean isOpen();
 
-    void message(InputStream request);
+    void message(RequestBytes request);
 
     void halfClose();
 
+    /** How long a request may wait for memory. */
+    Duration memoryWait();
+
     /** Ends the call without its handler. */
-    void cut(String why);
+    void cut(Failure failure);
   }
 
+  /** Bytes that arrived while the call could not read them. */
+  private record Chunk(ByteBuf bytes, Reservation memory) {}
+
   private final Exchange exchange;
-  private final HttpRuntime runtime;
+  private final Account memory;
   private final CallFormat format;
   private final Framing framing;
-  private final ServerStreamTracer tracer;
+  private final Descriptor type;
+  private final boolean isStream;
   private final Receiver receiver;
+  private final Queue<Chunk> unread = new ArrayDeque<>(0);
 
   /** What has arrived of the current request. */
-  private ByteBuf request = Unpooled.buffer(0);
+  private ByteBuf request = Unpooled.EMPTY_BUFFER;
 
-  /** What has arrived while the handler asked for nothing. Flow control bounds it. */
-  private ByteBuf unrequested = Unpooled.EMPTY_BUFFER;
+  private List<Reservation> reservations = new ArrayList<>(1);
+  private long reservedBytes;
 
-  private long countedBytes;
+  /** Of the last delivered request, until its handler takes it. */
+  private HeldRequest delivered = HeldRequest.NONE;
+
   private long demand;
+  private long receivedBytes;
+  private boolean widened;
   private boolean timed;
   private long begunNanos;
-  private boolean converting;
+
+  /** Whether the reader waits for memory or for a conversion. */
+  private boolean paused;
+
+  private boolean anyDelivered;
   private boolean bodyEnded;
   private boolean framingEnded;
-
-  /** The request that the end of the body has completed. */
-  private @Nullable Supplier<CompletableFuture<byte[]>> last;
-
   private boolean done;
 
+  /**
+   * @param isStream whether the call takes any number of requests
+   */
   RequestReader(
-      Exchange exchange, CallFormat format, ServerStreamTracer tracer, Receiver receiver) {
+      Exchange exchange, CallFormat format, Descriptor type, boolean isStream, Receiver receiver) {
     this.exchange = exchange;
-    this.runtime = exchange.link.runtime;
+    this.memory = exchange.memory;
     this.format = format;
     this.framing = format.framing();
-    this.tracer = tracer;
+    this.type = type;
+    this.isStream = isStream;
     this.receiver = receiver;
   }
 
@@ -77,8 +115,19 @@ final class RequestReader {
     demand += count;
   }
 
+  /** Whether {@link #drain} has anything to do. */
+  boolean hasInput() {
+    return bodyEnded || !unread.isEmpty();
+  }
+
+  HeldRequest takeDelivered() {
+    HeldRequest taken = delivered;
+    delivered = HeldRequest.NONE;
+    return taken;
+  }
+
   void data(ByteBuf in) {
-    if (!unrequested.isReadable()) {
+    if (unread.isEmpty()) {
       read(in);
     }
     if (!isOpen()) {
@@ -93,25 +142,38 @@ final class RequestReader {
   }
 
   private void keep(ByteBuf in) {
-    unrequested =
-        unrequested.isReadable()
-            ? unrequested.discardSomeReadBytes().writeBytes(in)
-            : Unpooled.buffer(in.readableBytes()).writeBytes(in);
-    if (count() > runtime.settings.limits().requestBytes()
-        && unrequested.readableBytes() > RequestQuota.SMALL_BYTES) {
+    int size = in.readableBytes();
+    // A stream's wide window is reserved already.
+    int cost = CHUNK_OVERHEAD_BYTES + (widened && isStream && exchange.isHttp2() ? 0 : size);
+    Reservation reserved = memory.tryReserve(Purpose.REQUEST, cost);
+    if (reserved != null) {
+      unread.add(new Chunk(Unpooled.wrappedBuffer(ByteBufUtil.getBytes(in)), reserved));
+      return;
+    }
+    exchange.consumed(size);
+    refuseForMemory();
+  }
+
+  private void refuseForMemory() {
+    Failure failure = Failure.noMemory(memory);
+    if (anyDelivered) {
+      // OVERLOADED would claim that the earlier requests have changed nothing.
       exchange.link.rejected(Reason.OVERLOADED);
-      receiver.cut("too many request bytes in flight");
+      receiver.cut(Failure.of(Reason.OUTCOME_UNKNOWN, failure.message()));
+    } else {
+      refuse(failure);
     }
   }
 
-  /** Updates this call's part of the node's unrequested bytes, and returns their sum. */
-  private long count() {
-    long more = unrequested.readableBytes() - countedBytes;
-    countedBytes += more;
-    if (countedBytes == 0) {
-      unrequested = Unpooled.EMPTY_BUFFER;
+  /** Through the handler if possible, so that the interceptors translate and count the refusal. */
+  private void refuse(Failure failure) {
+    close();
+    if (demand > 0) {
+      receiver.message(new RequestBytes(failure));
+    } else {
+      exchange.link.rejected(failure.reason());
+      receiver.cut(failure);
     }
-    return more == 0 ? 0 : runtime.unrequestedBytes.addAndGet(more);
   }
 
   void ended() {
@@ -121,59 +183,190 @@ final class RequestReader {
 
   /** Delivers what has arrived and was asked for. */
   void drain() {
-    read(unrequested);
-    count();
-    if (bodyEnded && !unrequested.isReadable() && !converting && isOpen()) {
+    for (Chunk chunk = unread.peek(); chunk != null; chunk = unread.peek()) {
+      read(chunk.bytes());
+      if (chunk.bytes().isReadable()) {
+        return;
+      }
+      unread.poll();
+      chunk.memory().close();
+    }
+    if (bodyEnded && !paused && isOpen()) {
       finish();
     }
   }
 
   private void read(ByteBuf in) {
-    while (in.isReadable() && demand > 0 && !converting && isOpen()) {
+    while (in.isReadable() && demand > 0 && !paused && isOpen()) {
       int available = in.readableBytes();
-      int known = request.readableBytes();
-      boolean complete;
+      boolean complete = false;
+      Failure refusal = null;
       try {
-        complete = framing.read(in, request);
+        complete = ensureCapacity(framing.sizeAfter(in, request)) && framing.read(in, request);
       } catch (RefusedException e) {
-        deliver(CompletableFuture.failedFuture(e));
-        return;
-      } finally {
-        exchange.consumed(available - in.readableBytes());
+        refusal = e.failure();
       }
-      tracer.inboundWireSize(request.readableBytes() - known);
-      if (complete && isOpen()) {
-        deliver(take());
-      } else if (!timed && framing.isPartial()) {
+      receivedBytes += available - in.readableBytes();
+      exchange.consumed(available - in.readableBytes());
+      if (refusal != null) {
+        refuse(refusal);
+      } else if (complete) {
+        complete();
+      } else if (!timed && !paused && framing.isPartial()) {
         timed = true;
         begunNanos = exchange.link.nanos();
       }
     }
   }
 
-  private CompletableFuture<byte[]> take() {
-    byte[] framed = ByteBufUtil.getBytes(request, 0, request.readableBytes(), false);
-    request = Unpooled.buffer(0);
+  private long cost(long bytes, long fields) {
+    int copies = isStream && !format.isText() ? STREAM_COPIES : COPIES;
+    return Math.min(copies * bytes + FIELD_BYTES * fields, exchange.link.largestReservation());
+  }
+
+  /** Returns false if the reader must wait for memory first. */
+  private boolean ensureCapacity(int bytes) {
+    if (bytes <= request.capacity()) {
+      return true;
+    }
+    // Doubling bounds the copies and reservations for a body of unknown length.
+    int capacity = Math.max(bytes, Math.min(2 * request.capacity(), CallLimits.JSON_MAX_BYTES));
+    if (!reserve(cost(capacity, USUAL_FIELDS), this::drain)) {
+      return false;
+    }
+    ByteBuf larger = Unpooled.wrappedBuffer(new byte[capacity]).clear();
+    request = larger.writeBytes(request);
+    widenWindow(bytes);
+    return true;
+  }
+
+  /** Lets a large request, or a busy stream, arrive without a round trip for each small window. */
+  private void widenWindow(int requestBytes) {
+    if (!widened && receivedBytes + requestBytes > TransportLimits.FIRST_WINDOW_BYTES) {
+      widened =
+          !isStream
+              || !exchange.isHttp2()
+              || (receivedBytes + requestBytes > TransportLimits.WINDOW_BYTES
+                  && memory.tryReserve(Purpose.WATCH, TransportLimits.WINDOW_BYTES) != null);
+      if (widened) {
+        exchange.widenWindow();
+      }
+    }
+  }
+
+  /**
+   * Raises the current request's reservations to {@code bytes}. If that must wait, returns false
+   * and runs {@code resume} once they are granted.
+   */
+  private boolean reserve(long bytes, Runnable resume) {
+    long more = bytes - reservedBytes;
+    if (more <= 0) {
+      return true;
+    }
+    Reservation reserved = memory.tryReserve(Purpose.REQUEST, more);
+    if (reserved != null) {
+      reservations.add(reserved);
+      reservedBytes = bytes;
+      return true;
+    }
+    paused = true;
     timed = false;
-    return format.request(framed);
+    memory.reserve(
+        Purpose.REQUEST,
+        more,
+        receiver.memoryWait(),
+        exchange.link::execute,
+        granted -> {
+          paused = false;
+          if (granted != null && isOpen()) {
+            reservations.add(granted);
+            reservedBytes = bytes;
+            resume.run();
+          } else if (granted != null) {
+            granted.close();
+          } else if (isOpen()) {
+            refuseForMemory();
+          }
+        });
+    return false;
+  }
+
+  private void complete() {
+    byte[] framed = ByteBufUtil.getBytes(request, 0, request.readableBytes(), false);
+    request = Unpooled.EMPTY_BUFFER;
+    timed = false;
+    convert(framed);
+  }
+
+  private void convert(byte[] framed) {
+    CompletableFuture<byte[]> message = format.request(framed);
+    if (message.isDone()) {
+      converted(framed, message);
+      return;
+    }
+    paused = true;
+    memory.retain();
+    CompletableFuture<byte[]> unused =
+        message.whenComplete(
+            (bytes, thrown) ->
+                exchange.link.execute(
+                    () -> {
+                      paused = false;
+                      converted(framed, message);
+                      memory.close();
+                      drain();
+                    }));
+  }
+
+  private void converted(byte[] framed, CompletableFuture<byte[]> message) {
+    if (!isOpen()) {
+      return;
+    }
+    byte[] bytes;
+    try {
+      bytes = message.join();
+    } catch (CompletionException e) {
+      refuse(exchange.link.runtime.failure(e));
+      return;
+    }
+    int fields = FieldCount.of(CodedInputStream.newInstance(bytes), type);
+    if (fields > FieldCount.MAX) {
+      refuse(
+          Failure.of(
+              Reason.INVALID_FIELD, "request", "has more than " + FieldCount.MAX + " fields"));
+      return;
+    }
+    // A compressed request is much larger now, so it waits in its received form.
+    Runnable again =
+        () -> {
+          convert(framed);
+          drain();
+        };
+    if (reserve(cost(bytes.length, fields), again)) {
+      delivered = new HeldRequest(reservations, reservedBytes);
+      reservations = new ArrayList<>(0);
+      reservedBytes = 0;
+      demand--;
+      anyDelivered = true;
+      receiver.message(new RequestBytes(bytes));
+    }
   }
 
   private void finish() {
     if (!framingEnded) {
+      if (demand == 0 && framing.needsDemandToEnd()) {
+        return;
+      }
       framingEnded = true;
-      timed = false;
       try {
-        last = framing.end() ? this::take : null;
+        if (framing.end()) {
+          complete();
+        }
       } catch (RefusedException e) {
-        last = () -> CompletableFuture.failedFuture(e);
+        refuse(e.failure());
       }
     }
-    if (last != null && demand > 0) {
-      CompletableFuture<byte[]> message = last.get();
-      last = null;
-      deliver(message);
-    }
-    if (last == null && !converting && isOpen()) {
+    if (!paused && isOpen()) {
       done = true;
       if (!format.outlivesBody()) {
         receiver.halfClose();
@@ -181,57 +374,23 @@ final class RequestReader {
     }
   }
 
-  private void deliver(CompletableFuture<byte[]> message) {
-    demand--;
-    if (message.isDone()) {
-      pass(message);
-      return;
-    }
-    converting = true;
-    CompletableFuture<byte[]> unused =
-        message.whenComplete(
-            (bytes, thrown) ->
-                exchange.link.execute(
-                    () -> {
-                      converting = false;
-                      pass(message);
-                      drain();
-                    }));
-  }
-
-  private void pass(CompletableFuture<byte[]> message) {
-    if (!isOpen()) {
-      return;
-    }
-    InputStream stream;
-    try {
-      stream = new Sized(message.join());
-    } catch (CompletionException e) {
-      stream = MessageBytes.unreadable(runtime.failure(e));
-      close();
-    }
-    receiver.message(stream);
-  }
-
   /** Cuts a call that has held a part of a request for too long. */
   void tick() {
     if (timed && isOpen() && exchange.link.hasPassed(CallLimits.REQUEST_TIME, begunNanos)) {
-      receiver.cut("the client took too long to send its request");
+      receiver.cut(
+          Failure.of(Reason.OUTCOME_UNKNOWN, "the client took too long to send its request"));
     }
   }
 
   /** Delivers nothing more, and frees what has arrived. */
   void close() {
     done = true;
-    exchange.consumed(unrequested.readableBytes());
-    unrequested.skipBytes(unrequested.readableBytes());
-    request = Unpooled.buffer(0);
-    count();
-  }
-
-  private static final class Sized extends ByteArrayInputStream implements KnownLength {
-    Sized(byte[] bytes) {
-      super(bytes);
+    for (Chunk chunk = unread.poll(); chunk != null; chunk = unread.poll()) {
+      exchange.consumed(chunk.bytes().readableBytes());
+      chunk.bytes().clear();
+      chunk.memory().close();
     }
+    request = Unpooled.EMPTY_BUFFER;
+    reservations.forEach(Reservation::close);
   }
 }

@@ -6,13 +6,11 @@ import dev.stele.server.transport.EventLoops;
 import dev.stele.server.transport.TransportLimits;
 import io.grpc.ServerInterceptor;
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
-import io.grpc.netty.shaded.io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandler;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
-import io.grpc.netty.shaded.io.netty.channel.RecvByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.group.ChannelGroup;
@@ -31,13 +29,6 @@ public final class SiteListener {
   private static final int TCP_PROBES = 3;
   private static final long UNBIND_MILLIS = 1_000;
 
-  /**
-   * The sizes of {@link TransportLimits#READ_BUFFERS}, with a quarter of the reads in a row. Busy
-   * clients then leave the event loop to others sooner, and to the nodes that forward writes.
-   */
-  private static final RecvByteBufAllocator READ_BUFFERS =
-      new AdaptiveRecvByteBufAllocator(1 << 10, 4 << 10, 16 << 10).maxMessagesPerRead(4);
-
   private final Channel listener;
   private final ChannelGroup connections;
 
@@ -49,7 +40,7 @@ public final class SiteListener {
   /**
    * Starts to listen.
    *
-   * @param acceptor admits each new connection: see {@link ConnectionLimiter#forHttp}
+   * @param acceptor admits each new connection: see {@link ConnectionLimiter#acceptor}
    * @param interceptors the node's; the last one runs first
    * @throws IOException when the address cannot be bound
    */
@@ -67,16 +58,17 @@ public final class SiteListener {
         new ServerBootstrap()
             .group(loops.group())
             .channelFactory(() -> loops.serverChannel(acceptor))
-            .childOption(ChannelOption.RECVBUF_ALLOCATOR, READ_BUFFERS)
+            .childOption(ChannelOption.RECVBUF_ALLOCATOR, TransportLimits.READ_BUFFERS)
             .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, TransportLimits.WRITE_BUFFERS)
             .childOption(ChannelOption.SO_KEEPALIVE, true)
             .childHandler(
                 new ChannelInitializer<>() {
                   @Override
                   protected void initChannel(Channel channel) {
+                    Link link = new Link(channel, runtime);
                     channel
                         .pipeline()
-                        .addLast(new ProtocolSwitch(new Link(channel, runtime), dispatcher));
+                        .addLast(link.partialInput, new ProtocolSwitch(link, dispatcher));
                     connections.add(channel);
                   }
                 });

@@ -14,7 +14,6 @@ import dev.stele.proto.etcd.CampaignRequest;
 import dev.stele.proto.etcd.ElectionGrpc;
 import dev.stele.proto.etcd.LeaderKey;
 import dev.stele.proto.etcd.LeaderRequest;
-import dev.stele.proto.etcd.LeaderResponse;
 import dev.stele.proto.etcd.LeaseGrantRequest;
 import dev.stele.proto.etcd.LeaseGrantResponse;
 import dev.stele.proto.etcd.LeaseGrpc;
@@ -37,14 +36,12 @@ import dev.stele.proto.etcd.WatchResponse;
 import dev.stele.server.testing.LocalCluster;
 import io.grpc.Status.Code;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Leases, locks and elections, at every node of a cluster. */
@@ -304,33 +301,6 @@ final class EtcdLeaseTest {
         () -> node(0).elections().resign(ResignRequest.getDefaultInstance()),
         Code.UNKNOWN,
         "\"leader\" field must be provided");
-  }
-
-  @Test
-  @Tag("long")
-  void waitingCallsAreLimitedAndFreeTheirPlaces() throws InterruptedException {
-    String name = "n".repeat(4_000);
-    node(0).put(name + "/1", "");
-    LeaderRequest request = LeaderRequest.newBuilder().setName(bytes(name)).build();
-    long most = WaitingCalls.MAX_BYTES / WaitingCalls.COPIES_OF_NAME / name.length();
-    List<OpenCall<LeaderRequest, LeaderResponse>> observers = new ArrayList<>();
-    do {
-      assertThat(observers).hasSizeLessThanOrEqualTo((int) most);
-      observers.add(node(0).open(ElectionGrpc.getObserveMethod()).send(request).finish());
-    } while (observers.get(observers.size() - 1).poll().isPresent());
-    assertThat(observers).hasSizeGreaterThan((int) most - 10);
-    assertThat(observers.get(observers.size() - 1).status().getDescription())
-        .startsWith("stele: too many calls are waiting");
-    observers.forEach(OpenCall::close);
-    await()
-        .atMost(PATIENCE)
-        .until(
-            () -> {
-              try (var again =
-                  node(0).open(ElectionGrpc.getObserveMethod()).send(request).finish()) {
-                return again.poll().isPresent();
-              }
-            });
   }
 
   private static CampaignRequest campaign(String value) {

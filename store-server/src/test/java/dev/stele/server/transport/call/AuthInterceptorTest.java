@@ -8,6 +8,8 @@ import dev.stele.proto.v1.PutRequest;
 import dev.stele.proto.v1.PutResponse;
 import dev.stele.server.common.AccessGuard;
 import dev.stele.server.common.NodeTls;
+import dev.stele.server.memory.HeapShares;
+import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.server.port.CommandLog.Origin;
@@ -21,6 +23,7 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.Status;
+import io.grpc.netty.shaded.io.netty.channel.embedded.EmbeddedChannel;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Clock;
 import java.time.Duration;
@@ -43,8 +46,15 @@ final class AuthInterceptorTest {
 
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
   private final ConnectionLimiter limiter =
-      new ConnectionLimiter("n1", 10, NodeTls.OFF, timer, new SimpleMeterRegistry());
-  private final Connection connection = new Connection(new Origin("n1/1"), null, false, limiter);
+      new ConnectionLimiter(
+          "n1",
+          10,
+          new MemoryBudget(HeapShares.ofThisProcess(), () -> 0),
+          NodeTls.OFF,
+          timer,
+          new SimpleMeterRegistry());
+  private final Connection connection =
+      new Connection(new Origin("n1/1"), new EmbeddedChannel(), limiter);
   private final MapStateStore store = new MapStateStore();
   private final AccessGuard accesses =
       new AccessGuard(

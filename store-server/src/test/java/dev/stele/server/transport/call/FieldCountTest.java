@@ -2,40 +2,46 @@
 package dev.stele.server.transport.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.CodedInputStream;
 import dev.stele.proto.v1.Operation;
 import dev.stele.proto.v1.TxnRequest;
-import dev.stele.server.transport.call.MessageBytes.FieldCount;
-import dev.stele.server.transport.call.MessageBytes.Parsing;
+import java.util.Arrays;
 import java.util.Collections;
 import org.junit.jupiter.api.Test;
 
-/** A request of a few bytes for each field would be a hundred times as large in memory. */
 final class FieldCountTest {
-  private final Parsing<TxnRequest> parsing = new Parsing<>(TxnRequest.getDefaultInstance(), true);
+  private static int count(byte[] request) {
+    return FieldCount.of(CodedInputStream.newInstance(request), TxnRequest.getDescriptor());
+  }
 
   private static byte[] operations(int count) {
+    Operation.Builder get = Operation.newBuilder();
+    get.getGetBuilder();
     return TxnRequest.newBuilder()
-        .addAllThen(Collections.nCopies(count, Operation.getDefaultInstance()))
-        // Long enough to be counted.
-        .addGuards(dev.stele.proto.v1.LeaseRef.newBuilder().setName("x".repeat(100)))
+        .addAllThen(Collections.nCopies(count, get.build()))
         .build()
         .toByteArray();
   }
 
   @Test
-  void atTheBoundItIsParsedAndBeyondItIsRefused() {
-    assertThat(parsing.parse(operations(FieldCount.MAX - 2)).getThenCount())
-        .isEqualTo(FieldCount.MAX - 2);
-    assertThatThrownBy(() -> parsing.parse(operations(FieldCount.MAX - 1)))
-        .hasMessageContaining("fields");
+  void countsNestedFieldsAndStopsBeyondTheLimit() {
+    assertThat(count(operations(10))).isEqualTo(20);
+    assertThat(count(operations(FieldCount.MAX))).isEqualTo(FieldCount.MAX + 1);
   }
 
   @Test
-  void whatIsNoMessageIsLeftToWhoeverParsesIt() {
-    byte[] broken = operations(FieldCount.MAX + 1);
-    broken[0] = 0;
-    assertThatThrownBy(() -> parsing.parse(broken)).hasMessageContaining("not a");
+  void countsWhatPrecedesAnError() {
+    byte[] broken = operations(10);
+    broken[20] = 0;
+    assertThat(count(broken)).isEqualTo(10);
+  }
+
+  @Test
+  void countsTheContentOfUnknownGroups() {
+    byte[] groups = new byte[100];
+    Arrays.fill(groups, 0, 50, (byte) (15 << 3 | 3));
+    Arrays.fill(groups, 50, 100, (byte) (15 << 3 | 4));
+    assertThat(count(groups)).isGreaterThanOrEqualTo(50);
   }
 }

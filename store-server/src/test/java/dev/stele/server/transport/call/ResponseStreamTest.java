@@ -6,18 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
-import dev.stele.server.request.InFlightLimit;
-import dev.stele.server.transport.call.LimitInterceptor.CallTracer;
-import dev.stele.server.transport.call.MessageBytes.PartsStream;
-import dev.stele.server.transport.call.MessageBytes.RequestBytes;
-import dev.stele.server.transport.call.MessageBytes.ResponseBytes;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.Status;
-import java.io.ByteArrayOutputStream;
-import java.io.IOException;
-import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,13 +22,10 @@ final class ResponseStreamTest {
 
   private final FakeCall call = new FakeCall();
   private final ResponseStream responses =
-      new ResponseStream(
-          call,
-          new CallTracer(),
-          new CallRuntime(() -> 0, (what, cause) -> {}, new InFlightLimit(1, 1), null));
+      new ResponseStream(call, null, new CallRuntime(() -> 0, (what, cause) -> {}, null));
 
   @Test
-  void whoTakesNoAnswersIsAskedForNoMoreRequests() {
+  void unreadResponsesPauseRequests() {
     responses.requestNext();
     assertThat(call.requested).isEqualTo(1);
     call.ready = false;
@@ -50,7 +39,7 @@ final class ResponseStreamTest {
   }
 
   @Test
-  void theNextRequestWaitsForRoomForAllThatItMayBring() {
+  void nextRequestWaitsUntilItsResponsesFitTheLimit() {
     responses.limit(10, 4);
     responses.begin(7);
     responses.requestNext();
@@ -91,33 +80,10 @@ final class ResponseStreamTest {
   }
 
   @Test
-  void theDrainedMessageIsItsPartsOneBehindTheOther() throws IOException {
-    ResponseBytes reply = ResponseBytes.of(PARTS);
-    assertThat(reply.sizeBytes()).isEqualTo(7);
-    ByteArrayOutputStream target = new ByteArrayOutputStream();
-    try (PartsStream stream = (PartsStream) reply.stream().get()) {
-      assertThat(stream.available()).isEqualTo(7);
-      assertThat(stream.drainTo(target)).isEqualTo(7);
-      assertThat(stream.available()).isZero();
-    }
-    assertThat(target.toString(StandardCharsets.UTF_8)).isEqualTo("onetwox");
-  }
-
-  @Test
-  void theReadMessageIsTheSameHoweverItIsRead() throws IOException {
-    for (int step = 1; step <= 8; step++) {
-      ByteArrayOutputStream target = new ByteArrayOutputStream();
-      try (InputStream stream = ResponseBytes.of(PARTS).stream().get()) {
-        byte[] buffer = new byte[step];
-        int first = stream.read();
-        target.write(first);
-        for (int count = stream.read(buffer); count >= 0; count = stream.read(buffer)) {
-          target.write(buffer, 0, count);
-        }
-        assertThat(stream.read()).isEqualTo(-1);
-      }
-      assertThat(target.toString(StandardCharsets.UTF_8)).isEqualTo("onetwox");
-    }
+  void messageIsTheConcatenationOfItsParts() {
+    assertThat(ResponseBytes.of(PARTS).join(0))
+        .asString(StandardCharsets.UTF_8)
+        .isEqualTo("onetwox");
   }
 
   private static final class FakeCall extends ServerCall<RequestBytes, ResponseBytes> {

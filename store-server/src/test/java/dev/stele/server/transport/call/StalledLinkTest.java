@@ -19,7 +19,6 @@ import dev.stele.server.request.Forwarded;
 import dev.stele.server.request.LocalRequest;
 import dev.stele.server.request.Source;
 import dev.stele.server.transport.EventLoops;
-import dev.stele.server.transport.RequestQuota;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -68,7 +67,7 @@ final class StalledLinkTest {
   private static Forwarded<PutResponse> small(PeerClient peers, NodeAddress leader)
       throws Exception {
     // Just large enough to share the stalled connection.
-    int bytes = Math.toIntExact(RequestQuota.SMALL_BYTES + 1L);
+    int bytes = Math.toIntExact(PeerClient.SMALL_BYTES + 1L);
     return forward(peers, leader, bytes, Duration.ofSeconds(1)).get(20, TimeUnit.SECONDS);
   }
 

@@ -33,7 +33,7 @@ final class FramingTest {
     for (String message : messages) {
       body.writeByte(0).writeInt(bytes(message).length).writeBytes(bytes(message));
     }
-    assertThat(read(new Framing.LengthPrefixed(), body, random)).isEqualTo(messages);
+    assertThat(read(new Framing.LengthPrefixed(false), body, random)).isEqualTo(messages);
   }
 
   @Property(tries = 300, seed = "1")
@@ -57,7 +57,8 @@ final class FramingTest {
       body[i] = alphabet[random.nextInt(random.nextBoolean() ? 5 : alphabet.length)];
     }
     for (Supplier<Framing> framing :
-        List.<Supplier<Framing>>of(Framing.LengthPrefixed::new, Framing.JsonObjects::new)) {
+        List.<Supplier<Framing>>of(
+            () -> new Framing.LengthPrefixed(false), Framing.JsonObjects::new)) {
       assertThat(outcome(framing.get(), body, random))
           .isEqualTo(outcome(framing.get(), body, random));
     }
@@ -67,16 +68,23 @@ final class FramingTest {
   void eachFramingHasItsLimit() {
     Random random = new Random(1);
     ByteBuf prefix = Unpooled.buffer().writeByte(0).writeInt(ApiSettings.REQUEST_MAX_BYTES + 1);
-    assertThatThrownBy(() -> read(new Framing.LengthPrefixed(), prefix, random))
+    assertThatThrownBy(() -> read(new Framing.LengthPrefixed(false), prefix, random))
         .hasMessage("more than 4194304 bytes");
-    for (Framing framing : List.of(new Framing.WholeBody(), new Framing.JsonObjects())) {
-      byte[] open = new byte[CallLimits.TRANSPORT_MAX_BYTES];
+    for (Framing framing : List.of(new Framing.WholeBody(0), new Framing.JsonObjects())) {
+      byte[] open = new byte[CallLimits.JSON_MAX_BYTES];
       open[0] = '{';
       ByteBuf request = Unpooled.buffer();
-      assertThat(framing.read(Unpooled.wrappedBuffer(open), request)).isFalse();
-      assertThatThrownBy(() -> framing.read(Unpooled.wrappedBuffer(bytes("}")), request))
+      for (ByteBuf in = Unpooled.wrappedBuffer(open); in.isReadable(); ) {
+        assertThat(step(framing, in, request)).isFalse();
+      }
+      assertThatThrownBy(() -> step(framing, Unpooled.wrappedBuffer(bytes("}")), request))
           .hasMessage("more than 8388608 bytes");
     }
+  }
+
+  private static boolean step(Framing framing, ByteBuf in, ByteBuf request) {
+    request.ensureWritable(Math.max(0, framing.sizeAfter(in, request) - request.readableBytes()));
+    return framing.read(in, request);
   }
 
   private static Object outcome(Framing framing, byte[] body, Random random) {
@@ -94,7 +102,7 @@ final class FramingTest {
     while (body.isReadable()) {
       ByteBuf part = body.readSlice(1 + random.nextInt(Math.min(body.readableBytes(), 12)));
       while (part.isReadable()) {
-        if (framing.read(part, request)) {
+        if (step(framing, part, request)) {
           requests.add(request.toString(StandardCharsets.UTF_8));
           request.clear();
         }

@@ -45,9 +45,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-/** What waits is bounded: reads for the gate, writes for a leader. */
-final class DesksTest {
-  private static final long REPLY_BYTES = 4L << 20;
+/** How reads are queued, and how writes wait for a leader. */
+final class RoutingTest {
+
   private static final Source CLIENT =
       new Source(Optional.empty(), false, new Origin("a/1"), Caller.ANONYMOUS);
 
@@ -56,41 +56,23 @@ final class DesksTest {
   private final CompletableFuture<ReadIndex.Admission> gate = new CompletableFuture<>();
   private final ServerContext context = context();
 
-  private final InFlightLimit replies = new InFlightLimit(10, REPLY_BYTES);
   private Leadership.Standing standing =
       new Leadership.Standing(
           Leadership.Role.FOLLOWER, 1, Optional.empty(), false, Long.MAX_VALUE, 0);
 
   @Test
-  void readsWaitUpToTheBoundAndAreRefusedBeyondIt() {
-    ReadExecutor desk =
-        new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run, replies);
-    List<CompletableFuture<CallResult<GetResponse>>> waiting = new ArrayList<>();
-    for (int i = 0; i < ReadExecutor.READS_MAX; i++) {
-      waiting.add(read(desk));
-    }
-    CompletableFuture<CallResult<GetResponse>> beyond = read(desk);
-    assertThat(waiting).noneMatch(CompletableFuture::isDone);
-    assertThat(reason(beyond)).isEqualTo(Reason.OVERLOADED);
-    gate.complete(new ReadIndex.Admitted());
-    assertThat(waiting).allMatch(read -> read.join() instanceof CallResult.Given);
-    assertThat(read(desk).join()).isInstanceOf(CallResult.Given.class);
-  }
-
-  @Test
   void howeverManyPagesAreAskedForTheyTakeNoReaderFromSmallReads() {
     List<Runnable> onReaders = new ArrayList<>();
     List<Runnable> onPages = new ArrayList<>();
-    ReadExecutor desk =
-        new ReadExecutor(context, onReaders::add, onPages::add, onPages::add, replies);
+    ReadExecutor router = new ReadExecutor(context, onReaders::add, onPages::add, onPages::add);
     gate.complete(new ReadIndex.Admitted());
     List<CompletableFuture<CallResult<GetResponse>>> pages = new ArrayList<>();
     for (int i = 0; i < 3; i++) {
       pages.add(
-          desk.readPage(
+          router.readPage(
               call(0), new ReadConsistency.Local(), snapshot -> GetResponse.getDefaultInstance()));
     }
-    CompletableFuture<CallResult<GetResponse>> small = read(desk);
+    CompletableFuture<CallResult<GetResponse>> small = read(router);
     assertThat(onReaders).hasSize(1);
     onReaders.get(0).run();
     assertThat(small).isCompleted();
@@ -100,36 +82,12 @@ final class DesksTest {
   }
 
   @Test
-  void aPageIsReadOnlyWhereItsAnswerHasRoom() {
-    ReadExecutor desk =
-        new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run, replies);
-    gate.complete(new ReadIndex.Admitted());
-    AtomicInteger begun = new AtomicInteger();
-    ReadExecutor.SnapshotRead<GetResponse> page =
-        snapshot -> {
-          begun.incrementAndGet();
-          return GetResponse.getDefaultInstance();
-        };
-    long rest = 1 << 20;
-    assertThat(replies.tryTake(REPLY_BYTES - rest)).isTrue();
-    assertThat(reason(desk.readPage(call(0), new ReadConsistency.Local(), page)))
-        .as("a page may come to a little more than a MiB")
-        .isEqualTo(Reason.OVERLOADED);
-    assertThat(begun).hasValue(0);
-    replies.giveBack(REPLY_BYTES - rest);
-    assertThat(desk.readPage(call(0), new ReadConsistency.Local(), page).join())
-        .isInstanceOf(CallResult.Given.class);
-    assertThat(replies.bytes()).as("what it comes to counts elsewhere").isZero();
-  }
-
-  @Test
   void aPageThatPassesOverMuchEndsWithTheTimeOfItsCaller() {
-    ReadExecutor desk =
-        new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run, replies);
+    ReadExecutor router = new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run);
     Call call = new Call(CLIENT, new LocalRequest(0), 1_000, nanos::get);
     AtomicInteger rows = new AtomicInteger();
     CompletableFuture<CallResult<GetResponse>> page =
-        desk.readPage(
+        router.readPage(
             call,
             new ReadConsistency.Local(),
             snapshot -> {
@@ -145,10 +103,9 @@ final class DesksTest {
 
   @Test
   void aPageIsGivenUpByANodeThatStops() {
-    ReadExecutor desk =
-        new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run, replies);
+    ReadExecutor router = new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run);
     CompletableFuture<CallResult<GetResponse>> page =
-        desk.readPage(
+        router.readPage(
             call(0),
             new ReadConsistency.Local(),
             snapshot -> {
@@ -165,10 +122,9 @@ final class DesksTest {
   @Test
   void aPageThatTakesLongerThanItsTurnHoldsUpOnlyThoseThatDoSoToo() {
     List<Runnable> onWalks = new ArrayList<>();
-    ReadExecutor desk =
-        new ReadExecutor(context, Runnable::run, Runnable::run, onWalks::add, replies);
+    ReadExecutor router = new ReadExecutor(context, Runnable::run, Runnable::run, onWalks::add);
     CompletableFuture<CallResult<GetResponse>> page =
-        desk.readPage(
+        router.readPage(
             call(0),
             new ReadConsistency.Local(),
             snapshot -> {
@@ -179,7 +135,7 @@ final class DesksTest {
               return GetResponse.getDefaultInstance();
             });
     assertThat(page).isNotDone();
-    assertThat(replies.bytes()).as("what it does not come to yet").isZero();
+
     onWalks.remove(0).run();
     assertThat(page.join()).isInstanceOf(CallResult.Given.class);
     assertThat(onWalks).isEmpty();
@@ -188,7 +144,7 @@ final class DesksTest {
   @Test
   void bodiesThatTakeLongToCheckHoldUpNoOtherWrite() {
     List<Runnable> onChecker = new ArrayList<>();
-    WriteRouter desk = desk(new LeaderRetry(new HeldTimer()), onChecker::add);
+    WriteRouter router = router(new LeaderRetry(new HeldTimer()), onChecker::add);
     standing = new Leadership.Standing(Leadership.Role.LEADER, 1, Optional.of("n1"), true, 0, 0);
     Put policy =
         new Put(
@@ -197,8 +153,8 @@ final class DesksTest {
             Expect.ANYTHING,
             Optional.empty(),
             List.of());
-    CompletableFuture<CallResult<PutResponse>> large = write(desk, policy, 1_000);
-    CompletableFuture<CallResult<PutResponse>> small = write(desk, 10);
+    CompletableFuture<CallResult<PutResponse>> large = write(router, policy, 1_000);
+    CompletableFuture<CallResult<PutResponse>> small = write(router, 10);
     assertThat(small).as("proposed").isDone();
     assertThat(large).isNotDone();
     assertThat(onChecker).hasSize(1);
@@ -208,73 +164,32 @@ final class DesksTest {
     assertThat(reason(large)).isEqualTo(Reason.INVALID_FIELD);
   }
 
-  private static CompletableFuture<CallResult<GetResponse>> read(ReadExecutor desk) {
-    return desk.read(
+  private static CompletableFuture<CallResult<GetResponse>> read(ReadExecutor router) {
+    return router.read(
         call(0), new ReadConsistency.Linearizable(), snapshot -> GetResponse.getDefaultInstance());
-  }
-
-  @Test
-  void writesWaitForALeaderUpToTheBoundAndAreRefusedBeyondIt() {
-    HeldTimer timer = new HeldTimer();
-    WriteRouter desk = desk(timer);
-    for (int i = 0; i < LeaderCall.FORWARD_MAX_CALLS; i++) {
-      assertThat(write(desk, 10)).isNotDone();
-    }
-    assertThat(reason(write(desk, 10))).isEqualTo(Reason.OVERLOADED);
-    timer.shutdownNow();
-    timer.runHeld();
-    assertThat(desk.room.count()).as("all are given back").isZero();
-  }
-
-  @Test
-  void writesWaitForALeaderUpToTheirBytes() {
-    HeldTimer timer = new HeldTimer();
-    WriteRouter desk = desk(timer);
-    int half = (int) (LeaderCall.FORWARD_MAX_BYTES / 2);
-    assertThat(write(desk, half)).isNotDone();
-    assertThat(write(desk, half)).isNotDone();
-    assertThat(reason(write(desk, 1))).isEqualTo(Reason.OVERLOADED);
-    timer.shutdownNow();
-  }
-
-  @Test
-  void writesThatMayWaitLongTakeNoRoomOfTheOthers() {
-    HeldTimer timer = new HeldTimer();
-    WriteRouter desk = desk(timer);
-    WriteRouter patient = desk.patient();
-    for (int i = 0; i < LeaderCall.FORWARD_MAX_CALLS; i++) {
-      assertThat(write(patient, 10)).isNotDone();
-    }
-    assertThat(reason(write(patient, 10))).isEqualTo(Reason.OVERLOADED);
-    assertThat(write(desk, 10)).isNotDone();
-    timer.shutdownNow();
   }
 
   @Test
   void aNodeThatStopsKeepsNoWriteThatWaitsForALeader() {
     HeldTimer timer = new HeldTimer();
     LeaderRetry waits = new LeaderRetry(timer);
-    WriteRouter desk = desk(waits);
-    CompletableFuture<CallResult<PutResponse>> waiting = write(desk, 10);
+    WriteRouter router = router(waits);
+    CompletableFuture<CallResult<PutResponse>> waiting = write(router, 10);
     assertThat(waiting).isNotDone();
     waits.stop();
     timer.runHeld();
     assertThat(reason(waiting))
         .as("nothing happened: another node may")
         .isEqualTo(Reason.NO_QUORUM);
-    assertThat(reason(write(desk, 10))).isEqualTo(Reason.NO_QUORUM);
+    assertThat(reason(write(router, 10))).isEqualTo(Reason.NO_QUORUM);
     timer.shutdownNow();
   }
 
-  private WriteRouter desk(HeldTimer timer) {
-    return desk(new LeaderRetry(timer));
+  private WriteRouter router(LeaderRetry waits) {
+    return router(waits, Runnable::run);
   }
 
-  private WriteRouter desk(LeaderRetry waits) {
-    return desk(waits, Runnable::run);
-  }
-
-  private WriteRouter desk(LeaderRetry waits, Executor checker) {
+  private WriteRouter router(LeaderRetry waits, Executor checker) {
     // There is no leader, so nothing is ever passed on.
     return new WriteRouter(
         context,
@@ -288,15 +203,15 @@ final class DesksTest {
         checker);
   }
 
-  private static CompletableFuture<CallResult<PutResponse>> write(WriteRouter desk, int bytes) {
+  private static CompletableFuture<CallResult<PutResponse>> write(WriteRouter router, int bytes) {
     Put put =
         new Put(Key.of("desired/a"), Bytes.EMPTY, Expect.ANYTHING, Optional.empty(), List.of());
-    return write(desk, put, bytes);
+    return write(router, put, bytes);
   }
 
   private static CompletableFuture<CallResult<PutResponse>> write(
-      WriteRouter desk, Put put, int bytes) {
-    return desk.write(
+      WriteRouter router, Put put, int bytes) {
+    return router.write(
         call(bytes),
         put,
         ResponseMessages.answer(

@@ -12,16 +12,12 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
-/** The two implementations of gRPC in a node, for tests that must hold for both. */
-enum Transport {
-  /** That of the API listener. */
-  GRPC_JAVA,
-  /** That of the etcd listener and the JSON listener. */
-  OWN;
+/** A listener like the etcd listener, for the native services. */
+final class TestSite {
+  private TestSite() {}
 
-  /** The port at which {@code node} serves its native services with this transport. */
-  int open(TestNode node) throws IOException {
-    return this == GRPC_JAVA ? node.server().port() : open(node, node.server().services());
+  static int open(TestNode node) throws IOException {
+    return open(node, node.server().services());
   }
 
   /** Serves {@code services} by gRPC, and by JSON at /get, /put and /watch. */

@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.memory;
+
+import dev.stele.server.common.RetryDelay;
+import dev.stele.server.memory.Account.Priority;
+import dev.stele.server.port.Ticker;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The memory that a node's connections, calls and watches may retain, on the heap and in network
+ * buffers. Each of them has an {@link Account}. Thread-safe; the lock is held only for arithmetic.
+ */
+public final class MemoryBudget {
+  /** How often {@link #sweep} must run. */
+  public static final Duration SWEEP_INTERVAL = Duration.ofMillis(100);
+
+  private final HeapShares shares;
+  private final Ticker ticker;
+  private final Pool clients;
+  private final Pool reserved;
+  private final Pool peers = new Pool(Long.MAX_VALUE / 8);
+
+  /** The lanes in which reservations can wait. */
+  private final List<Lane> queues;
+
+  private final LongAdder served = new LongAdder();
+  private final RetryDelay retryDelay = new RetryDelay(served);
+  final LongAdder clientRejections = new LongAdder();
+  final LongAdder protectedRejections = new LongAdder();
+  private volatile boolean contended;
+  private int waiting;
+
+  public MemoryBudget(HeapShares shares, Ticker ticker) {
+    this.shares = shares;
+    this.ticker = ticker;
+    clients = new Pool(shares.clients());
+    reserved = new Pool(shares.protectedCalls());
+    queues = List.of(clients.small, clients.large, reserved.small, reserved.large);
+  }
+
+  public HeapShares shares() {
+    return shares;
+  }
+
+  /**
+   * Opens an account.
+   *
+   * @param caller shares one fair part with all accounts of the same name
+   */
+  public Account open(String caller) {
+    return new Account(this, caller);
+  }
+
+  /** An estimate above this counts as this, so that every valid request can get its turn. */
+  public long largestReservation() {
+    return clients.limit / 2;
+  }
+
+  synchronized @Nullable Reservation reserve(
+      Account account, Purpose purpose, long bytes, boolean force) {
+    Lane lane = force ? recording(account, purpose, bytes) : admitting(account, purpose, bytes);
+    return lane == null ? null : grant(account, account.caller, lane, purpose, bytes);
+  }
+
+  synchronized boolean fits(Account account, Purpose purpose, long bytes) {
+    return admitting(account, purpose, bytes) != null;
+  }
+
+  private @Nullable Lane admitting(Account account, Purpose purpose, long bytes) {
+    if (account.priority == Priority.PEER) {
+      return peers.small;
+    }
+    Lane lane = clients.admitting(account.caller, purpose, bytes);
+    return lane == null && account.priority == Priority.PROTECTED
+        ? reserved.admitting(account.caller, purpose, bytes)
+        : lane;
+  }
+
+  private Lane recording(Account account, Purpose purpose, long bytes) {
+    Lane lane = account.priority == Priority.CLIENT ? null : admitting(account, purpose, bytes);
+    return lane != null ? lane : clients.lane(purpose, bytes);
+  }
+
+  private Reservation grant(
+      Account account, String caller, Lane lane, Purpose purpose, long bytes) {
+    if (account.holders == 0) {
+      return Reservation.NONE;
+    }
+    Reservation granted =
+        new Reservation(account, lane.pool == peers ? Purpose.PEER : purpose, lane.open(caller));
+    granted.next = account.first;
+    if (account.first != null) {
+      account.first.previous = granted;
+    }
+    account.first = granted;
+    lane.pool.of(granted.purpose).reservations++;
+    add(granted, granted.share, bytes);
+    contended |= lane == clients.small && lane.isNearlyFull();
+    return granted;
+  }
+
+  private static void add(Reservation reservation, Lane.Share share, long bytes) {
+    reservation.bytes += bytes;
+    share.bytes += bytes;
+    share.lane.used += bytes;
+    share.lane.pool.used += bytes;
+    share.lane.pool.of(reservation.purpose).bytes += bytes;
+  }
+
+  void await(
+      Account account,
+      Purpose purpose,
+      long bytes,
+      Duration timeout,
+      Executor executor,
+      Consumer<@Nullable Reservation> next) {
+    long deadlineNanos = ticker.nanos() + timeout.toNanos();
+    Waiter waiter =
+        new Waiter(account, account.caller, purpose, bytes, deadlineNanos, executor, next);
+    Reservation granted;
+    synchronized (this) {
+      granted = reserve(account, purpose, bytes, false);
+      if (granted == null) {
+        // The protected pool is too small for the largest requests.
+        boolean isProtected = account.priority == Priority.PROTECTED && bytes <= reserved.limit / 8;
+        (isProtected ? reserved : clients).lane(purpose, bytes).enqueue(waiter);
+        waiting++;
+        contended = true;
+        return;
+      }
+    }
+    waiter.complete(granted);
+  }
+
+  boolean resize(Reservation reservation, long bytes, boolean force) {
+    List<Runnable> granted;
+    synchronized (this) {
+      Lane.Share share = reservation.share;
+      long more = bytes - reservation.bytes;
+      if (share == null) {
+        return true;
+      }
+      if (!force && more > 0 && !share.lane.fits(share.caller, reservation.purpose, more)) {
+        return false;
+      }
+      add(reservation, share, more);
+      granted = grantWaiters();
+    }
+    granted.forEach(Runnable::run);
+    return true;
+  }
+
+  void release(Account account, Reservation reservation) {
+    List<Runnable> granted;
+    synchronized (this) {
+      free(account, reservation);
+      granted = grantWaiters();
+    }
+    granted.forEach(Runnable::run);
+  }
+
+  synchronized void retain(Account account) {
+    if (account.holders > 0) {
+      account.holders++;
+    }
+  }
+
+  void close(Account account) {
+    List<Runnable> granted;
+    synchronized (this) {
+      if (account.holders == 0 || --account.holders > 0) {
+        return;
+      }
+      while (account.first != null) {
+        free(account, account.first);
+      }
+      granted = grantWaiters();
+    }
+    granted.forEach(Runnable::run);
+  }
+
+  private void free(Account account, Reservation reservation) {
+    Lane.Share share = reservation.share;
+    if (share == null) {
+      return;
+    }
+    add(reservation, share, -reservation.bytes);
+    share.lane.close(share);
+    share.lane.pool.of(reservation.purpose).reservations--;
+    if (reservation.purpose == Purpose.CALL) {
+      served.increment();
+    }
+    if (reservation.previous == null) {
+      account.first = reservation.next;
+    } else {
+      reservation.previous.next = reservation.next;
+    }
+    if (reservation.next != null) {
+      reservation.next.previous = reservation.previous;
+    }
+    reservation.share = null;
+    reservation.previous = null;
+    reservation.next = null;
+  }
+
+  /** Returns the notifications of the waiters, to be run without the lock. */
+  private List<Runnable> grantWaiters() {
+    if (waiting == 0) {
+      return List.of();
+    }
+    List<Runnable> notifications = new ArrayList<>();
+    for (Lane lane : queues) {
+      for (Waiter next = lane.pollGranted(); next != null; next = lane.pollGranted()) {
+        Waiter waiter = next;
+        Reservation granted =
+            waiter.account().holders == 0
+                ? null
+                : grant(waiter.account(), waiter.caller(), lane, waiter.purpose(), waiter.bytes());
+        notifications.add(() -> waiter.complete(granted));
+        waiting--;
+      }
+    }
+    return notifications;
+  }
+
+  /** Ends the waits that have timed out, or whose accounts are closed. */
+  public void sweep() {
+    long now = ticker.nanos();
+    List<Waiter> over = new ArrayList<>();
+    List<Runnable> granted;
+    synchronized (this) {
+      waiting = 0;
+      for (Lane lane : queues) {
+        waiting +=
+            lane.expire(it -> it.account().holders == 0 || now - it.deadlineNanos() >= 0, over);
+      }
+      granted = grantWaiters();
+      contended =
+          clients.small.hasWaiters() || clients.large.hasWaiters() || clients.small.isNearlyFull();
+    }
+    over.forEach(waiter -> waiter.complete(null));
+    granted.forEach(Runnable::run);
+  }
+
+  Duration rejected(Priority priority) {
+    (priority == Priority.CLIENT ? clientRejections : protectedRejections).increment();
+    return retryDelay.refuse(ticker.nanos(), 1);
+  }
+
+  boolean isContended() {
+    return contended;
+  }
+
+  synchronized boolean isOverdrawn() {
+    return clients.connections.used + clients.lasting.used > clients.limit / 4 * 3;
+  }
+
+  /** While {@code on}, clients get only connections and small calls. */
+  synchronized void shed(boolean on) {
+    clients.shedding = on;
+  }
+
+  /** The bytes that the clients' pool holds for {@code purpose}. */
+  public synchronized long clientBytes(Purpose purpose) {
+    return clients.of(purpose).bytes;
+  }
+
+  /** The bytes that protected calls and other nodes hold for {@code purpose}. */
+  public synchronized long protectedBytes(Purpose purpose) {
+    return reserved.of(purpose).bytes + peers.of(purpose).bytes;
+  }
+
+  /** The open reservations for {@code purpose}, in all pools. */
+  public synchronized int reservations(Purpose purpose) {
+    return clients.of(purpose).reservations + reserved.of(purpose).reservations;
+  }
+
+  /** The bytes that all accounts hold. */
+  public synchronized long usedBytes() {
+    return clients.used + reserved.used + peers.used;
+  }
+
+  /** The reservations that wait for capacity. */
+  public synchronized int waiting() {
+    return waiting;
+  }
+
+  /** The bytes that each caller holds, by its identity or else by the name of its connection. */
+  public synchronized Map<String, Long> usageByCaller() {
+    Map<String, Long> usage = new HashMap<>();
+    clients.lanes.forEach(lane -> lane.addUsage(usage));
+    reserved.lanes.forEach(lane -> lane.addUsage(usage));
+    return usage;
+  }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.call;
+
+import dev.stele.server.core.model.Bytes;
+import io.grpc.MethodDescriptor;
+import java.io.InputStream;
+import java.util.List;
+
+/**
+ * An encoded response, or a piece of one. Its parts may belong to other responses too, and large
+ * ones reach the socket without a copy on the heap.
+ *
+ * @param sizeBytes of the parts
+ * @param totalBytes of the whole response
+ */
+public record ResponseBytes(List<Bytes> parts, int sizeBytes, int totalBytes) {
+  /** The transport sends these objects as they are. */
+  static final MethodDescriptor.Marshaller<ResponseBytes> MARSHALLER =
+      new MethodDescriptor.Marshaller<>() {
+        @Override
+        public InputStream stream(ResponseBytes response) {
+          throw new UnsupportedOperationException("the transport takes the parts");
+        }
+
+        @Override
+        public ResponseBytes parse(InputStream stream) {
+          throw new UnsupportedOperationException("a server only sends responses");
+        }
+      };
+
+  public static ResponseBytes of(List<Bytes> parts) {
+    int size = sizeBytes(parts);
+    return new ResponseBytes(parts, size, size);
+  }
+
+  static ResponseBytes piece(List<Bytes> parts, int totalBytes) {
+    return new ResponseBytes(parts, sizeBytes(parts), totalBytes);
+  }
+
+  private static int sizeBytes(List<Bytes> parts) {
+    int size = 0;
+    for (int i = 0; i < parts.size(); i++) {
+      size += parts.get(i).length();
+    }
+    return size;
+  }
+
+  /** Copies the parts into one array, after {@code headroom} free bytes. */
+  public byte[] join(int headroom) {
+    if (headroom == 0 && parts.size() == 1) {
+      return parts.get(0).unsafeArray();
+    }
+    byte[] joined = new byte[headroom + sizeBytes];
+    int at = headroom;
+    for (int i = 0; i < parts.size(); i++) {
+      byte[] part = parts.get(i).unsafeArray();
+      System.arraycopy(part, 0, joined, at, part.length);
+      at += part.length;
+    }
+    return joined;
+  }
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.http;
+
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
+import dev.stele.server.memory.Reservation;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Accounts for the bytes that Netty's decoders keep of an incomplete head or frame. No flow control
+ * covers them, so a connection that adds to an overdrawn pool is closed.
+ */
+final class PartialInput extends ChannelInboundHandlerAdapter {
+  /** Less is covered by the reservation of the connection. */
+  private static final int FREE_BYTES = 1 << 10;
+
+  /** The buffer grows by doubling, and headers are also decoded to strings. */
+  private static final int COPIES = 2;
+
+  private final Account memory;
+  private @Nullable Reservation held;
+  private int unparsed;
+  private int lastRead;
+
+  PartialInput(Account memory) {
+    this.memory = memory;
+  }
+
+  /** The decoder has passed on a head or data of about {@code bytes}. */
+  void parsed(int bytes) {
+    unparsed = Math.max(0, Math.min(unparsed, lastRead) - bytes);
+  }
+
+  @Override
+  public void channelRead(ChannelHandlerContext context, Object message) {
+    if (message instanceof ByteBuf bytes) {
+      lastRead = bytes.readableBytes();
+      // The decoders' own limits end a longer head or frame.
+      unparsed = Math.min(unparsed + lastRead, 2 * Exchange.FRAME_BYTES);
+    }
+    context.fireChannelRead(message);
+  }
+
+  @Override
+  public void channelReadComplete(ChannelHandlerContext context) {
+    context.fireChannelReadComplete();
+    if (unparsed > FREE_BYTES) {
+      if (held == null) {
+        held = memory.record(Purpose.CONNECTION, 0);
+      }
+      held.adjust((long) COPIES * unparsed);
+      if (memory.isOverdrawn()) {
+        memory.rejected();
+        Link.cut(context.channel());
+      }
+    } else if (held != null) {
+      held.close();
+      held = null;
+    }
+  }
+}

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.memory;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.server.memory.Account.Priority;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.lang.management.MemoryUsage;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
+import net.jqwik.api.ForAll;
+import net.jqwik.api.Property;
+import org.junit.jupiter.api.Test;
+
+final class MemoryBudgetTest {
+  private static final HeapShares HEAP = new HeapShares(256L << 20);
+  private static final long MIB = 1 << 20;
+  private static final Duration WAIT = Duration.ofSeconds(3);
+
+  private final AtomicLong nanos = new AtomicLong();
+  private final MemoryBudget budget = new MemoryBudget(HEAP, nanos::get);
+  private final List<String> outcomes = new ArrayList<>();
+
+  /** Reserves as often as the budget allows. */
+  private static List<Reservation> fill(Account account, Purpose purpose, long bytes) {
+    List<Reservation> all = new ArrayList<>();
+    for (Reservation next = account.tryReserve(purpose, bytes);
+        next != null;
+        next = account.tryReserve(purpose, bytes)) {
+      all.add(next);
+    }
+    return all;
+  }
+
+  private void await(String name, Account account, long bytes) {
+    account.reserve(
+        Purpose.REQUEST,
+        bytes,
+        WAIT,
+        Runnable::run,
+        granted -> outcomes.add(name + (granted == null ? " refused" : " granted")));
+  }
+
+  @Test
+  void greedyCallersConvergeOnEqualShares() {
+    Account first = budget.open("first");
+    Account second = budget.open("second");
+    List<Reservation> held = fill(first, Purpose.RESPONSE, MIB / 4);
+    for (Reservation each : held) {
+      each.close();
+      first.tryReserve(Purpose.RESPONSE, MIB / 4);
+      second.tryReserve(Purpose.RESPONSE, MIB / 4);
+    }
+    assertThat(budget.usageByCaller().get("first") - budget.usageByCaller().get("second"))
+        .isBetween(-MIB, MIB);
+  }
+
+  @Test
+  void newCallerGetsAConnectionAndASmallCallWhateverOthersHold() {
+    for (int i = 0; i < 500; i++) {
+      Account hog = budget.open("hog" + i);
+      fill(hog, Purpose.WATCH, 1 << 10);
+      fill(hog, Purpose.RESPONSE, 100 << 10);
+    }
+    List<Account> hogs = IntStream.range(0, 500).mapToObj(i -> budget.open("hog" + i)).toList();
+    for (int round = 0; round < 100; round++) {
+      hogs.forEach(hog -> hog.tryReserve(Purpose.CALL, 4 << 10));
+    }
+    Account modest = budget.open("modest");
+    assertThat(budget.usedBytes()).isGreaterThan(HEAP.clients() * 9 / 10);
+    assertThat(budget.open("late").tryReserve(Purpose.CONNECTION, 16 << 10)).isNotNull();
+    assertThat(modest.tryReserve(Purpose.CALL, 3 << 10)).isNotNull();
+  }
+
+  @Test
+  void waiterThatHoldsLeastIsServedFirstAndIsNotOvertaken() {
+    Account hog = budget.open("hog");
+    List<Reservation> held = fill(hog, Purpose.REQUEST, MIB);
+    await("hog", hog, MIB);
+    await("large", budget.open("large"), 30 * MIB);
+
+    for (int i = 0; outcomes.isEmpty(); i++) {
+      held.get(i).close();
+      assertThat(outcomes.isEmpty() && hog.fits(Purpose.REQUEST, MIB)).isFalse();
+    }
+
+    assertThat(outcomes).first().isEqualTo("large granted");
+  }
+
+  @Test
+  void requestThatCanNeverFitBlocksNoOtherAndTimesOut() {
+    await("huge", budget.open("huge"), HEAP.clients());
+    assertThat(budget.open("other").tryReserve(Purpose.REQUEST, MIB)).isNotNull();
+
+    nanos.addAndGet(WAIT.toNanos() - 1);
+    budget.sweep();
+    assertThat(outcomes).isEmpty();
+    nanos.incrementAndGet();
+    budget.sweep();
+
+    assertThat(outcomes).containsExactly("huge refused");
+    assertThat(budget.waiting()).isZero();
+  }
+
+  @Test
+  void largestReservationFitsIntoAnIdleNode() {
+    assertThat(budget.open("a").fits(Purpose.REQUEST, budget.largestReservation())).isTrue();
+  }
+
+  @Test
+  void protectedCallsAndPeersAreServedWhenTheCallersShareIsFull() {
+    Account account = budget.open("a");
+    fill(account, Purpose.CALL, 4 << 10);
+
+    account.assign("a", Priority.PROTECTED);
+    assertThat(fill(account, Purpose.CALL, 4 << 10)).isNotEmpty();
+    assertThat(budget.protectedBytes(Purpose.CALL)).isBetween(MIB, HEAP.protectedCalls());
+
+    account.assign("a", Priority.PEER);
+    assertThat(account.tryReserve(Purpose.CALL, HEAP.heapBytes())).isNotNull();
+  }
+
+  @Test
+  void retainedAccountOutlivesItsCall() {
+    Account account = budget.open("a");
+    account.tryReserve(Purpose.REQUEST, MIB);
+    account.retain();
+
+    account.close();
+    assertThat(budget.usedBytes()).isEqualTo(MIB);
+    account.close();
+    assertThat(budget.usedBytes()).isZero();
+
+    account.record(Purpose.RESPONSE, MIB);
+    assertThat(budget.usedBytes()).isZero();
+  }
+
+  @Test
+  void fullOldGenerationShedsLargeRequestsForAWhile() {
+    AtomicLong live = new AtomicLong(10 * MIB);
+    SimpleMeterRegistry meters = new SimpleMeterRegistry();
+    MemoryMonitor monitor =
+        new MemoryMonitor(
+            budget, nanos::get, meters, () -> new MemoryUsage(0, live.get(), 200 * MIB, 200 * MIB));
+    Account account = budget.open("a");
+    account.tryReserve(Purpose.REQUEST, MIB);
+
+    live.set(180 * MIB);
+    monitor.check();
+    assertThat(account.fits(Purpose.REQUEST, MIB)).isFalse();
+    assertThat(account.fits(Purpose.WATCH, 1)).isFalse();
+    assertThat(account.fits(Purpose.CALL, 4 << 10)).isTrue();
+    assertThat(meters.get("stele.memory.backstop").counter().count()).isEqualTo(1);
+    assertThat(meters.get("stele.memory.unaccounted.bytes").gauge().value()).isEqualTo(179.0 * MIB);
+
+    nanos.addAndGet(MemoryMonitor.SHEDDING_TIME.toNanos());
+    monitor.check();
+    assertThat(account.fits(Purpose.REQUEST, MIB)).isTrue();
+  }
+
+  @Property(tries = 100, seed = "60")
+  void randomUseStaysWithinTheLimitAndLeavesNothingBehind(@ForAll long seed) {
+    Random random = new Random(seed);
+    AtomicLong clock = new AtomicLong();
+    MemoryBudget own = new MemoryBudget(HEAP, clock::get);
+    List<Account> accounts = new ArrayList<>();
+    List<Reservation> held = new ArrayList<>(List.of(Reservation.NONE));
+    AtomicLong unanswered = new AtomicLong();
+    List<Purpose> purposes = List.of(Purpose.values());
+    for (int step = 0; step < 2_000; step++) {
+      accounts.add(own.open("caller" + random.nextInt(8)));
+      Account account = accounts.get(random.nextInt(accounts.size()));
+      Reservation some = held.get(random.nextInt(held.size()));
+      long bytes = 1L << random.nextInt(25);
+      switch (random.nextInt(8)) {
+        case 0 -> account.close();
+        case 1 -> some.close();
+        case 2 -> some.tryResize(bytes);
+        case 3 -> {
+          clock.addAndGet(WAIT.toNanos() / 20);
+          own.sweep();
+        }
+        case 4 -> {
+          unanswered.incrementAndGet();
+          account.reserve(
+              Purpose.RESPONSE, bytes, WAIT, Runnable::run, any -> unanswered.decrementAndGet());
+        }
+        default -> {
+          Reservation reserved =
+              account.tryReserve(purposes.get(random.nextInt(purposes.size())), bytes);
+          held.add(reserved == null ? Reservation.NONE : reserved);
+        }
+      }
+      assertThat(own.usedBytes()).isBetween(0L, HEAP.clients());
+    }
+    accounts.forEach(Account::close);
+    own.sweep();
+    assertThat(own.usedBytes()).isZero();
+    assertThat(own.usageByCaller()).isEmpty();
+    assertThat(unanswered).hasValue(0);
+  }
+}
