@@ -2,6 +2,7 @@
 package dev.stele.server.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.stele.proto.peer.v1.NodeRequest;
@@ -14,6 +15,7 @@ import dev.stele.server.core.command.ClusterCommands.FormCluster;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.peer.CheckpointSender;
 import dev.stele.server.port.Alarm;
+import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.Checkpoints.Checkpoint;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Manifest;
@@ -98,6 +100,29 @@ final class CheckpointServiceTest {
         .setId(id)
         .setName("1.sst")
         .setOffset(offset);
+  }
+
+  @Test
+  void aCheckpointThatTakesLongIsReportedAsInProgressAndMadeOnce() {
+    node.checkpoints =
+        new Checkpoints() {
+          @Override
+          public Checkpoint take() {
+            return CheckpointServiceTest.this.take();
+          }
+
+          @Override
+          public Checkpoint take(Runnable progress) {
+            node.nanos.addAndGet(CheckpointSender.REPORT_EVERY.toNanos());
+            progress.run();
+            return take();
+          }
+        };
+
+    assertThatThrownBy(() -> peer.openCheckpoint(open(0)))
+        .hasMessageContaining(Checkpoints.IN_PROGRESS);
+
+    assertThat(peer.openCheckpoint(open(0)).getId()).isEqualTo("copy-1");
   }
 
   private byte[] all(ReadCheckpointRequest request) {

@@ -161,7 +161,10 @@ final class TestNode implements AutoCloseable {
             leases,
             REPORTS,
             new CheckpointSetup(
-                () -> checkpoints.take(), () -> Bytes.wrap(new byte[] {7}), 1 << 30, () -> copying),
+                new DelegatingCheckpoints(),
+                () -> Bytes.wrap(new byte[] {7}),
+                1 << 30,
+                () -> copying),
             new PeerIdentity(id, SECRET),
             tls,
             accesses,
@@ -349,6 +352,18 @@ final class TestNode implements AutoCloseable {
         return super.linearizable(deadlineNanos);
       }
     };
+  }
+
+  private final class DelegatingCheckpoints implements Checkpoints {
+    @Override
+    public Checkpoint take() throws IOException {
+      return checkpoints.take();
+    }
+
+    @Override
+    public Checkpoint take(Runnable progress) throws IOException {
+      return checkpoints.take(progress);
+    }
   }
 
   private final class DelegatingGate implements ReadIndex {
