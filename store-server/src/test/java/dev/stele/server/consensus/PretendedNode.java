@@ -57,12 +57,16 @@ final class PretendedNode implements AutoCloseable {
 
   /** Asks the real node for its vote, with a log that is longer than any. */
   RequestVoteReplyProto askForVote(long term) {
+    return askForVote(
+        term, TermIndexProto.newBuilder().setTerm(term - 1).setIndex(1_000_000).build());
+  }
+
+  RequestVoteReplyProto askForVote(long term, TermIndexProto last) {
     RequestVoteRequestProto request =
         RequestVoteRequestProto.newBuilder()
             .setServerRequest(request())
             .setCandidateTerm(term)
-            .setCandidateLastEntry(
-                TermIndexProto.newBuilder().setTerm(term - 1).setIndex(1_000_000))
+            .setCandidateLastEntry(last)
             .build();
     try {
       return connection().askForVote(request, RequestVoteReplyProto.parser());

@@ -195,20 +195,24 @@ public final class RatisInternals {
   }
 
   /**
-   * Stops leading or campaigning, and saves the term and the vote, if there is one. A learner stays
-   * a learner. The caller holds the division's lock.
+   * Stops leading or campaigning, and enters {@code term} in memory. A learner stays a learner. The
+   * caller holds the division's lock.
+   *
+   * @return whether the term is new
    */
-  public void enterTerm(Division division, long term, @Nullable RaftPeerId vote)
-      throws IOException {
+  public boolean enterTerm(Division division, long term) throws IOException {
     AtomicBoolean isNew = new AtomicBoolean();
     call(changeToFollower, division, term, false, true, "a vote request", isNew);
+    return isNew.get();
+  }
+
+  /** Saves the term, and the vote if there is one. The caller holds the division's lock. */
+  public void saveVote(Division division, @Nullable RaftPeerId vote) throws IOException {
     Object state = call(getState, division);
     if (vote != null) {
       call(grantVote, state, vote);
     }
-    if (vote != null || isNew.get()) {
-      call(persistMetadata, state);
-    }
+    call(persistMetadata, state);
   }
 
   /** Restarts the election timeout of a follower or learner. Takes no lock. */

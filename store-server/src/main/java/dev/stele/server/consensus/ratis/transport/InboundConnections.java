@@ -517,6 +517,11 @@ final class InboundConnections {
             .fail(append.call(), new IOException("the entries are not yet synced to disk"));
         return;
       }
+      if (taken && division().getInfo().getCurrentTerm() > leaderTerm) {
+        // This node may have voted for a log without these entries, before Ratis appended them.
+        append.caller().fail(append.call(), new IOException("this node is now in a later term"));
+        return;
+      }
       long term = taken ? leaderTerm : 0;
       if (settings.votes().isDurable(term)) {
         append.caller().answer(append.call(), reply);

@@ -69,9 +69,13 @@ final class VoteRule {
     TermIndex last = ratis.lastEntry(division);
     Optional<String> refusal = objection(last);
     if (refusal.isEmpty()) {
+      boolean binding = !request.getPreVote();
+      boolean newTerm = binding && ratis.enterTerm(division, request.getCandidateTerm());
+      // Ratis appends outside its lock. From here on, no append of an earlier term is acknowledged.
+      last = ratis.lastEntry(division);
       boolean upToDate = last.compareTo(candidateLast) <= 0;
-      if (!request.getPreVote()) {
-        ratis.enterTerm(division, request.getCandidateTerm(), upToDate ? candidate : null);
+      if (newTerm || (binding && upToDate)) {
+        ratis.saveVote(division, upToDate ? candidate : null);
       }
       if (upToDate) {
         ratis.resetElectionTimer(division);

@@ -81,6 +81,8 @@ final class RaftTransportTest {
   /** Of other tests in this process. */
   private final Set<Thread> others = Thread.getAllStackTraces().keySet();
 
+  private volatile long currentTerm = 1;
+
   private final AtomicInteger votes = new AtomicInteger();
   private final List<RaftTransport> open = new ArrayList<>();
   private final List<RawPeer> peers = new ArrayList<>();
@@ -333,6 +335,22 @@ final class RaftTransportTest {
         .hasMessageContaining("not yet synced to disk");
   }
 
+  @Test
+  void anAppendIsNotAcknowledgedAfterAVoteInALaterTerm() throws Exception {
+    CompletableFuture<AppendEntriesReplyProto> written = new CompletableFuture<>();
+    appends.add(written);
+    flushed = 5;
+    started("n1", "secret", at1);
+    RawPeer leader = node("n2");
+    leader.append(append(5));
+    await().atMost(PATIENCE).until(appends::isEmpty);
+
+    currentTerm = 2;
+    written.complete(taken(5));
+
+    assertThatThrownBy(() -> answer(leader)).hasMessageContaining("later term");
+  }
+
   private static AppendEntriesReplyProto answer(RawPeer leader) {
     try {
       return leader.readAnswer(AppendEntriesReplyProto.parser());
@@ -520,7 +538,7 @@ final class RaftTransportTest {
                   case "isFollower" -> true;
                   case "isListener" -> false;
                   case "getLifeCycleState" -> LifeCycle.State.RUNNING;
-                  case "getCurrentTerm" -> 1L;
+                  case "getCurrentTerm" -> currentTerm;
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
     RaftLog log = fake(RaftLog.class, (proxy, method, arguments) -> flushed);
