@@ -132,7 +132,7 @@ class KeyQueue<K> {
     if (from.isEmpty()) {
       return null;
     }
-    takenOfChanges = lane == Lane.BULK ? 0 : takenOfChanges + 1;
+    takenOfChanges = lane == Lane.BULK ? 0 : Math.min(BULK_TURN, takenOfChanges + 1);
     K key = from.iterator().next();
     from.remove(key);
     Entry<K> entry = entry(key);
