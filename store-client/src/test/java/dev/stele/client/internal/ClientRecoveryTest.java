@@ -9,8 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseListener;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.LeaseState;
+import dev.stele.client.LeaseStatus;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.Watch;
@@ -111,6 +113,54 @@ final class ClientRecoveryTest {
     cluster.a.leases.renews = false;
     pass(4_500);
     assertThat(cluster.a.leases.streams).hasSize(1);
+  }
+
+  @Test
+  void renewalStreamIsOpenBeforeALeaseIsGranted() {
+    cluster.a.isSilent();
+    assertThat(cluster.client("a:1").leases().acquire("a", LeaseOptions.ttl(Duration.ofSeconds(2))))
+        .isNotDone();
+    assertThat(cluster.a.leases.streams).hasSize(1);
+  }
+
+  @Test
+  void slowGrantIsRenewedBeforeItIsHandedOut() {
+    cluster.callbacks = listenerCalls::add;
+    LeaseOptions options = LeaseOptions.ttl(Duration.ofSeconds(2)).holder("h");
+    CompletableFuture<LeaseHandle> lease = cluster.client("a:1").leases().acquire("a", options);
+    pass(1_000);
+    runListeners();
+    assertThat(lease.join().remaining()).isGreaterThan(Duration.ofMillis(1_800));
+    assertThat(cluster.a.calls()).isEqualTo(2);
+  }
+
+  @Test
+  void blockedLeaseListenerQueuesOnlySoManyRenewals() {
+    LeaseHandle lease = acquire(cluster.client("a:1"), "a", 3_000);
+    CompletableFuture<Void> unblocked = new CompletableFuture<>();
+    CompletableFuture<Integer> heardBeforeLoss = new CompletableFuture<>();
+    lease.addListener(
+        new LeaseListener() {
+          private int renewals;
+
+          @Override
+          public void onStatus(LeaseHandle handle, LeaseStatus status) {
+            unblocked.join();
+            if (status.state() == LeaseState.LOST) {
+              heardBeforeLoss.complete(renewals);
+            }
+          }
+
+          @Override
+          public void onRenewed(LeaseHandle handle, Duration roundTrip) {
+            unblocked.join();
+            renewals++;
+          }
+        });
+    pass(200_000);
+    lease.stopRenewing();
+    unblocked.complete(null);
+    assertThat(heardBeforeLoss.join()).isBetween(1, 65);
   }
 
   @Test

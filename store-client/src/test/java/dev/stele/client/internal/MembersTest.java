@@ -110,7 +110,7 @@ final class MembersTest {
     cluster.a.fails(Errors.of(Status.Code.FAILED_PRECONDITION, Reason.FENCED));
     Failures.of(cluster.client("a:1").members().register(NODE7), FencedException.class);
     cluster.time.advance(Duration.ofSeconds(30));
-    assertThat(cluster.a.leases.streams).isEmpty();
+    assertThat(cluster.a.leases.streams).allMatch(stream -> stream.renewals() == 0);
   }
 
   @Test
@@ -264,7 +264,7 @@ final class MembersTest {
     assertThat(cluster.a.calls()).isEqualTo(3);
     assertThat(cluster.a.received(2, DeregisterMemberRequest.class).getLease().getName())
         .isEqualTo("member/" + cluster.a.received(1, RegisterMemberRequest.class).getName());
-    assertThat(cluster.a.leases.streams).isEmpty();
+    assertThat(cluster.a.leases.streams).allMatch(stream -> stream.renewals() == 0);
   }
 
   @Test

@@ -217,8 +217,8 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   }
 
   /**
-   * Opens the connection for renewals before a lease is requested, so that its handshake takes
-   * nothing from the TTL. True once that has succeeded or failed.
+   * Connects for renewals before a lease is requested, so that neither the handshake nor class
+   * loading takes anything from the TTL. True once that has succeeded or failed.
    */
   private final class Connected implements BooleanSupplier {
     private volatile @Nullable EndpointConnection endpoint;
@@ -233,6 +233,9 @@ public final class DefaultLeases implements Leases, AutoCloseable {
         chosen = endpoints.pick(Route.LEADER, null, scheduler.nanoTime());
         chosen.connectNow();
         endpoint = chosen;
+        if (endpoints.knowsRoute()) {
+          renewer.execute(renewer::prepare);
+        }
       }
       return !chosen.isConnecting();
     }

@@ -28,9 +28,10 @@ import org.jspecify.annotations.Nullable;
  * <p><b>When the TTL begins.</b> The leader counts the TTL of a grant from the moment when it was
  * decided. The answer does not say how long ago that was: perhaps right after the request was sent,
  * and only the answer was late. So this client counts from before it sent the attempt that led to
- * the grant. If that attempt waited at the leader, this may be longer ago than the TTL. If too
- * little is left by that count, the client renews the lease once before it tells anybody that the
- * lease is held. Then the TTL counts from before that renewal was sent, as for every renewal.
+ * the grant. If that attempt waited at the leader, this may be longer ago than the TTL. If a
+ * renewal is already due by that count, the client renews the lease once before it tells anybody
+ * that the lease is held. Then the TTL counts from before that renewal was sent, as for every
+ * renewal.
  */
 public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   /** How many renewals are tried until one leaves enough of the TTL. */
@@ -87,7 +88,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
             completeExceptionally(failure);
           } else if (isDone()) {
             end(grant.lease());
-          } else if (isEnough(grant.ttlMillis(), grant.sinceNanos())) {
+          } else if (isEnough(grant.ttlMillis(), grant.sinceNanos()) && !isRenewalDue(grant)) {
             hold(grant.lease(), grant.ttlMillis(), grant.sinceNanos());
           } else {
             renew(grant.lease(), true);
@@ -100,6 +101,13 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   LeaseAcquisition from(LeaseRef lease) {
     renew(lease, false);
     return this;
+  }
+
+  /** The first renewal over a stream is the slowest, so it must not start late as well. */
+  private boolean isRenewalDue(Grant grant) {
+    long intervalNanos =
+        TimeUnit.MILLISECONDS.toNanos(grant.ttlMillis()) / LeaseRenewer.RENEWALS_A_TTL;
+    return scheduler.nanoTime() - grant.sinceNanos() > intervalNanos;
   }
 
   private boolean isEnough(long ttlMillis, long sinceNanos) {

@@ -46,7 +46,7 @@ final class LeaseRenewer {
   static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   /** How many renewals there are in one TTL. Each comes up to a tenth earlier, at random. */
-  private static final int RENEWALS_A_TTL = 3;
+  static final int RENEWALS_A_TTL = 3;
 
   private static final double JITTER = 0.1;
 
@@ -97,6 +97,13 @@ final class LeaseRenewer {
     DefaultLeaseHandle held = make.apply(numbers.incrementAndGet());
     execute(() -> begin(held));
     return held;
+  }
+
+  /** Opens the stream for a lease that is about to be requested. */
+  void prepare() {
+    usedNanos = scheduler.nanoTime();
+    connection.openIfNone();
+    schedule();
   }
 
   private void begin(DefaultLeaseHandle held) {

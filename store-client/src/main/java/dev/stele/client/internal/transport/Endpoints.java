@@ -149,6 +149,11 @@ public final class Endpoints {
     return known;
   }
 
+  /** Whether the next answer is unlikely to change what {@link #pick} returns for the leader. */
+  public boolean knowsRoute() {
+    return !nodes.discovery() || leader() != null;
+  }
+
   /** Whether there is another endpoint that has not failed lately. */
   public boolean hasBetterThan(EndpointConnection failed, Route route, long nowNanos) {
     EndpointConnection next = pick(route, failed, nowNanos);
