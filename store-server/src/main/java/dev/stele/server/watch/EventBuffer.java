@@ -17,7 +17,9 @@ import org.jspecify.annotations.Nullable;
  * Any thread reads without waiting, and finds a revision completely or not at all.
  *
  * <p>The buffer is limited in revisions and in bytes. An encoded event is counted when it is made;
- * old revisions are dropped to make room for it when the next revision comes.
+ * old revisions are dropped to make room for it when the next revision comes. An event with its
+ * previous value can be far larger than its change, so a revision is also dropped at once when its
+ * encoding takes the buffer beyond twice its size.
  */
 public final class EventBuffer {
   /**
@@ -57,7 +59,7 @@ public final class EventBuffer {
       dropThrough(oldest);
     }
     if (needed <= maxBytes) {
-      MemoryUse weight = new MemoryUse(bytes, needed);
+      MemoryUse weight = new MemoryUse(revision, needed);
       slots.set(
           (int) (revision & mask), new RingRevision(revision, events(changes, weight), weight));
     }
@@ -189,34 +191,37 @@ public final class EventBuffer {
    * <p>There is one counter for each revision. It synchronizes on itself, which saves a lock
    * object.
    */
-  static final class MemoryUse {
+  final class MemoryUse {
     private static final long GONE = -1;
 
-    private final AtomicLong all;
+    private final long revision;
     private long own;
 
     /**
-     * @param all counts the bytes of the whole buffer
      * @param own the first bytes of this revision
      */
-    MemoryUse(AtomicLong all, long own) {
-      this.all = all;
+    MemoryUse(long revision, long own) {
+      this.revision = revision;
       this.own = own;
-      all.addAndGet(own);
+      bytes.addAndGet(own);
     }
 
-    /** Adds {@code bytes}, unless the revision was dropped. */
-    synchronized void add(long bytes) {
-      if (own != GONE) {
-        own += bytes;
-        all.addAndGet(bytes);
+    /** Adds {@code more} bytes, unless the revision was dropped. */
+    synchronized void add(long more) {
+      if (own == GONE) {
+        return;
+      }
+      own += more;
+      if (bytes.addAndGet(more) > 2 * maxBytes) {
+        slots.compareAndSet((int) (revision & mask), get(revision), null);
+        release();
       }
     }
 
     /** Subtracts all bytes of this revision and counts nothing from now on. */
     synchronized void release() {
       if (own != GONE) {
-        all.addAndGet(-own);
+        bytes.addAndGet(-own);
         own = GONE;
       }
     }

@@ -84,6 +84,23 @@ final class EventBufferTest {
   }
 
   @Test
+  void largePreviousValuesDropTheirRevisionInsteadOfGrowingTheBuffer() {
+    EventBuffer buffer = new EventBuffer(64, 100_000);
+    for (long revision = 1; revision <= 50; revision++) {
+      buffer.add(revision, revision(revision, 1, 1));
+    }
+    for (long revision = 1; revision <= 50; revision++) {
+      buffer
+          .get(revision)
+          .events()
+          .get(0)
+          .withPrevious(new SimEncoderOfLength(50_000), change -> Optional.empty());
+      assertThat(buffer.bytes()).isLessThanOrEqualTo(200_000);
+    }
+    assertThat(buffer.get(50)).isNull();
+  }
+
+  @Test
   void aGapForgetsWhatWasBefore() {
     EventBuffer buffer = new EventBuffer(8, 1 << 20);
     buffer.add(1, revision(1, 1, 10));
