@@ -25,6 +25,7 @@ import io.grpc.CallOptions;
 import io.grpc.ChannelCredentials;
 import io.grpc.ClientCall;
 import io.grpc.ClientStreamTracer;
+import io.grpc.ConnectivityState;
 import io.grpc.Drainable;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.KnownLength;
@@ -82,6 +83,10 @@ public final class PeerClient implements AutoCloseable {
   private static final Duration KEEPALIVE = Duration.ofSeconds(10);
 
   private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(3);
+
+  /** A channel that is not connected, and was not asked to connect for this long, is closed. */
+  private static final Duration UNUSED = Duration.ofMinutes(10);
+
   private static final long RECONNECT_NANOS = Duration.ofMillis(50).toNanos();
 
   /** Passes requests and responses on as they are, without parsing them. */
@@ -168,8 +173,11 @@ public final class PeerClient implements AutoCloseable {
     Optional<TlsContext> encryption = tls.to(node.api());
     Target target = new Target(node.id(), node.api(), encryption.isPresent(), bulk);
     int generation = tls.generation();
-    Connection known =
-        connections.computeIfAbsent(target, to -> open(node, encryption, generation));
+    Connection known = connections.get(target);
+    if (known == null) {
+      closeIdle();
+      known = connections.computeIfAbsent(target, to -> open(node, encryption, generation));
+    }
     if (known.generation() >= generation) {
       return known;
     }
@@ -178,6 +186,19 @@ public final class PeerClient implements AutoCloseable {
       retired.add(known.channel().shutdown());
     }
     return connection(node, bulk);
+  }
+
+  /** Otherwise the channels to removed nodes and former addresses would accumulate. */
+  private void closeIdle() {
+    long now = ticker.nanos();
+    connections.forEach(
+        (target, old) -> {
+          if (now - old.lastReconnectNanos().get() > UNUSED.toNanos()
+              && old.channel().getState(false) != ConnectivityState.READY
+              && connections.remove(target, old)) {
+            old.channel().shutdown();
+          }
+        });
   }
 
   private Connection open(NodeAddress node, Optional<TlsContext> encryption, int generation) {
