@@ -27,6 +27,9 @@ final class Lane {
   /** New calls stop earlier, so that the admitted ones can still get their messages. */
   private static final int TIMES_FREE_FOR_CALLS = 2;
 
+  /** A caller with all its watches can still open a stream for other work. */
+  private static final int TIMES_FREE_FOR_STREAMS = 8;
+
   /** A caller with no more than one small call may use the last of the pool. */
   private static final int LIGHT_BYTES = 8 << 10;
 
@@ -75,7 +78,12 @@ final class Lane {
 
   boolean fits(String caller, Purpose purpose, long bytes) {
     long free = Math.min(capacity.getAsLong() - used, ceiling - pool.used) - bytes;
-    int times = purpose == Purpose.CALL ? TIMES_FREE_FOR_CALLS : TIMES_FREE;
+    int times =
+        switch (purpose) {
+          case CALL -> TIMES_FREE_FOR_CALLS;
+          case STREAM -> TIMES_FREE_FOR_STREAMS;
+          default -> TIMES_FREE;
+        };
     long total = held(caller) + bytes;
     return total <= times * free
         || (this == pool.small && total <= LIGHT_BYTES && pool.used + bytes <= pool.limit);

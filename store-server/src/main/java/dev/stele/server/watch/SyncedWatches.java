@@ -28,12 +28,6 @@ final class SyncedWatches {
   /** A watch that is at most this far behind is brought up to date at once. */
   static final int NEAR_REVISIONS = 256;
 
-  /**
-   * The memory of the events that one turn collects before it sends them. The turn ends with the
-   * revision that reaches half of this. Within one revision, further watches fall behind.
-   */
-  static final long TURN_BYTES = 8L << 20;
-
   /** A reference to an event in a watch's growing list. */
   private static final int REFERENCE_BYTES = 8;
 
@@ -41,10 +35,18 @@ final class SyncedWatches {
   private final IntervalTree<Watcher> index = new IntervalTree<>();
   private final List<Watcher> touched = new ArrayList<>();
   private long position;
+
+  /**
+   * The memory of the events that one turn may collect before it sends them. The turn ends with the
+   * revision that reaches half of this. Within one revision, further watches fall behind.
+   */
+  private final long turnMaxBytes;
+
   private long turnBytes;
 
   SyncedWatches(WatchContext context) {
     this.context = context;
+    turnMaxBytes = Math.max(2, context.settings().ringBytes());
     position = context.feed().applied();
   }
 
@@ -75,7 +77,7 @@ final class SyncedWatches {
       try (HistoryReader reader = context.reader()) {
         long revision = position + 1;
         turnBytes = 0;
-        while (revision <= until && turnBytes < TURN_BYTES / 2) {
+        while (revision <= until && turnBytes < turnMaxBytes / 2) {
           revision = deliver(revision, until, reader);
         }
         until = revision - 1;
@@ -103,7 +105,7 @@ final class SyncedWatches {
         new Position(revision, 0),
         change -> {
           long at = change.at().revision();
-          if (at > until || (at > last[0] && turnBytes >= TURN_BYTES / 2)) {
+          if (at > until || (at > last[0] && turnBytes >= turnMaxBytes / 2)) {
             next[0] = Math.min(at, until + 1);
             return false;
           }
@@ -119,7 +121,7 @@ final class SyncedWatches {
         event.change().key(),
         watcher -> {
           boolean first = !watcher.hasPending() && !watcher.isBlocked();
-          boolean isFull = turnBytes >= TURN_BYTES;
+          boolean isFull = turnBytes >= turnMaxBytes;
           if (isFull && watcher.accepts(event.change())) {
             watcher.defer(event.change().at());
           }
