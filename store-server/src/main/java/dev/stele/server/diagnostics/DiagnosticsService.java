@@ -67,7 +67,7 @@ public final class DiagnosticsService {
   private final NodeInspector inspector;
   private final SingleFlight<List<Finding>> findings;
   private final SingleFlight<List<DumpFile>> dump;
-  private final InFlightLimit lists = new InFlightLimit(LISTS_MAX, Long.MAX_VALUE);
+  private final InFlightLimit lists = new InFlightLimit(LISTS_MAX);
   private long ticks;
 
   public DiagnosticsService(
@@ -178,10 +178,9 @@ public final class DiagnosticsService {
       boolean local,
       BiConsumer<DiagnosticsGrpc.DiagnosticsStub, StreamObserver<R>> question,
       BiFunction<List<R>, List<MissingNode>, R> merge) {
-    if (call.source().peer().isPresent()) {
-      // The asking node has applied its own limit.
-      lists.take(0);
-    } else if (!lists.tryTake(0)) {
+    // A node that asks has applied its own limit.
+    boolean isLimited = call.source().peer().isEmpty();
+    if (isLimited && !lists.tryTake()) {
       return CallResult.now(
           overloaded(LISTS_MAX + " diagnostic calls are in flight, which is the limit"));
     }
@@ -199,7 +198,12 @@ public final class DiagnosticsService {
                     .mapToObj(i -> NodeInspector.missing(nodes.get(i), answers.get(i)))
                     .toList());
     return result(NodeInspector.all(asked).thenApplyAsync(respond, requests.readers()))
-        .whenComplete((response, thrown) -> lists.giveBack(0));
+        .whenComplete(
+            (response, thrown) -> {
+              if (isLimited) {
+                lists.giveBack();
+              }
+            });
   }
 
   public CompletableFuture<CallResult<TimelineResponse>> timeline(

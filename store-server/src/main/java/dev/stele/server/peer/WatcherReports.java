@@ -43,7 +43,7 @@ public final class WatcherReports {
   private final Ticker ticker;
   private final Executor readers;
   private final ScheduledExecutorService timer;
-  private final InFlightLimit waiting = new InFlightLimit(HELD_MAX_CALLS, Long.MAX_VALUE);
+  private final InFlightLimit waiting = new InFlightLimit(HELD_MAX_CALLS);
 
   /**
    * @param readers threads that may look through all watchers
@@ -65,7 +65,7 @@ public final class WatcherReports {
     if (!wantsNews) {
       return look(filter);
     }
-    if (!waiting.tryTake(0)) {
+    if (!waiting.tryTake()) {
       return CallResult.now(
           Failure.of(
                   Reason.OVERLOADED,
@@ -73,7 +73,7 @@ public final class WatcherReports {
               .retryAfter(waiting.refuse(ticker.nanos())));
     }
     return news(call, request.getSeenVersion())
-        .whenComplete((done, thrown) -> waiting.giveBack(0))
+        .whenComplete((done, thrown) -> waiting.giveBack())
         .thenCompose(done -> look(filter));
   }
 

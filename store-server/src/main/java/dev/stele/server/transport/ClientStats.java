@@ -70,10 +70,6 @@ public final class ClientStats {
     protocol = name;
   }
 
-  public boolean hasUserAgent() {
-    return userAgent != null;
-  }
-
   /** Keeps the user agent of the first request. */
   public void userAgent(String name) {
     if (userAgent == null) {

@@ -11,21 +11,16 @@ import dev.stele.tls.ServerTls;
 import dev.stele.tls.TlsContext.Peer;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
-import io.grpc.netty.shaded.io.netty.channel.ChannelDuplexHandler;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
-import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandler;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandshakeCompletionEvent;
-import io.grpc.netty.shaded.io.netty.util.ReferenceCountUtil;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
-import java.nio.channels.ClosedChannelException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayDeque;
 import java.util.Objects;
-import java.util.Queue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledFuture;
@@ -121,18 +116,14 @@ public final class TlsAcceptor implements AutoCloseable {
     threads.shutdownNow();
   }
 
-  /** A write that waits until it is known how the client speaks. */
-  private record Held(Object message, ChannelPromise promise) {}
-
-  /** Waits for the client's first byte. HTTP/2 lets the server speak first, so writes wait too. */
-  private final class FirstByte extends ChannelDuplexHandler {
+  /** Waits for the client's first byte. */
+  private final class FirstByte extends ChannelInboundHandlerAdapter {
     private final ServerTls context;
     private final String[] protocols;
     private final Connection connection;
-    private final Queue<Held> held = new ArrayDeque<>();
+
     private @Nullable SslHandler handshake;
     private @Nullable ScheduledFuture<?> deadline;
-    private boolean done;
 
     FirstByte(ServerTls context, Connection connection, String[] protocols) {
       this.protocols = protocols;
@@ -156,13 +147,13 @@ public final class TlsAcceptor implements AutoCloseable {
 
     @Override
     public void channelRead(ChannelHandlerContext handler, Object message) {
-      if (handshake != null || done || !(message instanceof ByteBuf bytes) || !bytes.isReadable()) {
+      if (handshake != null || !(message instanceof ByteBuf bytes) || !bytes.isReadable()) {
         handler.fireChannelRead(message);
         return;
       }
       if (bytes.getUnsignedByte(bytes.readerIndex()) != HANDSHAKE_RECORD) {
         connection.plaintext();
-        end(handler);
+        handler.pipeline().remove(this);
         handler.fireChannelRead(message);
         return;
       }
@@ -181,7 +172,7 @@ public final class TlsAcceptor implements AutoCloseable {
           context
               .peer(own.engine().getSession())
               .ifPresent(peer -> identified(handler.channel(), peer));
-          end(handler);
+          handler.pipeline().remove(this);
         } else {
           failed(handler.channel(), ended.cause());
         }
@@ -210,35 +201,12 @@ public final class TlsAcceptor implements AutoCloseable {
           .log("TLS handshake failed");
     }
 
-    /** Everything is known: what was held back goes out, and this handler is not needed more. */
-    private void end(ChannelHandlerContext handler) {
-      done = true;
-      for (Held write = held.poll(); write != null; write = held.poll()) {
-        ChannelFuture unused = handler.write(write.message(), write.promise());
-      }
-      handler.flush();
-      handler.pipeline().remove(this);
-    }
-
-    @Override
-    public void write(ChannelHandlerContext handler, Object message, ChannelPromise promise) {
-      if (done) {
-        ChannelFuture unused = handler.write(message, promise);
-      } else {
-        held.add(new Held(message, promise));
-      }
-    }
-
     @Override
     public void handlerRemoved(ChannelHandlerContext handler) {
       pending.decrementAndGet();
       ScheduledFuture<?> running = deadline;
       if (running != null) {
         running.cancel(false);
-      }
-      for (Held write = held.poll(); write != null; write = held.poll()) {
-        ReferenceCountUtil.release(write.message());
-        write.promise().tryFailure(new ClosedChannelException());
       }
     }
   }

@@ -54,7 +54,7 @@ final class EtcdMaintenance {
   private final EtcdHeaders headers;
   private final NodeStatusReader statuses;
   private final EtcdLeader.Operation<MoveLeaderRequest, MoveLeaderResponse> transfers;
-  private final InFlightLimit alarmCalls = new InFlightLimit(ALARM_MAX_CALLS, Long.MAX_VALUE);
+  private final InFlightLimit alarmCalls = new InFlightLimit(ALARM_MAX_CALLS);
 
   EtcdMaintenance(
       RequestLayer requests, EtcdHeaders headers, EtcdLeader leader, NodeStatusReader statuses) {
@@ -110,7 +110,7 @@ final class EtcdMaintenance {
               "stele: alarms cannot be raised or cleared by hand: 'stele cluster status' shows"
                   + " the cause of each"));
     }
-    if (!alarmCalls.tryTake(0)) {
+    if (!alarmCalls.tryTake()) {
       return CallResult.now(EtcdError.TOO_MANY_REQUESTS.failure());
     }
     List<CompletableFuture<PeerAnswer<NodeResponse>>> asked =
@@ -118,7 +118,7 @@ final class EtcdMaintenance {
     return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
         .<CallResult<AlarmResponse>>thenApply(
             all -> new CallResult.Given<>(alarms(asked, request.getAlarm())))
-        .whenComplete((result, thrown) -> alarmCalls.giveBack(0));
+        .whenComplete((result, thrown) -> alarmCalls.giveBack());
   }
 
   private AlarmResponse alarms(

@@ -59,7 +59,7 @@ public final class AwaitApplied {
   private final ResponseHeaders headers;
   private final ReadExecutor reads;
 
-  private final InFlightLimit unanswered = new InFlightLimit(AWAIT_MAX_CALLS, Long.MAX_VALUE);
+  private final InFlightLimit unanswered = new InFlightLimit(AWAIT_MAX_CALLS);
   private final Map<ScatterGather.Scope, ScatterGather> gatherings = new ConcurrentHashMap<>();
 
   /** What an answer of another node took lately; 0 before the first one. */
@@ -84,7 +84,7 @@ public final class AwaitApplied {
       Call call, AwaitAppliedRequest request) {
     headers.checkRead(request.getHeader());
     AppliedParser.Asked asked = AppliedParser.asked(request);
-    if (!unanswered.tryTake(0)) {
+    if (!unanswered.tryTake()) {
       return CallResult.now(
           Failure.of(
                   Reason.OVERLOADED,
@@ -105,7 +105,7 @@ public final class AwaitApplied {
                       check(snapshot, request, asked);
                       return gather(call, request, asked);
                     }))
-        .whenComplete((answer, thrown) -> unanswered.giveBack(0));
+        .whenComplete((answer, thrown) -> unanswered.giveBack());
   }
 
   /** Refuses kinds and revisions that do not exist. */

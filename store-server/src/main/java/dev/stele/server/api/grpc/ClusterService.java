@@ -82,7 +82,7 @@ public final class ClusterService {
   private final ResponseHeaders headers;
   private final WriteRouter writes;
   private final NodeStatusReader statuses;
-  private final InFlightLimit unanswered = new InFlightLimit(STATUS_MAX_CALLS, Long.MAX_VALUE);
+  private final InFlightLimit unanswered = new InFlightLimit(STATUS_MAX_CALLS);
 
   public ClusterService(RequestLayer requests, ResponseHeaders headers, NodeStatusReader statuses) {
     this.requests = requests;
@@ -133,7 +133,7 @@ public final class ClusterService {
 
   public CompletableFuture<CallResult<StatusResponse>> status(Call call, StatusRequest request) {
     headers.checkIfFormed(request.getHeader());
-    if (!unanswered.tryTake(0)) {
+    if (!unanswered.tryTake()) {
       return CallResult.now(
           Failure.of(
                   Reason.OVERLOADED,
@@ -149,7 +149,7 @@ public final class ClusterService {
             all ->
                 new CallResult.Given<>(
                     response(nodes, asked.stream().map(CompletableFuture::join).toList())))
-        .whenComplete((answer, thrown) -> unanswered.giveBack(0));
+        .whenComplete((answer, thrown) -> unanswered.giveBack());
   }
 
   private StatusResponse response(List<NodeAddress> nodes, List<PeerAnswer<NodeResponse>> answers) {
@@ -222,7 +222,7 @@ public final class ClusterService {
   /** Compares the states of all nodes, at the index that this one has applied. */
   public CompletableFuture<CallResult<HashResponse>> hash(Call call, HashRequest request) {
     headers.checkIfFormed(request.getHeader());
-    if (!unanswered.tryTake(0)) {
+    if (!unanswered.tryTake()) {
       return CallResult.now(
           Failure.of(
               Reason.OVERLOADED,
@@ -235,7 +235,7 @@ public final class ClusterService {
             answers ->
                 new CallResult.Given<>(
                     response(index, answers.stream().map(each -> hash(index, each)).toList())))
-        .whenComplete((answer, thrown) -> unanswered.giveBack(0));
+        .whenComplete((answer, thrown) -> unanswered.giveBack());
   }
 
   private static NodeHash hash(long index, NodeStateHash answer) {

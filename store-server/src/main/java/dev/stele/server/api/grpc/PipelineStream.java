@@ -408,13 +408,12 @@ public final class PipelineStream implements RequestListener<CallBatch> {
       output.writeTag(AnswerBatch.ANSWERS_FIELD_NUMBER, WireFormat.WIRETYPE_LENGTH_DELIMITED);
       output.writeUInt32NoTag(answerBytes(id, outcome));
       output.writeUInt64(PipelineAnswer.ID_FIELD_NUMBER, id);
-      output.writeTag(outcome.field(), WireFormat.WIRETYPE_LENGTH_DELIMITED);
-      outcome.writeTo(output);
+      output.writeByteArray(outcome.field(), outcome.bytes().unsafeArray());
     }
 
     /** Encoded length of a {@link PipelineAnswer}. */
     private static int answerBytes(long id, CallOutcome outcome) {
-      int inner = outcome.bytes();
+      int inner = outcome.bytes().length();
       return CodedOutputStream.computeUInt64Size(PipelineAnswer.ID_FIELD_NUMBER, id)
           + framing(outcome.field(), inner)
           + inner;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.grpc;
 
-import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
 import dev.stele.proto.v1.PipelineAnswer;
 import dev.stele.proto.v1.PipelineCall;
@@ -27,7 +26,6 @@ import dev.stele.server.transport.call.StatusMapping;
 import dev.stele.server.transport.call.UnaryCall.Access;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -171,14 +169,14 @@ final class PipelinedCall
   }
 
   private void given(Message response) {
-    Message bare = method.bare(response);
+    Bytes bare = Bytes.wrap(method.bare(response).toByteArray());
     boolean isRead = method.access() == Access.READ;
-    if (!hold(bare.getSerializedSize(), isRead || call.isReadOnly())) {
+    if (!hold(bare.length(), isRead || call.isReadOnly())) {
       refused(Failure.noMemory(call.memory()));
       return;
     }
     end(
-        CallOutcome.Own.of(method.answerField(), bare, method.responseHeader(response), isRead),
+        new CallOutcome.Own(method.answerField(), bare, method.responseHeader(response), isRead),
         Status.Code.OK.name());
   }
 
@@ -306,92 +304,28 @@ final class PipelinedCall
     return next;
   }
 
-  /** The answer to a call, ready to be written into a message with others. */
+  /** The encoded answer to a call. As an object it would take many times more memory. */
   sealed interface CallOutcome {
-    /** Encoded length, without tag and length. */
-    int bytes();
-
-    /** Writes its length and its bytes. */
-    void writeTo(CodedOutputStream output) throws IOException;
-
     /** Number of its field in {@link PipelineAnswer}. */
     int field();
 
-    /** A response of this node, without its header. */
-    sealed interface Own extends CallOutcome {
-      ResponseHeader header();
+    Bytes bytes();
 
-      /** Whether the answer needs this very header, or may have a later one. */
-      boolean exact();
-
-      /**
-       * Makes the answer from a response without its header. A long response is encoded at once,
-       * because as an object it may take many times more memory while it waits.
-       */
-      static Own of(int field, Message bare, ResponseHeader header, boolean exact) {
-        return bare.getSerializedSize() > LONG_BYTES
-            ? new Encoded(field, Bytes.wrap(bare.toByteArray()), header, exact)
-            : new Given(field, bare, header, exact);
-      }
-    }
-
-    /** A longer response is encoded at once. */
-    int LONG_BYTES = 1 << 10;
-
-    /** A short response. */
-    record Given(int field, Message bare, ResponseHeader header, boolean exact) implements Own {
-      @Override
-      public int bytes() {
-        return bare.getSerializedSize();
-      }
-
-      @Override
-      public void writeTo(CodedOutputStream output) throws IOException {
-        output.writeMessageNoTag(bare);
-      }
-    }
-
-    /** A long response, encoded. */
-    record Encoded(int field, Bytes bare, ResponseHeader header, boolean exact) implements Own {
-      @Override
-      public int bytes() {
-        return bare.length();
-      }
-
-      @Override
-      public void writeTo(CodedOutputStream output) throws IOException {
-        output.writeByteArrayNoTag(bare.unsafeArray());
-      }
-    }
+    /**
+     * A response of this node, without its header.
+     *
+     * @param exact whether the answer needs this very header, or may have a later one
+     */
+    record Own(int field, Bytes bytes, ResponseHeader header, boolean exact)
+        implements CallOutcome {}
 
     /** A response of another node, which still has its own header. */
-    record Passed(int field, Bytes response) implements CallOutcome {
-      @Override
-      public int bytes() {
-        return response.length();
-      }
-
-      @Override
-      public void writeTo(CodedOutputStream output) throws IOException {
-        output.writeByteArrayNoTag(response.unsafeArray());
-      }
-    }
+    record Passed(int field, Bytes bytes) implements CallOutcome {}
 
     /** A refusal. It has no header. */
-    record Refused(com.google.rpc.Status status) implements CallOutcome {
-      @Override
-      public int field() {
-        return PipelineAnswer.REFUSED_FIELD_NUMBER;
-      }
-
-      @Override
-      public int bytes() {
-        return status.getSerializedSize();
-      }
-
-      @Override
-      public void writeTo(CodedOutputStream output) throws IOException {
-        output.writeMessageNoTag(status);
+    record Refused(int field, Bytes bytes) implements CallOutcome {
+      Refused(com.google.rpc.Status status) {
+        this(PipelineAnswer.REFUSED_FIELD_NUMBER, Bytes.wrap(status.toByteArray()));
       }
     }
   }

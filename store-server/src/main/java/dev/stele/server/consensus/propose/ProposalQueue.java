@@ -42,11 +42,8 @@ import org.jspecify.annotations.Nullable;
  * removes late ones. The lock is only held for moments.
  */
 final class ProposalQueue {
-  /** Commands that may wait. */
+  /** Commands that may wait. The memory budget bounds their bytes. */
   static final int MAX_COMMANDS = 8_192;
-
-  /** Encoded bytes of the commands that may wait. */
-  static final long MAX_BYTES = 32L << 20;
 
   /**
    * With fewer commands, an entry grows beyond {@link Weight#SAFE} instead of ending there. One
@@ -88,28 +85,22 @@ final class ProposalQueue {
 
   /** How full it is, 0 to 1. */
   double fill() {
-    return Math.max((double) commands() / MAX_COMMANDS, (double) bytes() / MAX_BYTES);
+    return (double) commands() / MAX_COMMANDS;
   }
 
-  /**
-   * Adds {@code pending}. Returns the commands that there is no room for, mostly none: others that
-   * had to make room, or {@code pending} itself.
-   */
+  /** Adds {@code pending}. If the queue overflows, removes and returns the last command in line. */
   List<Pending> offer(Pending pending) {
     synchronized (lock) {
       Flow flow = flows.get(pending.origin());
       long from = flow == null ? standing : Math.max(standing, flow.lastTurn);
       pending.line(from + cost(pending), arrivals++);
-      List<Pending> displaced = List.of();
-      if (!fits(1, pending.bytes())) {
-        displaced = displaced(pending);
-        if (displaced.isEmpty()) {
-          return List.of(pending);
-        }
-        displaced.forEach(this::remove);
-      }
       add(pending);
-      return displaced;
+      if (commands() <= MAX_COMMANDS) {
+        return List.of();
+      }
+      Pending last = line.last();
+      remove(last);
+      return List.of(last);
     }
   }
 
@@ -137,30 +128,6 @@ final class ProposalQueue {
         add(pending);
       }
     }
-  }
-
-  /**
-   * The commands with later turns that must go to make room for {@code pending}; none when even
-   * that would not be enough.
-   */
-  private List<Pending> displaced(Pending pending) {
-    List<Pending> displaced = new ArrayList<>(1);
-    long freed = 0;
-    for (Pending last : line.descendingSet()) {
-      if (Pending.BY_TURN.compare(last, pending) < 0) {
-        return List.of();
-      }
-      displaced.add(last);
-      freed += last.bytes();
-      if (fits(1 - displaced.size(), pending.bytes() - freed)) {
-        return displaced;
-      }
-    }
-    return List.of();
-  }
-
-  private boolean fits(int moreCommands, long moreBytes) {
-    return commands() + moreCommands <= MAX_COMMANDS && bytes() + moreBytes <= MAX_BYTES;
   }
 
   /** Commands of the store itself cost nothing, so that they are always next. */

@@ -176,7 +176,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
    * {@inheritDoc}
    *
    * <p>At a leader that is not ready yet the command waits until it is. Beyond {@value
-   * ProposalQueue#MAX_COMMANDS} waiting commands or 32 MiB of them it is OVERLOADED.
+   * ProposalQueue#MAX_COMMANDS} waiting commands it is OVERLOADED.
    */
   @Override
   public CompletableFuture<Proposal> propose(Command command, long deadlineNanos) {

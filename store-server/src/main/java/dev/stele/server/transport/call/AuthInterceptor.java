@@ -59,7 +59,7 @@ public final class AuthInterceptor implements ServerInterceptor {
   private final Ticker ticker;
 
   /** Strangers must not take the places of reads that wait for a majority too. */
-  private final InFlightLimit unconfirmed = new InFlightLimit(UNCONFIRMED_MAX, Long.MAX_VALUE);
+  private final InFlightLimit unconfirmed = new InFlightLimit(UNCONFIRMED_MAX);
 
   /**
    * @param roles what each method requires, by its full name. Other methods are rejected
@@ -201,14 +201,14 @@ public final class AuthInterceptor implements ServerInterceptor {
       Admission<Q, R> admission, Source source, String why) {
     ServerCall<Q, R> call = admission.call();
     String unsure = why + ", unless this node is lagging, which it cannot verify: ";
-    if (!unconfirmed.tryTake(0)) {
+    if (!unconfirmed.tryTake()) {
       return refuse(
           call, Reason.OVERLOADED, unsure + "too many denied calls are waiting for a quorum check");
     }
     return WaitingCall.after(
         readIndex
             .linearizable(Deadlines.ofThisCall(ticker))
-            .whenComplete((fresh, thrown) -> unconfirmed.giveBack(0)),
+            .whenComplete((fresh, thrown) -> unconfirmed.giveBack()),
         call,
         fresh ->
             fresh instanceof ReadIndex.Denied denied

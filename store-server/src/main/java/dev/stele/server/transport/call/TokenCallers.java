@@ -57,7 +57,7 @@ public final class TokenCallers {
   private final AccessGuard accesses;
   private final Clock clock;
   private final Executor checker;
-  private final InFlightLimit checks = new InFlightLimit(CHECKS_MAX, Long.MAX_VALUE);
+  private final InFlightLimit checks = new InFlightLimit(CHECKS_MAX);
 
   /** By SHA-256, with the last change of permissions by which they were good. */
   private final Map<String, Checked> jwts = new ConcurrentHashMap<>();
@@ -140,7 +140,7 @@ public final class TokenCallers {
   private CompletableFuture<Shown> check(
       AccessToken token, @Nullable SocketAddress from, long deadlineNanos) {
     // Strangers must not take the places of reads that wait for a majority too.
-    if (!checks.tryTake(0)) {
+    if (!checks.tryTake()) {
       return CompletableFuture.completedFuture(
           new Refused(Failure.of(Reason.OVERLOADED, "too many tokens are being checked")));
     }
@@ -150,9 +150,9 @@ public final class TokenCallers {
       return CompletableFuture.supplyAsync(() -> new Judged(judge(token), authRevision), thread)
           .thenCompose(judged -> confirmed(judged, token, from, deadlineNanos, thread))
           .exceptionally(TokenCallers::unexpected)
-          .whenComplete((shown, thrown) -> checks.giveBack(0));
+          .whenComplete((shown, thrown) -> checks.giveBack());
     } catch (RejectedExecutionException stopping) {
-      checks.giveBack(0);
+      checks.giveBack();
       return CompletableFuture.completedFuture(unexpected(stopping));
     }
   }

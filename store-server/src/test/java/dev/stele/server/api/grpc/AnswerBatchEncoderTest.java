@@ -32,7 +32,10 @@ final class AnswerBatchEncoderTest {
 
   private static AnswerBatchEncoder.Answered write(long id, ResponseHeader header) {
     Message bare = PutResponse.newBuilder().setRevision(id).build();
-    return new One(id, new CallOutcome.Given(PipelineAnswer.PUT_FIELD_NUMBER, bare, header, false));
+    return new One(
+        id,
+        new CallOutcome.Own(
+            PipelineAnswer.PUT_FIELD_NUMBER, Bytes.wrap(bare.toByteArray()), header, false));
   }
 
   private static AnswerBatchEncoder.Answered read(long id, ResponseHeader header) {
@@ -41,7 +44,10 @@ final class AnswerBatchEncoderTest {
 
   private static AnswerBatchEncoder.Answered read(
       long id, ResponseHeader header, GetResponse bare) {
-    return new One(id, new CallOutcome.Given(PipelineAnswer.GET_FIELD_NUMBER, bare, header, true));
+    return new One(
+        id,
+        new CallOutcome.Own(
+            PipelineAnswer.GET_FIELD_NUMBER, Bytes.wrap(bare.toByteArray()), header, true));
   }
 
   private static AnswerBatchEncoder.Answered passed(long id) {

@@ -109,29 +109,7 @@ final class ProposalQueueTest {
   }
 
   @Test
-  void whenThereIsNoRoomTheFloodMakesItAndNotTheModest() {
-    List<Pending> flood = new ArrayList<>();
-    while (queue.bytes() + LARGE <= ProposalQueue.MAX_BYTES) {
-      flood.add(offer(FLOOD, LARGE));
-    }
-    Pending small = pending(MODEST, LARGE / 2);
-    assertThat(queue.offer(small)).containsExactly(flood.get(flood.size() - 1));
-    Pending more = pending(FLOOD, LARGE);
-    assertThat(queue.offer(more)).as("the flood itself").containsExactly(more);
-    assertThat(queue.bytes()).isLessThanOrEqualTo(ProposalQueue.MAX_BYTES);
-  }
-
-  @Test
-  void asManyGoAsTheRoomNeeds() {
-    for (int i = 0; i < ProposalQueue.MAX_BYTES / LARGE; i++) {
-      add(FLOOD, LARGE);
-    }
-    assertThat(queue.offer(pending(MODEST, 3 * LARGE - 1))).hasSize(3);
-    assertThat(queue.commands()).isEqualTo((int) (ProposalQueue.MAX_BYTES / LARGE) - 2);
-  }
-
-  @Test
-  void commandsAreBoundedToo() {
+  void fullQueueDropsTheFloodsLastCommand() {
     for (int i = 0; i < ProposalQueue.MAX_COMMANDS; i++) {
       add(FLOOD, SMALL);
     }

@@ -422,18 +422,6 @@ final class ProposerTest {
   }
 
   @Test
-  void beyondThirtyTwoMebibytesItIsOverloaded() {
-    stop();
-    Command command = large(Limits.BODY_MAX_BYTES);
-    long fit = ProposalQueue.MAX_BYTES / EntryCodec.encodedBytes(command);
-    for (long i = 0; i < fit; i++) {
-      assertThat(propose(command)).isNotDone();
-    }
-    notProposed(propose(command), Reason.OVERLOADED);
-    assertThat(propose(put(1))).as("a small one still fits").isNotDone();
-  }
-
-  @Test
   void aNodeThatDoesNotLeadRefusesAtOnce() {
     standing = standing(Role.FOLLOWER, false);
     Proposal.NotProposed refused = notProposed(propose(put(1)), Reason.NOT_LEADER);
