@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -107,7 +108,7 @@ final class Http1ConformanceTest {
         .containsPattern("\r\ndate: \\w{3}, \\d\\d \\w{3} \\d{4} [\\d:]{8} GMT\r\n");
   }
 
-  @Test
+  @RepeatedTest(5)
   void halfClosedClientGetsEveryResponse() throws IOException {
     Socket socket = open(post("facts/put", "", "{\"key\":\"desired/a\",\"body\":{}}").repeat(2));
     socket.shutdownOutput();
@@ -154,5 +155,36 @@ final class Http1ConformanceTest {
     assertThat(statuses(readAll(open("GET /healthz HTTP/1.1~Host: a~~".repeat(199) + NEXT))))
         .hasSize(200)
         .containsOnly("200");
+  }
+
+  @Test
+  void headHasTheHeadersOfGetAndNoBody() throws IOException {
+    for (String target :
+        List.of("cluster/whoAmI", "facts/get?nothing", "kv/desired/none", "kv/?prefix&watch")) {
+      String responses = readAll(open("HEAD /v1/" + target + " HTTP/1.1~Host: localhost~~" + NEXT));
+      assertThat(responses).contains("\r\n\r\nHTTP/1.1 200 ").doesNotContain("{", " 405 ");
+    }
+  }
+
+  @Test
+  void contentEncodingIsRefused() throws IOException {
+    assertThat(
+            readAll(open(post("cluster/hello", "Content-Encoding: gzip~Connection: close~", "{}"))))
+        .startsWith("HTTP/1.1 415 ")
+        .contains("accept-encoding: identity");
+  }
+
+  @Test
+  void streamThatTimesOutEndsWithAnErrorLineAndTheLastChunk() throws IOException {
+    assertThat(readAll(open(post("watch/watch", "Stele-Timeout: 2s~Connection: close~", WATCH))))
+        .contains("x-accel-buffering: no", "{\"error\":{\"reason\":\"OUTCOME_UNKNOWN\"")
+        .endsWith("\r\n0\r\n\r\n");
+  }
+
+  @Test
+  void halfClosedClientGetsMoreThanTheSocketBuffers() throws IOException {
+    Socket socket = open("GET /v1/openapi.json HTTP/1.1~Host: localhost~~".repeat(60));
+    socket.shutdownOutput();
+    assertThat(statuses(readAll(socket)).size()).isEqualTo(60);
   }
 }

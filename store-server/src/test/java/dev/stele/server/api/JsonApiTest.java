@@ -355,4 +355,10 @@ final class JsonApiTest {
       assertThat(http.exchange("GET", "/healthz", host, "").status()).isEqualTo(200);
     }
   }
+
+  @Test
+  void waitExtendsTheDefaultTimeout() throws IOException {
+    served(post("leases/acquire", "{'name':'a','holder':'h','ttlMillis':9000,'waitMillis':20000}"));
+    assertThat(node.proposalDeadlines).containsExactly(25_000_000_000L);
+  }
 }

@@ -67,6 +67,12 @@ final class RawHttp implements AutoCloseable {
     return new Response(head.status(), head.headers(), readBody(head));
   }
 
+  /** Sends a GET, and reads only the head of its response. */
+  Response open(String target, Map<String, String> headers) throws IOException {
+    socket.getOutputStream().write(head("GET", target, headers, "Content-Length: 0"));
+    return readHead();
+  }
+
   /** Begins a POST whose body follows in chunks. */
   void begin(String target, Map<String, String> headers) throws IOException {
     socket.getOutputStream().write(head("POST", target, headers, "Transfer-Encoding: chunked"));

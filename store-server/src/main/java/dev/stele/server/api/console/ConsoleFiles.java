@@ -58,7 +58,10 @@ public final class ConsoleFiles implements Route.Resource {
   public static Routes addTo(Routes routes, Executor readers) {
     // Relative, so that it also works below a reverse proxy's path.
     Route redirect = Route.Resource.of(new Reply(302, Map.of("location", "ui/"), Bytes.EMPTY));
-    return routes.get("/", redirect).get("/ui", redirect).getUnder(PATH, new ConsoleFiles(readers));
+    return routes
+        .get("/", redirect)
+        .get("/ui", redirect)
+        .under(PATH, new ConsoleFiles(readers), "GET", "HEAD");
   }
 
   /** Whether the request is for a static file, which contains nothing about the cluster. */

@@ -122,16 +122,17 @@ public final class ConsoleProxy implements AutoCloseable {
               route.rpc(),
               (call, headers) -> ProxyCall.start(call, headers, nodes, this::execute)));
     }
+    // The user may not be allowed to read kind policies, so other bodies go by their looks.
+    MessageWriter writer = new MessageWriter(KindNames.ETCD::equals);
     return new Site(
         services,
         List.of(),
         false,
-        ConsoleFiles.addTo(JsonApi.routes(), Runnable::run)
+        ConsoleFiles.addTo(JsonApi.routes(writer), Runnable::run)
             .post(ProxySession.PATH, new Route.Rpc(ProxySession.OPEN)),
         new SteleDialect(
             new BrowserGuard(new TrustedHosts(List.of(), List::of), List.of()),
-            // The user may not be allowed to read kind policies, so other bodies go by their looks.
-            new MessageWriter(KindNames.ETCD::equals),
+            writer,
             session::check));
   }
 

@@ -97,7 +97,9 @@ final class GatewayDialect implements JsonDialect {
     Metadata metadata = new Metadata();
     String token = passed(head, "token");
     if (token.isEmpty()) {
-      token = passed(head, AccessToken.HEADER);
+      token =
+          head.authorization()
+              .orElse(head.headers().getOrDefault("grpc-metadata-authorization", ""));
     }
     if (!token.isEmpty()) {
       boolean hasScheme = token.regionMatches(true, 0, BEARER, 0, BEARER.length());

@@ -31,9 +31,10 @@ public record BrowserGuard(TrustedHosts hosts, List<String> origins) {
       new Reply(
           204,
           Map.of(
-              "access-control-allow-methods", "GET, POST",
+              "access-control-allow-methods", "GET, POST, PUT, DELETE",
               "access-control-allow-headers",
-                  "authorization, content-type, stele-timeout, traceparent",
+                  "authorization, content-type, if-match, if-none-match, last-event-id, stele-timeout,"
+                      + " traceparent",
               "access-control-max-age", "600"),
           Bytes.EMPTY);
 
@@ -61,7 +62,7 @@ public record BrowserGuard(TrustedHosts hosts, List<String> origins) {
     return ImmutableMap.<String, String>builder()
         .putAll(ALWAYS)
         .put("access-control-allow-origin", origin.get())
-        .put("access-control-expose-headers", "retry-after")
+        .put("access-control-expose-headers", "etag, retry-after, stele-revision")
         .put("vary", "origin")
         .buildOrThrow();
   }

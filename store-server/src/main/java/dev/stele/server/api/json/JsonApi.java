@@ -52,7 +52,7 @@ public final class JsonApi {
             kind ->
                 requests.writes().admission().bodyType(kind).equals(Optional.of(BodyType.BYTES)));
     TrustedHosts trusted = new TrustedHosts(settings.hosts(), requests.context().cluster());
-    Routes routes = routes();
+    Routes routes = routes(writer);
     Route.Resource ready =
         head -> CompletableFuture.completedFuture(Reply.readiness(obstacle.get()));
     Route.Resource alive = Route.Resource.of(Reply.text(200, "ok"));
@@ -66,8 +66,8 @@ public final class JsonApi {
             new BrowserGuard(trusted, settings.origins()), writer, head -> Optional.empty()));
   }
 
-  /** The RPCs and their description. */
-  public static Routes routes() {
+  /** The RPCs, the keys as resources, and their description. */
+  public static Routes routes(MessageWriter writer) {
     Routes routes = new Routes().get(OPENAPI_PATH, Route.Resource.of(openApi()));
     for (JsonRoutes.Route route : JsonRoutes.ALL) {
       Route rpc = new Route.Rpc(route.rpc());
@@ -76,7 +76,7 @@ public final class JsonApi {
         routes.get(route.path(), rpc);
       }
     }
-    return routes;
+    return routes.under(KeyRequest.PATH, new KeyRoutes(writer), "GET", "HEAD", "PUT", "DELETE");
   }
 
   /** {@code OpenApiTest} generates the file. */

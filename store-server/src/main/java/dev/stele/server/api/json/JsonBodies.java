@@ -50,10 +50,16 @@ final class JsonBodies {
     } catch (BadValue e) {
       throw FieldPaths.invalid(path, e.getMessage());
     }
-    Optional<Message> type = BodyTypes.prototype(kind);
-    return type.isPresent()
-        ? serialize(MessageReader.read(type.get().newBuilderForType(), json, path))
+    return BodyTypes.prototype(kind).isPresent()
+        ? readMessage(kind, json, path)
         : ByteString.copyFromUtf8(json.toString());
+  }
+
+  /** The same for a built-in kind. {@code text} may be invalid JSON. */
+  static ByteString readMessage(String kind, CharBuffer text, String path) throws IOException {
+    return serialize(
+        MessageReader.read(
+            BodyTypes.prototype(kind).orElseThrow().newBuilderForType(), text, path));
   }
 
   /** Refuses a put without a body if that would write a message of zeros, such as no replicas. */
@@ -129,15 +135,21 @@ final class JsonBodies {
 
   /** The document on one line; empty if {@code body} is not JSON, or would be read as base64. */
   static Optional<String> asDocument(ByteString body) throws IOException {
-    Optional<CharBuffer> text = JsonSyntax.decode(body.asReadOnlyByteBuffer());
-    if (text.isEmpty() || !isOneValue(text.get()) || wrapped(text.get()).isPresent()) {
+    Optional<CharBuffer> text = asJson(body);
+    if (text.isEmpty() || wrapped(text.get()).isPresent()) {
       return Optional.empty();
     }
     // Valid JSON has line breaks only between its tokens.
     return Optional.of(text.get().toString().trim().replace('\n', ' ').replace('\r', ' '));
   }
 
-  private static boolean isOneValue(CharBuffer text) throws IOException {
+  /** The text of {@code body}; empty unless it is one JSON value. */
+  static Optional<CharBuffer> asJson(ByteString body) throws IOException {
+    Optional<CharBuffer> text = JsonSyntax.decode(body.asReadOnlyByteBuffer());
+    return text.isPresent() && isOneValue(text.get()) ? text : Optional.empty();
+  }
+
+  static boolean isOneValue(CharBuffer text) throws IOException {
     try (JsonParser parser = JsonSyntax.parser(text)) {
       return parser.nextToken() != null && parser.skipChildren().nextToken() == null;
     } catch (JsonProcessingException e) {

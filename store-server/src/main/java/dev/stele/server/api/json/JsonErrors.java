@@ -63,9 +63,14 @@ public final class JsonErrors {
     return httpStatus == 401 ? reply.with("www-authenticate", "Bearer") : reply;
   }
 
+  /** The error as one line of JSON, without a line feed. */
+  static String text(Status status, Metadata trailers) {
+    return WRITER.text(of(status, trailers));
+  }
+
   /** The last line of a stream that failed. */
   static byte[] line(Status status, Metadata trailers) {
-    String line = "{\"error\":" + WRITER.text(of(status, trailers)) + "}\n";
+    String line = "{\"error\":" + text(status, trailers) + "}\n";
     return line.getBytes(StandardCharsets.UTF_8);
   }
 

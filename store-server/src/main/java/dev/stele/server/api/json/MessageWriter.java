@@ -40,8 +40,13 @@ public final class MessageWriter {
 
   /** Writes the JSON of {@code message} in UTF-8, and a line feed. */
   public void writeLine(Message message, OutputStream bytes) throws IOException {
+    write(message, false, bytes);
+  }
+
+  /** The same, on many lines if {@code pretty}. */
+  void write(Message message, boolean pretty, OutputStream bytes) throws IOException {
     try (JsonGenerator out = JsonSyntax.generator(bytes)) {
-      message(message, false, out);
+      message(message, false, pretty ? out.useDefaultPrettyPrinter() : out);
       out.writeRaw('\n');
     }
   }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.api.json;
 
+import com.google.common.collect.ImmutableSet;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import dev.stele.proto.v1.JsonForm;
 import dev.stele.server.api.json.Scalars.BadValue;
 import dev.stele.server.request.RefusedException;
+import dev.stele.server.transport.http.RequestHead;
 import java.nio.CharBuffer;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -15,9 +17,12 @@ import java.util.Map;
 /**
  * Reads the request of a GET from its query, such as {@code key=desired/web&read.atLeast=7}. A
  * repeated field takes one parameter for each element. A whole message is given as JSON, and an
- * empty one by its name alone: {@code read.local}.
+ * empty one or a true flag by its name alone: {@code read.local}.
  */
 final class QueryReader {
+  private static final ImmutableSet<String> BASE64_PARAMETERS =
+      ImmutableSet.of("pageToken", "page_token", "header.session.id");
+
   private final Message.Builder message;
   private final BitSet seen = new BitSet();
 
@@ -45,6 +50,22 @@ final class QueryReader {
           }
         });
     return reader.build();
+  }
+
+  /**
+   * Refuses a + in a key that was not encoded. A form encoder writes a space as +, but also escapes
+   * every slash. Beside a bare slash, the + was typed by hand and probably stands for itself.
+   */
+  static void refuseAmbiguousPlus(RequestHead head) {
+    int start = head.target().indexOf('?') + 1;
+    for (String parameter :
+        start == 0 ? new String[0] : head.target().substring(start).split("&", -1)) {
+      String name = FieldPaths.shortened(parameter.split("=", 2)[0]);
+      if (parameter.contains("+") && parameter.contains("/") && !BASE64_PARAMETERS.contains(name)) {
+        throw FieldPaths.invalid(
+            name, "has a +, which is ambiguous: write a plus as %2B, and a space as %20");
+      }
+    }
   }
 
   private void set(String name, String text, String path) throws BadValue {
@@ -75,6 +96,9 @@ final class QueryReader {
     if (field.getType() == FieldDescriptor.Type.MESSAGE) {
       return MessageReader.read(
           message.newBuilderForField(field), CharBuffer.wrap(text.toCharArray()), path);
+    }
+    if (field.getType() == FieldDescriptor.Type.BOOL && text.isEmpty()) {
+      return true;
     }
     boolean isBase64 =
         field.getType() == FieldDescriptor.Type.BYTES

@@ -87,6 +87,7 @@ public record SteleDialect(
       if (json.length > 0) {
         throw FieldPaths.invalid("", "is a GET with a body: use POST, or query parameters");
       }
+      QueryReader.refuseAmbiguousPlus(head);
       return QueryReader.read(prototype, head.query());
     }
     if (!head.query().isEmpty()) {
@@ -100,16 +101,6 @@ public record SteleDialect(
   @Override
   public void encode(Message response, OutputStream out) throws IOException {
     writer.writeLine(response, out);
-  }
-
-  @Override
-  public void encodeLine(Message response, OutputStream out) throws IOException {
-    writer.writeLine(response, out);
-  }
-
-  @Override
-  public String streamContentType() {
-    return "application/x-ndjson";
   }
 
   @Override

@@ -7,6 +7,7 @@ import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 
 /** Computes the deadlines of calls. */
 public final class Deadlines {
@@ -43,6 +44,17 @@ public final class Deadlines {
         deadline == null
             ? OptionalLong.empty()
             : OptionalLong.of(deadline.timeRemaining(TimeUnit.NANOSECONDS)));
+  }
+
+  /** The same. Without a caller's deadline, the default is extended by what the call may wait. */
+  static long ofThisCall(Ticker ticker, LongSupplier waitMillis) {
+    if (Context.current().getDeadline() != null) {
+      return ofThisCall(ticker);
+    }
+    long millis = waitMillis.getAsLong();
+    long most = MAX.minus(DEFAULT).toMillis();
+    return ticker.nanos()
+        + DEFAULT.plusMillis(millis < 0 || millis > most ? most : millis).toNanos();
   }
 
   private static long ownNanos(OptionalLong callerNanos) {

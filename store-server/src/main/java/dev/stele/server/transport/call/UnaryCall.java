@@ -2,6 +2,7 @@
 package dev.stele.server.transport.call;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.server.core.model.Bytes;
@@ -157,6 +158,18 @@ public final class UnaryCall<Q extends Message, R extends Message>
     }
   }
 
+  /** How long a request asks to be queued, such as for a lease. */
+  private long waitMillis(byte[] request) {
+    FieldDescriptor wait = prototype.getDescriptorForType().findFieldByName("wait_millis");
+    try {
+      return wait == null
+          ? 0
+          : (Long) prototype.getParserForType().parseFrom(request).getField(wait);
+    } catch (InvalidProtocolBufferException refusedLater) {
+      return 0;
+    }
+  }
+
   /** One call, from its complete request to its response. Thread-safe. */
   private final class Served implements Request, CallTiming.Subject {
     private final ServerCall<RequestBytes, ResponseBytes> grpc;
@@ -174,7 +187,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
           new Call(
               CallRuntime.SOURCE.get(),
               this,
-              Deadlines.ofThisCall(runtime.ticker()),
+              Deadlines.ofThisCall(runtime.ticker(), () -> waitMillis(request)),
               runtime.ticker());
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.http;
 
+import com.google.common.base.Ascii;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
@@ -11,8 +12,6 @@ import io.grpc.ServerInterceptors;
 import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.netty.handler.codec.http.QueryStringDecoder;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -22,6 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Decides what a request is: a gRPC call, a JSON call or a page. Thread-safe. */
 final class Dispatcher {
@@ -71,19 +71,10 @@ final class Dispatcher {
       Iterable<? extends Map.Entry<? extends CharSequence, ? extends CharSequence>> headers) {
     RequestHead head;
     try {
-      // The size limit of the head bounds the parameters. The decoder's own would drop some.
-      QueryStringDecoder parts =
-          new QueryStringDecoder(target, StandardCharsets.UTF_8, true, Integer.MAX_VALUE, true);
-      head =
-          new RequestHead(
-              method,
-              parts.path(),
-              parts.parameters(),
-              joined(headers),
-              exchange.link.connection.isEncrypted());
-    } catch (IllegalArgumentException malformed) {
+      head = RequestHead.of(method, target, joined(headers), exchange.link.connection);
+    } catch (RefusedException malformed) {
       exchange.link.rejected(Reason.INVALID_FIELD);
-      Reply reply = Reply.text(400, "the URL has a malformed percent escape");
+      Reply reply = error(malformed.failure());
       exchange.respond(reply, Map.of(), method.equals("HEAD"));
       return;
     }
@@ -147,8 +138,38 @@ final class Dispatcher {
       respond(exchange, head, checked.get());
       return;
     }
-    Route route = site.routes().find(head.method(), head.path()).orElse(null);
-    if (route instanceof Route.Rpc rpc) {
+    if (!Ascii.equalsIgnoreCase(head.header("content-encoding").orElse("identity"), "identity")) {
+      Reply error =
+          error(
+              Failure.of(
+                  Reason.INVALID_FIELD,
+                  "Content-Encoding",
+                  "Content-Encoding is not supported: send the body uncompressed"));
+      respond(
+          exchange,
+          head,
+          new Reply(415, error.headers(), error.body()).with("accept-encoding", "identity"));
+      return;
+    }
+    follow(exchange, head, site.routes().find(head.method(), head.path()).orElse(null));
+  }
+
+  private void follow(Exchange exchange, RequestHead head, @Nullable Route route) {
+    if (route instanceof Route.Choice choice) {
+      follow(exchange, head, choice.choose(head));
+    } else if (route instanceof Route.Prelude prelude) {
+      CallFormat errors =
+          new JsonCallFormat(exchange, dialect, head, new Route.Rpc(prelude.method()));
+      CallFormat format =
+          new PreludeFormat(exchange, prelude, errors, next -> follow(exchange, head, next));
+      // A stream has its patience instead of a timeout.
+      call(
+          exchange,
+          head,
+          format,
+          prelude.method().getFullMethodName(),
+          () -> format.outlivesBody() ? Optional.empty() : dialect.timeout(head));
+    } else if (route instanceof Route.Rpc rpc) {
       CallFormat format = new JsonCallFormat(exchange, dialect, head, rpc);
       call(exchange, head, format, rpc.method().getFullMethodName(), () -> dialect.timeout(head));
     } else if (route instanceof Route.Resource resource) {
@@ -206,10 +227,11 @@ final class Dispatcher {
     if (exchange.hasBegun()) {
       exchange.reset();
     } else {
-      respond(
-          exchange,
-          head,
-          dialect.error(StatusMapping.status(failure), StatusMapping.trailers(failure)));
+      respond(exchange, head, error(failure));
     }
+  }
+
+  private Reply error(Failure failure) {
+    return dialect.error(StatusMapping.status(failure), StatusMapping.trailers(failure));
   }
 }

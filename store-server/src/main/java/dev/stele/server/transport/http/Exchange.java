@@ -138,6 +138,18 @@ abstract class Exchange {
     listener = own;
   }
 
+  /** Ends the listener's call, and leaves the exchange to another one. */
+  final void endCall(boolean completed) {
+    Listener last = listener;
+    listener = DISCARDING;
+    last.closed(completed);
+  }
+
+  /** Whether the socket has everything that was written. */
+  final boolean isDrained() {
+    return unwrittenParts == 0;
+  }
+
   /** Whether anything of the response was written. */
   final boolean hasBegun() {
     return begun;
@@ -232,9 +244,7 @@ abstract class Exchange {
   private void close(boolean sent) {
     if (!over) {
       over = true;
-      Listener last = listener;
-      listener = DISCARDING;
-      last.closed(sent);
+      endCall(sent);
       memory.close();
       release(sent);
     }

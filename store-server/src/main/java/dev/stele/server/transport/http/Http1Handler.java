@@ -146,9 +146,11 @@ final class Http1Handler extends ChannelDuplexHandler {
     }
   }
 
+  /** Netty closes a channel that resumes reading after the end of its input. */
   private void readOrNot() {
     link.connection.holdReads(
-        !queued.isEmpty()
+        inputEnded
+            || !queued.isEmpty()
             || !input.undecoded.isEmpty()
             || (current != null && current.unconsumed > UNCONSUMED_MAX_BYTES));
   }

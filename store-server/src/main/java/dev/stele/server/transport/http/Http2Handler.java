@@ -405,12 +405,14 @@ final class Http2Handler extends Http2ConnectionHandler {
     @Override
     @SuppressWarnings("ReferenceEquality") // Recognizes the constant.
     void writeHead(int status, Map<String, String> headers, boolean last, ChannelPromise done) {
-      write(
-          headers == GrpcFormat.HEADERS
-              ? GRPC_HEAD
-              : frame(headers).status(Integer.toString(status)),
-          last,
-          done);
+      if (headers == GrpcFormat.HEADERS) {
+        write(GRPC_HEAD, last, done);
+        return;
+      }
+      Http2Headers frame = frame(headers).status(Integer.toString(status));
+      // HTTP/2 forbids this header.
+      frame.remove("connection");
+      write(frame.add("date", Reply.date()), last, done);
     }
 
     @Override

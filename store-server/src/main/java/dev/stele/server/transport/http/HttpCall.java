@@ -134,7 +134,10 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
       return;
     }
     end(false);
-    if (exchange.hasBegun()) {
+    if (exchange.hasBegun() && format.isText() && exchange.isDrained()) {
+      // Nothing needs to be dropped, so the stream can end with its error line.
+      format.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
+    } else if (exchange.hasBegun()) {
       exchange.reset();
     } else {
       format.refuse(StatusMapping.status(failure), StatusMapping.trailers(failure));

@@ -44,6 +44,7 @@ final class JsonCallFormat implements CallFormat {
   private final Exchange exchange;
   private final HttpRuntime runtime;
   private final JsonDialect dialect;
+  private final JsonCodec codec;
   private final RequestHead head;
   private final Route.Rpc route;
 
@@ -55,10 +56,14 @@ final class JsonCallFormat implements CallFormat {
   /** The only response, which waits for the call's status. */
   private @Nullable ByteBuf body;
 
+  /** The status and headers of {@link #body}. Set by the thread that encodes it. */
+  private volatile @Nullable Reply described;
+
   JsonCallFormat(Exchange exchange, JsonDialect dialect, RequestHead head, Route.Rpc route) {
     this.exchange = exchange;
     this.runtime = exchange.link.runtime;
     this.dialect = dialect;
+    this.codec = Objects.requireNonNullElse(route.codec(), dialect);
     this.head = head;
     this.route = route;
   }
@@ -83,10 +88,10 @@ final class JsonCallFormat implements CallFormat {
   @Override
   public CompletableFuture<byte[]> request(byte[] json) {
     Message prototype = prototype(route.method().getRequestMarshaller());
-    return runtime.convert(json.length, () -> dialect.decode(prototype, head, json).toByteArray());
+    return runtime.convert(json.length, () -> codec.decode(prototype, head, json).toByteArray());
   }
 
-  private static Message prototype(MethodDescriptor.Marshaller<? extends Message> marshaller) {
+  static Message prototype(MethodDescriptor.Marshaller<? extends Message> marshaller) {
     return (Message)
         Objects.requireNonNull(
             ((MethodDescriptor.PrototypeMarshaller<?>) marshaller).getMessagePrototype());
@@ -150,9 +155,10 @@ final class JsonCallFormat implements CallFormat {
       input.enableAliasing(true);
       Message response = prototype.getParserForType().parseFrom(input);
       if (isStream()) {
-        dialect.encodeLine(response, out);
+        codec.encodeLine(response, out);
       } else {
-        dialect.encode(response, out);
+        described = codec.describe(response);
+        codec.encode(response, out);
       }
       // HTTP/2 would append the next line to a composite buffer, behind its unused capacity.
       return json.slice();
@@ -190,15 +196,36 @@ final class JsonCallFormat implements CallFormat {
   }
 
   private void beginStream() {
-    if (!exchange.hasBegun()) {
-      exchange.begin(200, headers(dialect.streamContentType()));
+    if (exchange.hasBegun()) {
+      return;
+    }
+    Map<String, String> headers = new LinkedHashMap<>(dialect.responseHeaders(head));
+    headers.put(Reply.CONTENT_TYPE, codec.streamContentType());
+    // Otherwise nginx keeps the lines until its buffer is full.
+    headers.put("x-accel-buffering", "no");
+    if (isHead()) {
+      exchange.respond(200, headers);
+    } else {
+      exchange.begin(200, headers);
     }
   }
 
-  private Map<String, String> headers(String contentType) {
+  private boolean isHead() {
+    return head.method().equals("HEAD");
+  }
+
+  private void respond(Reply reply, ByteBuf text) {
     Map<String, String> headers = new LinkedHashMap<>(dialect.responseHeaders(head));
-    headers.put(Reply.CONTENT_TYPE, contentType);
-    return headers;
+    headers.putAll(reply.headers());
+    if (!Reply.lacksBody(reply.status())) {
+      headers.put(Reply.CONTENT_LENGTH, Integer.toString(text.readableBytes()));
+    }
+    if (isHead() || Reply.lacksBody(reply.status())) {
+      exchange.respond(reply.status(), headers);
+    } else {
+      exchange.begin(reply.status(), headers);
+      exchange.finish(text);
+    }
   }
 
   private void fail(Failure failure) {
@@ -207,7 +234,7 @@ final class JsonCallFormat implements CallFormat {
 
   private void finish(Status status, Metadata trailers) {
     if (!status.isOk() && exchange.hasBegun()) {
-      exchange.finish(Unpooled.wrappedBuffer(dialect.errorLine(status, trailers)));
+      exchange.finish(Unpooled.wrappedBuffer(codec.errorLine(status, trailers)));
     } else if (!status.isOk()) {
       refuse(status, trailers);
     } else if (isStream()) {
@@ -216,16 +243,13 @@ final class JsonCallFormat implements CallFormat {
     } else if (body == null) {
       fail(Failure.of(Reason.OUTCOME_UNKNOWN, "the call ended without a response"));
     } else {
-      Map<String, String> headers = headers(Reply.JSON);
-      headers.put(Reply.CONTENT_LENGTH, Integer.toString(body.readableBytes()));
-      exchange.begin(200, headers);
-      exchange.finish(body);
+      respond(Objects.requireNonNull(described), body);
     }
   }
 
   @Override
   public void refuse(Status status, Metadata trailers) {
-    exchange.respond(dialect.error(status, trailers), dialect.responseHeaders(head), false);
+    exchange.respond(codec.error(status, trailers), dialect.responseHeaders(head), isHead());
   }
 
   @Override

@@ -1,22 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.http;
 
-import com.google.protobuf.Message;
 import dev.stele.server.request.RefusedException;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import java.io.IOException;
-import java.io.OutputStream;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
 
-/**
- * How one listener speaks JSON. Implementations are thread-safe and never block. Small messages are
- * converted on an event loop, and larger ones on a reader thread.
- */
-public interface JsonDialect {
+/** How one listener speaks HTTP and JSON. Implementations are thread-safe and never block. */
+public interface JsonDialect extends JsonCodec {
   /**
    * Runs first, for every request that is not gRPC, whether or not it has a route.
    *
@@ -52,44 +46,5 @@ public interface JsonDialect {
    */
   default Optional<Duration> timeout(RequestHead head) {
     return Optional.empty();
-  }
-
-  /**
-   * Decodes one request.
-   *
-   * @param prototype the empty request
-   * @param json UTF-8; empty if the request has no body
-   * @throws RefusedException which ends the call as if its handler had thrown it
-   */
-  default Message decode(Message prototype, RequestHead head, byte[] json) {
-    throw noCalls();
-  }
-
-  /** Writes the body for the response of a unary method. Must not close {@code out}. */
-  default void encode(Message response, OutputStream out) throws IOException {
-    throw noCalls();
-  }
-
-  /** Writes one response of a stream, including the newline. Must not close {@code out}. */
-  default void encodeLine(Message response, OutputStream out) throws IOException {
-    throw noCalls();
-  }
-
-  /** The content type of streamed responses. */
-  default String streamContentType() {
-    throw noCalls();
-  }
-
-  /** The response for a call that failed before it sent a message. */
-  Reply error(Status status, Metadata trailers);
-
-  /** The last line of a stream that failed after it sent a message, including the newline. */
-  default byte[] errorLine(Status status, Metadata trailers) {
-    throw noCalls();
-  }
-
-  /** Only a site without {@link Route.Rpc} routes may keep the defaults for messages. */
-  private static IllegalStateException noCalls() {
-    return new IllegalStateException("this listener serves no calls in JSON");
   }
 }

@@ -21,18 +21,18 @@ public final class Routes {
     return add("POST", path, route);
   }
 
-  /** A {@link Route.Resource} also answers HEAD. */
+  /** The route also answers HEAD. */
   public Routes get(String path, Route route) {
-    if (route instanceof Route.Resource) {
-      add("HEAD", path, route);
-    }
-    return add("GET", path, route);
+    return add("HEAD", path, route).add("GET", path, route);
   }
 
   /** Serves {@code directory}, and each path that starts with it and has no route of its own. */
-  public Routes getUnder(String directory, Route.Resource route) {
+  public Routes under(String directory, Route route, String... methods) {
     directories.add(directory);
-    return get(directory, route);
+    for (String method : methods) {
+      add(method, directory, route);
+    }
+    return this;
   }
 
   private Routes add(String method, String path, Route route) {

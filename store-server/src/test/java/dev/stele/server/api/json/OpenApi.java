@@ -11,6 +11,8 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.GenericDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.OneofDescriptor;
+import com.google.protobuf.Descriptors.ServiceDescriptor;
+import dev.stele.proto.v1.GetRequest;
 import dev.stele.proto.v1.JsonError;
 import dev.stele.proto.v1.JsonForm;
 import dev.stele.proto.v1.Kinds;
@@ -80,6 +82,7 @@ final class OpenApi {
         .forEach(it -> describe(tags.addObject().put("name", it.getName()), comments.of(it)));
     ObjectNode paths = api.putObject("paths");
     JsonRoutes.ALL.forEach(route -> paths.set(route.path(), path(route)));
+    paths.set(KeyRequest.PATH + "{key}", keys());
     api.set("components", components());
     return api;
   }
@@ -99,6 +102,50 @@ final class OpenApi {
       path.set("get", get);
     }
     return path;
+  }
+
+  /** The fields of each RPC are parameters here, except those that the path and the body set. */
+  private ObjectNode keys() {
+    ObjectNode path = object();
+    path.putArray("parameters")
+        .addObject()
+        .put("name", "key")
+        .put("in", "path")
+        .put("required", true)
+        .put("description", "The key or prefix, with its slashes.")
+        .set("schema", type("string"));
+    path.set(
+        "get",
+        keyOperation(
+            "Get",
+            "List",
+            "raw prefix pretty watch after wait",
+            "If-Match If-None-Match Last-Event-ID"));
+    ObjectNode put = keyOperation("Put", "Put", "raw pretty", "If-Match If-None-Match");
+    put.putObject("requestBody")
+        .putObject("content")
+        .putObject("application/json")
+        .set("schema", reference("schemas/Body"));
+    path.set("put", put);
+    path.set("delete", keyOperation("Delete", "Delete", "prefix pretty", "If-Match"));
+    return path;
+  }
+
+  private ObjectNode keyOperation(String rpc, String withPrefix, String query, String headers) {
+    ServiceDescriptor facts = GetRequest.getDescriptor().getFile().findServiceByName("Facts");
+    ObjectNode operation = operation(facts.findMethodByName(rpc), "kv" + rpc);
+    operation.put("description", "See \"Keys as resources\" in docs/reference/json-api.md.");
+    ArrayNode parameters = operation.withArray("parameters");
+    parameters("", facts.findMethodByName(withPrefix).getInputType(), parameters);
+    parameters.removeIf(it -> it.path("name").asText().matches("key|body|prefix|range\\..*"));
+    for (String name : (query + " " + headers).split(" ", -1)) {
+      parameters
+          .addObject()
+          .put("name", name)
+          .put("in", name.contains("-") ? "header" : "query")
+          .set("schema", type(name.matches("raw|prefix|pretty|watch") ? "boolean" : "string"));
+    }
+    return operation;
   }
 
   private ObjectNode operation(MethodDescriptor method, String id) {

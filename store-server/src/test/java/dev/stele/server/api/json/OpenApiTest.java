@@ -30,8 +30,12 @@ final class OpenApiTest {
   void everyOperationHasItsCommentWithJsonNames() throws IOException {
     JsonNode paths = document().get("paths");
     assertThat(paths)
-        .hasSize(JsonRoutes.ALL.size())
-        .allSatisfy(path -> assertThat(path.at("/post/description").asText()).endsWith("."));
+        .hasSize(JsonRoutes.ALL.size() + 1)
+        .allSatisfy(
+            path ->
+                assertThat(
+                        path.path(path.has("post") ? "post" : "get").path("description").asText())
+                    .endsWith("."));
     assertThat(paths.get("/v1/leases/acquire").at("/post/description").asText())
         .contains("`waitMillis`");
   }
