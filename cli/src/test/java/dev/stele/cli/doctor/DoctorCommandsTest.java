@@ -218,4 +218,26 @@ final class DoctorCommandsTest {
     assertThat(none.code()).isEqualTo(3);
     assertThat(Json.read(none.err()).get("message").asText()).startsWith("no node answered");
   }
+
+  @Test
+  @Order(0)
+  void wrongPortIsNamed() throws InterruptedException {
+    try (LocalCluster node =
+        LocalCluster.start(
+            1,
+            Map.of("web.listen", LocalCluster.FREE_PORT, "etcd.listen", LocalCluster.FREE_PORT))) {
+      Map.of(
+              node.webEndpoints().get(0), "is the wrong port: it serves HTTP",
+              node.node(0).httpAddress().toString(), "is the wrong port: it serves HTTP",
+              node.etcdEndpoints().get(0), "is the wrong port: it serves etcd's protocol",
+              node.address(0).raft(), "the port of api.listen")
+          .forEach(
+              (endpoint, cause) -> {
+                Result result =
+                    new CliRun().run("doctor", "--endpoints=" + endpoint, "--timeout=30s");
+                assertThat(result.code()).isEqualTo(3);
+                assertThat(result.err()).contains(cause);
+              });
+    }
+  }
 }

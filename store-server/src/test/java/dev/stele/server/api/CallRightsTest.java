@@ -31,9 +31,8 @@ import dev.stele.server.core.command.FactCommands.Put;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
+import dev.stele.server.diagnostics.GuardedPage;
 import dev.stele.server.diagnostics.HttpListener;
-import dev.stele.server.diagnostics.HttpListener.Pages;
-import dev.stele.server.diagnostics.Visitor;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.request.Readiness;
@@ -267,21 +266,15 @@ final class CallRightsTest {
 
   @Test
   void pagesAboutTheClusterAreForThisMachineAndForWhoMayReadTheCluster() {
-    Pages pages =
-        new Pages(
-            node.context,
-            new Readiness(node.context),
-            new PrometheusMeterRegistry(PrometheusConfig.DEFAULT));
     put("stele-auth/role/scraper", "read cluster");
     put("stele-auth/grant/scraper", "name scraper\nrole scraper");
     put("stele-auth/mode", "enforce");
-    assertThat(pages.refusal(new Visitor(Caller.ANONYMOUS, true))).isEmpty();
-    assertThat(pages.refusal(new Visitor(client("scraper"), false))).isEmpty();
+    assertThat(GuardedPage.refusal(node.context, client("scraper"))).isEmpty();
     for (Caller stranger : List.of(Caller.ANONYMOUS, client("all"))) {
-      assertThat(pages.refusal(new Visitor(stranger, false)).orElseThrow().status()).isEqualTo(403);
+      assertThat(GuardedPage.refusal(node.context, stranger).orElseThrow().status()).isEqualTo(403);
     }
     put("stele-auth/mode", "open");
-    assertThat(pages.refusal(new Visitor(Caller.ANONYMOUS, false))).isEmpty();
+    assertThat(GuardedPage.refusal(node.context, Caller.ANONYMOUS)).isEmpty();
   }
 
   @Test

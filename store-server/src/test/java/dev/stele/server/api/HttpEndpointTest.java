@@ -3,6 +3,7 @@ package dev.stele.server.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.within;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -19,6 +20,7 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.net.SocketException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -217,6 +219,13 @@ final class HttpEndpointTest {
         half.getOutputStream().write("GET /livez HTTP/1.1\r\nHos".getBytes(StandardCharsets.UTF_8));
       }
       assertThat(send("GET", "/livez").statusCode()).isEqualTo(200);
+      halves.get(0).setSoTimeout(5_000);
+      assertThat(
+              catchThrowable(() -> assertThat(halves.get(0).getInputStream().read()).isNegative()))
+          .as("the oldest was closed, or reset")
+          .satisfiesAnyOf(
+              it -> assertThat(it).isNull(),
+              it -> assertThat(it).isInstanceOf(SocketException.class));
     } finally {
       for (Socket half : halves) {
         half.close();

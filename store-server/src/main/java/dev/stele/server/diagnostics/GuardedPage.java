@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.diagnostics;
+
+import dev.stele.server.core.auth.Access;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Caller;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.TrustedHosts;
+import dev.stele.server.transport.call.TokenCallers;
+import dev.stele.server.transport.http.Reply;
+import dev.stele.server.transport.http.RequestHead;
+import dev.stele.server.transport.http.Route;
+import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Supplier;
+
+/** A page that tells about the cluster: for callers on this machine, and those who may read it. */
+public final class GuardedPage implements Route.Resource {
+  /** How long it may take to find out whether a token is valid. */
+  private static final Duration TOKEN_TIMEOUT = Duration.ofSeconds(5);
+
+  private final ServerContext context;
+  private final TrustedHosts hosts;
+  private final Executor thread;
+  private final TokenCallers tokens;
+  private final Supplier<Reply> page;
+
+  /**
+   * @param hosts the setting {@code web.hosts}
+   * @param thread verifies tokens and makes the page, off the event loop
+   */
+  GuardedPage(ServerContext context, List<String> hosts, Executor thread, Supplier<Reply> page) {
+    this.context = context;
+    this.hosts = new TrustedHosts(hosts, context.cluster());
+    this.thread = thread;
+    this.tokens = TokenCallers.of(context, thread);
+    this.page = page;
+  }
+
+  /** The metrics in Prometheus' text format. */
+  public static GuardedPage metrics(
+      ServerContext context, List<String> hosts, Executor thread, PrometheusMeterRegistry metrics) {
+    Map<String, String> headers =
+        Map.of("content-type", "text/plain; version=0.0.4; charset=utf-8");
+    return new GuardedPage(
+        context, hosts, thread, () -> new Reply(200, headers, Bytes.utf8(metrics.scrape())));
+  }
+
+  @Override
+  public CompletableFuture<Reply> get(RequestHead head) {
+    SocketAddress from = head.connection().address();
+    Optional<String> token = head.authorization().filter(any -> tokens.areKnown());
+    if (token.isEmpty()) {
+      return show(head, head.connection().client().caller());
+    }
+    if (!head.encrypted()) {
+      return refuse(tokens.inClear(from));
+    }
+    return tokens
+        .caller(token.get(), from, context.ticker().nanos() + TOKEN_TIMEOUT.toNanos())
+        .thenCompose(
+            shown ->
+                shown instanceof TokenCallers.Refused refused
+                    ? refuse(refused.failure())
+                    : show(
+                        head,
+                        shown instanceof TokenCallers.Known known
+                            ? known.caller()
+                            : head.connection().client().caller()));
+  }
+
+  private static CompletableFuture<Reply> refuse(Failure failure) {
+    return CompletableFuture.completedFuture(
+        failure.reason() == Reason.UNAUTHENTICATED
+            ? Reply.text(401, failure.message()).with("www-authenticate", "Bearer")
+            : Reply.text(503, failure.message()));
+  }
+
+  private CompletableFuture<Reply> show(RequestHead head, Caller caller) {
+    // A web page in a browser on this machine is not local.
+    boolean isLocal =
+        head.connection().address() instanceof InetSocketAddress from
+            && from.getAddress().isLoopbackAddress()
+            && (head.encrypted() || head.header("host").map(hosts::accepts).orElse(true));
+    try {
+      return CompletableFuture.supplyAsync(
+          () -> isLocal ? page.get() : refusal(context, caller).orElseGet(page), thread);
+    } catch (RejectedExecutionException full) {
+      return refuse(Failure.of(Reason.OVERLOADED, "too many requests are queued: retry later"));
+    }
+  }
+
+  /** Why a caller on another machine may not see the page; empty if it may. */
+  public static Optional<Reply> refusal(ServerContext context, Caller caller) {
+    if (!context.store().meta().hasPermissions()) {
+      return Optional.empty();
+    }
+    Principal principal = caller.principal();
+    Rights rights;
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      rights = snapshot.rights(principal);
+    }
+    String why = rights.explain(principal.name() + " may not read the cluster");
+    return context.accesses().refuses(rights.cluster(Access.READ), principal.name(), () -> why)
+        ? Optional.of(Reply.text(403, why))
+        : Optional.empty();
+  }
+}
