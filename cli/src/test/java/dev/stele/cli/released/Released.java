@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -69,6 +70,22 @@ public final class Released {
           .as("what programs did not have to give by %s", release.resolve(file))
           .isEmpty();
     }
+  }
+
+  /** Checks that each file of one release has no line that is missing from its current lines. */
+  static void assertKeptFrom(Path release, Map<String, List<String>> files) {
+    files.forEach(
+        (file, now) -> {
+          if (!Files.exists(release.resolve(file))) {
+            write(file, now);
+          }
+        });
+    files.forEach(
+        (file, now) -> {
+          Set<String> lost = whole(read(release.resolve(file)));
+          lost.removeAll(whole(now));
+          assertThat(lost).as("lines of %s that this build lacks", release.resolve(file)).isEmpty();
+        });
   }
 
   private static Set<String> whole(List<String> lines) {
