@@ -10,7 +10,7 @@
 
   <groupId>dev.stele</groupId>
   <artifactId>stele-parent</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
+  <version>0.4.0-SNAPSHOT</version>
   <packaging>pom</packaging>
 
   <name>Stele</name>
@@ -58,7 +58,7 @@
     <tests.left-out>long</tests.left-out>
     <tests.simulations>1</tests.simulations>
     <tests.tries>300</tests.tries>
-    <!-- Error Prone takes minutes to check the tests, so only .ci/run and -Plong include them. -->
+    <!-- Error Prone takes minutes to check the tests, so only -Plong includes them. -->
     <errorprone.left-out>target/generated-|src/test/</errorprone.left-out>
     <!--
       No test runs the same code long enough to gain from the second compiler, or from a collector with threads. That
@@ -644,6 +644,29 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-antrun-plugin</artifactId>
           <version>${maven-antrun-plugin.version}</version>
+          <executions>
+            <execution>
+              <!-- Sets build.version to VERSION+COMMIT, or to VERSION outside a Git checkout. -->
+              <id>build-version</id>
+              <phase>initialize</phase>
+              <goals>
+                <goal>run</goal>
+              </goals>
+              <configuration>
+                <exportAntProperties>true</exportAntProperties>
+                <target>
+                  <exec executable="git" failifexecutionfails="false" outputproperty="git.commit"
+                        errorproperty="git.error" resultproperty="git.result">
+                    <arg value="--git-dir=${maven.multiModuleProjectDirectory}/.git"/>
+                    <arg line="rev-parse --short=8 HEAD"/>
+                  </exec>
+                  <condition property="build.version" value="${project.version}+${git.commit}" else="${project.version}">
+                    <equals arg1="${git.result}" arg2="0"/>
+                  </condition>
+                </target>
+              </configuration>
+            </execution>
+          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -752,8 +775,8 @@
       </properties>
     </profile>
     <!--
-      -Dtests.second-java=JDK/bin/java repeats the tests that depend most on the runtime, those of the client and of TLS,
-      with that JVM and the same classes. .ci/run builds on 17 and names 25, the runtime that the archives ship.
+      -Dtests.second-java=JDK/bin/java runs only the tests that depend most on the runtime, those of the client and of
+      TLS, with that JVM. The long run builds on 17 and names 25, the runtime that the archives ship.
     -->
     <profile>
       <id>second-java</id>
@@ -768,6 +791,10 @@
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-surefire-plugin</artifactId>
             <executions>
+              <execution>
+                <id>default-test</id>
+                <phase>none</phase>
+              </execution>
               <execution>
                 <id>second-java</id>
                 <goals>
@@ -793,7 +820,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- What Maven Central wants beside each jar. -->
+    <!-- Sources, Javadoc and an SBOM for each jar. -->
     <profile>
       <id>publish</id>
       <build>
@@ -819,6 +846,22 @@
                 <goals>
                   <goal>jar</goal>
                 </goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.cyclonedx</groupId>
+            <artifactId>cyclonedx-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>artifact-sbom</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>makeBom</goal>
+                </goals>
+                <configuration>
+                  <outputFormat>json</outputFormat>
+                </configuration>
               </execution>
             </executions>
           </plugin>

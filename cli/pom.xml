@@ -7,7 +7,7 @@
   <parent>
     <groupId>dev.stele</groupId>
     <artifactId>stele-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.4.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>stele-cli</artifactId>
@@ -182,6 +182,10 @@
   <build>
     <plugins>
       <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-antrun-plugin</artifactId>
+      </plugin>
+      <plugin>
         <!-- What an earlier build left there would be on the class path too. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-clean-plugin</artifactId>
@@ -217,6 +221,9 @@
                   <addClasspath>true</addClasspath>
                   <useUniqueVersions>false</useUniqueVersions>
                 </manifest>
+                <manifestEntries>
+                  <Implementation-Version>${build.version}</Implementation-Version>
+                </manifestEntries>
               </archive>
             </configuration>
           </execution>

@@ -7,7 +7,7 @@
   <parent>
     <groupId>dev.stele</groupId>
     <artifactId>stele-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.4.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>stele-jepsen</artifactId>
@@ -123,6 +123,28 @@
               <!-- Those are beside the command line, wherever the tree lies. -->
               <excludeGroupIds>dev.stele</excludeGroupIds>
               <outputFile>${project.build.directory}/classpath</outputFile>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <!-- This module is the last one, so the build ends with the tests that all modules skipped. -->
+            <id>skipped-tests</id>
+            <phase>verify</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <executable>${java.home}/bin/java</executable>
+              <workingDirectory>${project.basedir}/..</workingDirectory>
+              <arguments>
+                <argument>.ci/SkippedTests.java</argument>
+                <argument>${maven.build.timestamp}</argument>
+              </arguments>
             </configuration>
           </execution>
         </executions>

@@ -8,7 +8,7 @@
   <parent>
     <groupId>dev.stele</groupId>
     <artifactId>stele-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.4.0-SNAPSHOT</version>
     <relativePath>../../pom.xml</relativePath>
   </parent>
 
@@ -22,6 +22,8 @@
     <maven.deploy.skip>true</maven.deploy.skip>
     <files>${project.build.directory}/files</files>
     <archive>stele-${project.version}</archive>
+    <!-- Whoever distributes the Debian package sets this to "Name <address>". -->
+    <deb.maintainer>The Stele project</deb.maintainer>
   </properties>
 
   <dependencies>
@@ -102,16 +104,38 @@
   </build>
 
   <profiles>
-    <!-- The launcher's build leaves it out. `mvn -Dfast -Parchives,linux-x64 package` makes all without tests and rules. -->
+    <!-- Compressing takes a minute or two, so a build asks for it: `mvn -Dfast -Parchives,linux-x64 package`. -->
     <profile>
       <id>archives</id>
-      <activation>
-        <property>
-          <name>!fast</name>
-        </property>
-      </activation>
       <build>
         <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-clean-plugin</artifactId>
+            <executions>
+              <execution>
+                <!-- Tests take the archive that they find, so none of an earlier version may remain. -->
+                <id>earlier-archives</id>
+                <phase>prepare-package</phase>
+                <goals>
+                  <goal>clean</goal>
+                </goals>
+                <configuration>
+                  <excludeDefaultDirectories>true</excludeDefaultDirectories>
+                  <filesets>
+                    <fileset>
+                      <directory>${project.build.directory}</directory>
+                      <includes>
+                        <include>stele*.tar.gz*</include>
+                        <include>stele*.deb*</include>
+                        <include>stele*.cdx.json*</include>
+                      </includes>
+                    </fileset>
+                  </filesets>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
           <plugin>
             <groupId>org.codehaus.mojo</groupId>
             <artifactId>exec-maven-plugin</artifactId>
@@ -203,15 +227,6 @@
     <!-- jlink takes the runtime of the system that it runs on. -->
     <profile>
       <id>linux-x64</id>
-      <activation>
-        <property>
-          <name>!fast</name>
-        </property>
-        <os>
-          <name>linux</name>
-          <arch>amd64</arch>
-        </os>
-      </activation>
       <build>
         <plugins>
           <plugin>

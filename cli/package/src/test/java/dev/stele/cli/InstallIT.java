@@ -2,6 +2,7 @@
 package dev.stele.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.abort;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
@@ -45,7 +46,11 @@ final class InstallIT {
 
   private static String packed(String end) throws IOException {
     try (Stream<Path> files = Files.list(TARGET)) {
-      return files.map(Path::toString).filter(name -> name.endsWith(end)).findAny().orElseThrow();
+      return files
+          .map(Path::toString)
+          .filter(name -> name.endsWith(end))
+          .findAny()
+          .orElseGet(() -> abort("needs the packages: add -Parchives,linux-x64"));
     }
   }
 
