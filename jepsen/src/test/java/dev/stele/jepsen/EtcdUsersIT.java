@@ -6,8 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.abort;
 
 import dev.stele.server.testing.FreePorts;
-import java.io.FileDescriptor;
-import java.io.FileOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,10 +41,7 @@ final class EtcdUsersIT {
     String output = read(log);
     System.out.println(output);
     if (run.exitValue() == NOT_INSTALLED) {
-      String reason = output + "See jepsen/etcd/install.\n";
-      // Maven hides both System.err and the reason for a skip.
-      new FileOutputStream(FileDescriptor.err).write(reason.getBytes(UTF_8));
-      abort(reason);
+      abort(output.strip() + "; see jepsen/etcd/install");
     }
     assertThat(run.exitValue()).as(output).isZero();
   }

@@ -2,7 +2,7 @@
 package dev.stele.jepsen.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static org.junit.jupiter.api.Assumptions.abort;
 
 import dev.stele.jepsen.check.Checker.Checkers;
 import dev.stele.jepsen.check.Checker.Limits;
@@ -20,25 +20,25 @@ import org.junit.jupiter.api.TestFactory;
 
 /** Histories from the tests of other checkers, whose verdicts are known. */
 final class KnownVerdictsTest {
-  /** Beside the checkout; Maven runs a module's tests in the module's folder. */
-  private static final Path FOLDER = Path.of("../../shared/histories").toAbsolutePath().normalize();
+  /** A directory with the histories and {@code verdicts.csv}, which are not in the repository. */
+  private static final String DIRECTORY = System.getProperty("known.histories", "");
 
   private static final Limits LIMITS = new Limits(Duration.ofMinutes(10), 512 << 20);
 
   @TestFactory
   Stream<DynamicTest> agreesWithEveryKnownVerdict() throws IOException {
-    Path verdicts = FOLDER.resolve("verdicts.csv");
-    if (!Files.exists(verdicts)) {
-      System.err.println("SKIPPED: no known verdicts, as there is no " + verdicts);
+    if (DIRECTORY.isEmpty()) {
+      // Maven reports a skipped test, but not a skipped factory.
+      return Stream.of(
+          DynamicTest.dynamicTest("all", () -> abort("the property known.histories is not set")));
     }
-    assumeTrue(Files.exists(verdicts), "there is no " + verdicts);
-    List<String> rows = Files.readAllLines(verdicts);
+    List<String> rows = Files.readAllLines(Path.of(DIRECTORY, "verdicts.csv"));
     return rows.stream().skip(1).map(row -> DynamicTest.dynamicTest(row, () -> check(row)));
   }
 
   private static void check(String row) throws Exception {
     String[] cells = row.split(",", 3);
-    CheckResult result = Checkers.check(FOLDER.resolve(cells[0]), cells[1], LIMITS);
+    CheckResult result = Checkers.check(Path.of(DIRECTORY, cells[0]), cells[1], LIMITS);
     Verdict verdict = result.overall();
     switch (cells[2]) {
       case "linearizable" -> assertThat(verdict).isInstanceOf(Verdict.Valid.class);
