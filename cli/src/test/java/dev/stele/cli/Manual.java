@@ -21,6 +21,7 @@ final class Manual {
           "README.md",
           "CHANGELOG.md",
           "CONTRIBUTING.md",
+          "SECURITY.md",
           "pom.xml",
           "stele",
           ".ci",
