@@ -64,7 +64,7 @@ node:
 
   # The highest feature level that the node supports, to emulate an older release in an upgrade
   # rehearsal. 0: no limit.
-  # STELE_NODE_MAX_FEATURE_LEVEL: an integer from 0 to 4
+  # STELE_NODE_MAX_FEATURE_LEVEL: an integer from 0 to 5
   max-feature-level: 0
 
 # The listener for client and peer RPCs.
@@ -149,6 +149,16 @@ etcd:
   # STELE_ETCD_PROGRESS_INTERVAL: a duration from 100ms to 1h
   progress-interval: 5s
 
+  # The most compares or operations in one branch of an etcd transaction. More than the default
+  # needs feature level 5.
+  # STELE_ETCD_MAX_TXN_OPS: an integer from 1 to 4096
+  max-txn-ops: 128
+
+  # The largest size of the keys and values in one etcd request. More than the default needs feature
+  # level 5.
+  # STELE_ETCD_MAX_REQUEST_BYTES: a size from 1KiB to 3MiB
+  max-request-bytes: 1536KiB
+
   # A certificate (PEM) that etcd.listen presents instead of tls.cert, such as the one that etcd
   # used. Reloaded when it changes, like all TLS files.
   # STELE_ETCD_CERT: a file path, or empty
@@ -159,7 +169,8 @@ etcd:
   key: ""
 
   # CA certificates for clients that are named by their common name, as etcd's are. Such a client is
-  # the caller cn:NAME, and is accepted on etcd.listen only.
+  # the caller cn:NAME, and is accepted on etcd.listen only. That listener then refuses anonymous
+  # callers.
   # STELE_ETCD_CLIENT_CA: a file path, or empty
   client-ca: ""
 
@@ -293,6 +304,11 @@ members:
 
 # Authorization.
 auth:
+  # With refuse, api.listen, etcd.listen and web.listen serve only callers with a certificate or
+  # token, in every authorization mode. Health checks stay public.
+  # STELE_AUTH_ANONYMOUS: one of allow, refuse
+  anonymous: allow
+
   # How long a node without a leader trusts its last known permissions. After that, it serves only
   # callers that can change the cluster.
   # STELE_AUTH_STALE_ACCESS: a duration from 1s to 8784h

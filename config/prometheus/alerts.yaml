@@ -179,6 +179,15 @@ groups:
           description: The other nodes are not affected. The leader's log and 'stele cluster status' show the new node and the cause.
           runbook: docs/operations/change-the-cluster.md#when-a-change-cannot-finish
 
+      - alert: SteleAnonymousAccess
+        expr: stele_alarm{alarm="ANONYMOUS_ACCESS"} == 1
+        labels:
+          severity: ticket
+        annotations:
+          summary: Node {{ $labels.node }} serves etcd keys to callers without a credential
+          description: Its etcd listener demands a certificate or password, but its other listeners do not.
+          runbook: docs/operations/authentication.md#anonymous-callers
+
       - alert: SteleDiskLow
         expr: stele_alarm{alarm="DISK_LOW"} == 1
         labels:

@@ -30,6 +30,7 @@ tests:
       - {series: 'stele_alarm{node="n0", alarm="CERTIFICATE"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="SECRET"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="MEMBERSHIP"}', values: 0x20}
+      - {series: 'stele_alarm{node="n0", alarm="ANONYMOUS_ACCESS"}', values: 0x20}
       - {series: 'stele_alarm{node="n0", alarm="DISK_LOW"}', values: 0x20}
       - {series: 'stele_scrub_passes_total{node="n0", outcome="failed"}', values: 0x20}
       - {series: 'stele_store_used_bytes{node="n0"}', values: 80x20}
@@ -73,6 +74,7 @@ tests:
       - {series: 'stele_alarm{node="n0", alarm="CERTIFICATE"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="SECRET"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="MEMBERSHIP"}', values: 1x20}
+      - {series: 'stele_alarm{node="n0", alarm="ANONYMOUS_ACCESS"}', values: 1x20}
       - {series: 'stele_alarm{node="n0", alarm="DISK_LOW"}', values: 1x20}
       - {series: 'stele_scrub_passes_total{node="n0", outcome="failed"}', values: 0x5 1x14}
       - {series: 'stele_store_used_bytes{node="n0"}', values: 81x20}
@@ -106,6 +108,7 @@ tests:
           - {labels: '{alertname="SteleCertificate"}', value: 1}
           - {labels: '{alertname="SteleSecret"}', value: 1}
           - {labels: '{alertname="SteleMembership"}', value: 1}
+          - {labels: '{alertname="SteleAnonymousAccess"}', value: 1}
           - {labels: '{alertname="SteleDiskLow"}', value: 1}
           - {labels: '{alertname="SteleLeasesExpire"}', value: 1}
           - {labels: '{alertname="SteleRenewalsNotConfirmed"}', value: 1}

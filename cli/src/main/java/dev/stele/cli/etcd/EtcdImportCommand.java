@@ -101,7 +101,8 @@ public final class EtcdImportCommand implements Callable<Integer> {
         Locale.ROOT,
         "imported and verified %,d keys and %,d leases at revision %d, %,d bytes: %s%n"
             + "Stop etcd now: later writes are not in this file. Then run 'stele snapshot restore'"
-            + " on each node.",
+            + " on each node.%nIf etcd required certificates or passwords, set auth.anonymous: refuse"
+            + " on each node before it starts.",
         imported.keys(),
         imported.leases(),
         imported.revision(),

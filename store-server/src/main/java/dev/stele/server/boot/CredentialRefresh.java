@@ -3,10 +3,12 @@ package dev.stele.server.boot;
 
 import dev.stele.server.boot.config.SecretFile;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.AnonymousCallers;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;
 import dev.stele.server.port.FaultPolicy;
@@ -51,6 +53,7 @@ final class CredentialRefresh implements AutoCloseable {
   private final Nodes cluster;
   private final Alarms alarms;
   private final StateStore store;
+  private final AnonymousCallers anonymous;
   private final Optional<WorkerThread> thread;
   private long ticks;
   private long authRevision;
@@ -64,6 +67,7 @@ final class CredentialRefresh implements AutoCloseable {
       StateStore store,
       FaultPolicy faults) {
     this.store = store;
+    this.anonymous = PartSettings.anonymous(config);
     this.selfId = config.node().id();
     this.identity = identity;
     this.secretFile = secretFile(config);
@@ -196,10 +200,29 @@ final class CredentialRefresh implements AutoCloseable {
       authRevision = revision;
       tls.context().ifPresent(this::refreshCertificates);
     }
+    checkAnonymousAccess();
     if (isDue && tls.mode() == Mode.ALLOW) {
       tls.context().ifPresent(this::probe);
     }
     return TICK.toNanos();
+  }
+
+  private void checkAnonymousAccess() {
+    if (anonymous != AnonymousCallers.REFUSED_FOR_ETCD) {
+      return;
+    }
+    try (StateStore.Snapshot snapshot = store.snapshot()) {
+      // A cluster that is not formed yet has no mode.
+      if (snapshot.meta().identity().isEmpty()
+          || snapshot.rights(Principal.ANONYMOUS).anything() == Verdict.REFUSED) {
+        alarms.clear(Alarm.ANONYMOUS_ACCESS);
+      } else {
+        alarms.raise(
+            Alarm.ANONYMOUS_ACCESS,
+            "etcd.client-ca is set, but the other listeners serve callers without a credential,"
+                + " and etcd keys are facts there: set auth.anonymous: refuse");
+      }
+    }
   }
 
   /** Why the other nodes refuse this one. */

@@ -340,7 +340,11 @@ final class NodeStarter {
 
   private AccessGuard accesses(ConsensusNode consensus, NodeMetrics metrics) {
     return new AccessGuard(
-        metrics.registry(), options.ticker(), consensus.leadership(), config.auth().staleAccess());
+        metrics.registry(),
+        options.ticker(),
+        consensus.leadership(),
+        config.auth().staleAccess(),
+        PartSettings.anonymous(config));
   }
 
   private WatchManager watches(

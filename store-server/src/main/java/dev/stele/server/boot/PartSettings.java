@@ -4,8 +4,10 @@ package dev.stele.server.boot;
 import dev.stele.server.admission.ReportSettings;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.AnonymousCallers;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.ratis.ConsensusSettings;
+import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.diagnostics.HttpListener.HttpSettings;
 import dev.stele.server.integrity.Scrubber.ScrubSettings;
 import dev.stele.server.port.PeerIdentity;
@@ -92,13 +94,23 @@ final class PartSettings {
         config.web().listen().map(at -> web(config.web(), at)));
   }
 
+  static AnonymousCallers anonymous(StoreConfig config) {
+    if (config.auth().anonymous() == StoreConfig.Anonymous.REFUSE) {
+      return AnonymousCallers.REFUSED;
+    }
+    return config.etcd().listen().isPresent() && !config.etcd().clientCa().isEmpty()
+        ? AnonymousCallers.REFUSED_FOR_ETCD
+        : AnonymousCallers.ALLOWED;
+  }
+
   private static EtcdSettings etcd(StoreConfig config, Endpoint at) {
     StoreConfig.Etcd etcd = config.etcd();
     return new EtcdSettings(
         at.host(),
         at.port(),
         etcd.advertise().isEmpty() ? List.of(etcdUrl(config, at)) : etcd.advertise(),
-        etcd.progressInterval());
+        etcd.progressInterval(),
+        new EtcdLimits(etcd.maxTxnOps(), (int) etcd.maxRequestBytes()));
   }
 
   private static String etcdUrl(StoreConfig config, Endpoint at) {

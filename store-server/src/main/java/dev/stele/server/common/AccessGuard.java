@@ -53,6 +53,7 @@ public final class AccessGuard {
   private final Ticker ticker;
   private final Leadership leadership;
   private final Duration staleAccess;
+  private final AnonymousCallers anonymous;
   private final Budget calls;
   private final Budget credentials;
 
@@ -62,6 +63,16 @@ public final class AccessGuard {
    */
   public AccessGuard(
       MeterRegistry meters, Ticker ticker, Leadership leadership, Duration staleAccess) {
+    this(meters, ticker, leadership, staleAccess, AnonymousCallers.ALLOWED);
+  }
+
+  public AccessGuard(
+      MeterRegistry meters,
+      Ticker ticker,
+      Leadership leadership,
+      Duration staleAccess,
+      AnonymousCallers anonymous) {
+    this.anonymous = anonymous;
     this.observed =
         Counter.builder("stele.auth.observed")
             .description("Requests served in mode observe that enforce would reject")
@@ -71,6 +82,10 @@ public final class AccessGuard {
     this.staleAccess = staleAccess;
     calls = new Budget();
     credentials = new Budget();
+  }
+
+  public AnonymousCallers anonymous() {
+    return anonymous;
   }
 
   /** How many calls this node has served since its start, though no permission allows them. */

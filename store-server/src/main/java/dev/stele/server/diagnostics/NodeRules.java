@@ -58,7 +58,13 @@ final class NodeRules {
   private static void alarms(Inspection node, Observations found) {
     for (NodeAlarm alarm : node.status().getAlarmsList()) {
       switch (alarm.getName()) {
-        case "CORRUPT", "DISPUTED", "DISK_LOW", "CERTIFICATE", "SECRET", "MEMBERSHIP" ->
+        case "CORRUPT",
+            "DISPUTED",
+            "DISK_LOW",
+            "CERTIFICATE",
+            "SECRET",
+            "MEMBERSHIP",
+            "ANONYMOUS_ACCESS" ->
             found.at(node, Problem.valueOf(alarm.getName()), alarm.getDetail());
         default -> found.at(node, Problem.ALARM, alarm.getName() + ": " + alarm.getDetail());
       }

@@ -56,6 +56,11 @@ enum Problem {
       "The readiness check fails on %s",
       "Wait if the node has just started. Otherwise check its log, disk and Raft port.",
       "troubleshoot.md#replication-lag"),
+  ANONYMOUS_ACCESS(
+      WARNING,
+      "Callers without a credential can reach etcd keys on %s",
+      "Set auth.anonymous: refuse on every node, or run 'stele auth mode enforce'.",
+      "authentication.md#anonymous-callers"),
   CERTIFICATE(
       WARNING,
       "A certificate expires soon or cannot be loaded on %s",

@@ -26,5 +26,8 @@ public enum Alarm {
   SECRET,
 
   /** At the leader: a node that is being added or promoted is stalled, or the change has failed. */
-  MEMBERSHIP
+  MEMBERSHIP,
+
+  /** The etcd listener demands a credential, but another listener serves its keys without one. */
+  ANONYMOUS_ACCESS
 }

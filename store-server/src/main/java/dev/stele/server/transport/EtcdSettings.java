@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport;
 
+import dev.stele.server.core.model.EtcdLimits;
 import java.time.Duration;
 import java.util.List;
 
@@ -10,6 +11,7 @@ import java.util.List;
  * @param port 0 lets the system choose
  * @param advertise this node's client URLs for the member list
  * @param progressInterval between the progress notifications of an idle watch
+ * @param limits of the requests that this node receives
  */
 public record EtcdSettings(
-    String host, int port, List<String> advertise, Duration progressInterval) {}
+    String host, int port, List<String> advertise, Duration progressInterval, EtcdLimits limits) {}

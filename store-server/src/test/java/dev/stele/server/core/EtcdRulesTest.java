@@ -129,6 +129,21 @@ final class EtcdRulesTest {
   }
 
   @Test
+  void level5RaisesTheLimitsOfTheLogToTheirCeilings() {
+    form(5);
+    int share = Limits.ETCD_REQUEST_CEILING_BYTES / 4_096;
+    EtcdTxn largest = steps(0, 4_096, i -> put("k" + (1_000 + i), zeros(share - 5)));
+    succeed(largest);
+    assertThat(EntryCodec.encode(STAMP, List.of(largest)).length)
+        .isLessThan(largest.maxEntryBytes());
+    succeed(txn(put("k", zeros(Limits.ETCD_REQUEST_CEILING_BYTES - 1))));
+
+    assertThat(why(times(4_097, GET))).isEqualTo(EtcdRefusal.TOO_MANY_OPERATIONS);
+    assertThat(why(txn(put("k", zeros(Limits.ETCD_REQUEST_CEILING_BYTES)))))
+        .isEqualTo(EtcdRefusal.REQUEST_TOO_LARGE);
+  }
+
+  @Test
   void transactionsAreLimitedInWidthDepthAndTotal() {
     form(4);
     succeed(times(128, GET));

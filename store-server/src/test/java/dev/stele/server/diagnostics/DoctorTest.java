@@ -102,6 +102,7 @@ final class DoctorTest {
             "disputed[n1]",
             "corrupt[n1]",
             "disk-low[n1]",
+            "anonymous-access[n1]",
             "certificate[n1]",
             "secret[n1]",
             "membership[n1]",

@@ -23,6 +23,7 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.EtcdHead;
 import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.KeyRange;
@@ -87,7 +88,7 @@ final class EtcdAgainstModelTest {
   }
 
   private void transact(EtcdTxn txn) throws MalformedException {
-    if (txn.violation().isPresent() || txn.equals(EtcdTxn.ADVANCE)) {
+    if (txn.violation(EtcdLimits.DEFAULT).isPresent() || txn.equals(EtcdTxn.ADVANCE)) {
       return;
     }
     EtcdOutcome expected = model.apply(txn);

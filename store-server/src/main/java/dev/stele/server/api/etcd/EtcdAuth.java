@@ -7,6 +7,7 @@ import dev.stele.proto.etcd.AuthenticateRequest;
 import dev.stele.proto.etcd.AuthenticateResponse;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.Caller;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
@@ -65,7 +66,7 @@ final class EtcdAuth {
         run(
             () ->
                 EtcdLeader.then(
-                    isEnabled(call),
+                    isEnabled(call, responses.connection()),
                     enabled ->
                         enabled
                             ? check(call, request, responses.connection())
@@ -77,7 +78,12 @@ final class EtcdAuth {
   }
 
   /** A client never asks again after "not enabled", so that answer needs a quorum check. */
-  private CompletableFuture<CallResult<Boolean>> isEnabled(Call call) {
+  private CompletableFuture<CallResult<Boolean>> isEnabled(Call call, Connection connection) {
+    // The client would continue without a token, and be refused.
+    if (connection.client().caller().kind() == Caller.Kind.ANONYMOUS
+        && context.accesses().anonymous().refusal(true).isPresent()) {
+      return CallResult.now(true);
+    }
     try (StateStore.Snapshot snapshot = context.store().snapshot()) {
       if (!snapshot.permissions().isOpen()) {
         return CallResult.now(true);

@@ -40,8 +40,7 @@ public enum EtcdError {
   LEADER_CHANGED(Code.UNAVAILABLE, Reason.NOT_LEADER, "leader changed"),
   TIMEOUT(Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN, "request timed out"),
   /** Ends the watches of Go's client permanently, unlike any other UNAVAILABLE. */
-  NO_LEADER(Code.UNAVAILABLE, Reason.NO_QUORUM, "no leader"),
-  CORRUPT(Code.DATA_LOSS, Reason.CORRUPT, "corrupt cluster");
+  NO_LEADER(Code.UNAVAILABLE, Reason.NO_QUORUM, "no leader");
 
   private final Code code;
   private final Reason reason;

@@ -97,12 +97,12 @@ public final class EtcdGateway {
   }
 
   private void addPages() {
-    String version = EtcdHeaders.VERSION;
     String versions =
         JsonNodeFactory.instance
             .objectNode()
-            .put("etcdserver", version)
-            .put("etcdcluster", version.substring(0, version.lastIndexOf('.')) + ".0")
+            .put("etcdserver", EtcdHeaders.VERSION)
+            .put("etcdcluster", EtcdHeaders.MINOR_VERSION)
+            .put("storage", EtcdHeaders.MINOR_VERSION)
             .toString();
     Route.Resource health = this::health;
     Route.Resource ready = head -> CompletableFuture.completedFuture(ready());

@@ -7,8 +7,14 @@ import dev.stele.server.request.ServerContext;
 
 /** Makes etcd's response headers, and its numeric ids from Stele's names. Thread-safe. */
 public final class EtcdHeaders {
-  /** The etcd release that Stele reports. Kubernetes enables features by it. */
-  public static final String VERSION = "3.5.21";
+  /**
+   * The etcd release that Stele reports. kubeadm and Kubernetes check it, and Patroni parses it as
+   * three integers.
+   */
+  public static final String VERSION = "3.6.9";
+
+  /** The cluster and storage version that goes with it. */
+  static final String MINOR_VERSION = "3.6.0";
 
   private final ServerContext context;
   private final long memberId;

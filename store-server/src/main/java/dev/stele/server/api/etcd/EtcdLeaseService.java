@@ -16,6 +16,8 @@ import dev.stele.proto.etcd.LeaseTimeToLiveResponse;
 import dev.stele.proto.etcd.ResponseHeader;
 import dev.stele.server.api.etcd.EtcdLeader.Operation;
 import dev.stele.server.core.auth.Access;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
 import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
@@ -27,6 +29,7 @@ import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.view.EtcdLeaseRights;
 import dev.stele.server.core.view.View;
 import dev.stele.server.lease.Renewal;
 import dev.stele.server.port.StateStore;
@@ -48,7 +51,7 @@ import java.util.function.Supplier;
 /**
  * Serves etcd's leases, which are Stele's leases under the names of {@link EtcdKeys#leaseName}.
  * Clients know no fencing token, so each call looks it up. Every call needs the permission to write
- * the lease.
+ * the lease, and {@link EtcdLeaseRights} protects the leases of other callers.
  */
 final class EtcdLeaseService {
   /** What etcd grants at least, with its default election timeout. */
@@ -295,10 +298,16 @@ final class EtcdLeaseService {
           reads.rights().require(snapshot, call, Access.WRITE, EtcdKeys.LEASES);
           LeaseLeasesResponse.Builder response =
               LeaseLeasesResponse.newBuilder().setHeader(headers.at(snapshot.meta().revision()));
+          Principal caller = call.caller().principal();
+          boolean seesAll =
+              EtcdLeaseRights.ofAnyLease(snapshot, snapshot.rights(caller)) != Verdict.REFUSED;
           snapshot.scan(
               EtcdKeys.LEASES,
               row -> {
-                long id = row instanceof Fact ? EtcdKeys.leaseId(row.key().name()) : 0;
+                boolean isShown =
+                    row instanceof Fact lease
+                        && (seesAll || EtcdLeaseRights.isOwner(caller, lease));
+                long id = isShown ? EtcdKeys.leaseId(row.key().name()) : 0;
                 if (id != 0) {
                   response.addLeases(LeaseStatus.newBuilder().setID(id).build());
                 }

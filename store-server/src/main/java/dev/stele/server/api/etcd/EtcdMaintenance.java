@@ -18,6 +18,7 @@ import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.core.command.EtcdRefusal;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.EtcdRevisions;
+import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
@@ -71,7 +72,11 @@ final class EtcdMaintenance {
                 requests.atLeader(call, Repeat.IDEMPOTENT, () -> transfer(call, request)));
   }
 
-  /** Runs on a reader, because the store's size may have to be read from disk. */
+  /** The size that the quota limits. Never 0, which Kubernetes takes for a failure. */
+  static long databaseBytes(StoreMeta meta) {
+    return Math.max(1, meta.usage().bytes());
+  }
+
   CompletableFuture<CallResult<StatusResponse>> status(Call call, StatusRequest request) {
     return requests.reads().read(call, LOCAL, this::status);
   }
@@ -79,8 +84,7 @@ final class EtcdMaintenance {
   private StatusResponse status(StateStore.Snapshot snapshot) {
     Leadership.Standing standing = context.leadership().standing();
     Optional<String> leader = EtcdGate.leader(standing);
-    // Kubernetes takes a size of 0 for a failure.
-    long size = Math.max(1, context.store().sizeBytes());
+    long size = databaseBytes(snapshot.meta());
     long applied = Math.max(0, snapshot.applied().index());
     StatusResponse.Builder status =
         StatusResponse.newBuilder()
@@ -88,6 +92,8 @@ final class EtcdMaintenance {
             .setVersion(EtcdHeaders.VERSION)
             .setDbSize(size)
             .setDbSizeInUse(size)
+            .setDbSizeQuota(Limits.STORE_MAX_BYTES)
+            .setStorageVersion(EtcdHeaders.MINOR_VERSION)
             .setLeader(leader.map(EtcdHeaders::memberId).orElse(0L))
             .setRaftIndex(Math.max(applied, standing.commitIndex()))
             .setRaftTerm(standing.term())
@@ -96,19 +102,25 @@ final class EtcdMaintenance {
     if (leader.isEmpty()) {
       status.addErrors(EtcdError.NO_LEADER.failure().message());
     }
-    context.alarms().raised().keySet().forEach(alarm -> status.addErrors("stele: alarm " + alarm));
+    // Tools take any error for an unhealthy member, and this alarm is about the other listeners.
+    context.alarms().raised().keySet().stream()
+        .filter(alarm -> alarm != Alarm.ANONYMOUS_ACCESS)
+        .forEach(alarm -> status.addErrors("stele: alarm " + alarm));
     return status.build();
   }
 
   /** Lists the alarms of the nodes that respond. */
   CompletableFuture<CallResult<AlarmResponse>> alarm(Call call, AlarmRequest request) {
+    if (request.getAction() == AlarmRequest.AlarmAction.DEACTIVATE) {
+      // An alarm clears with its cause. The response lists those that this call cleared: none.
+      return CallResult.now(AlarmResponse.newBuilder().setHeader(headers.current()).build());
+    }
     if (request.getAction() != AlarmRequest.AlarmAction.GET) {
       return CallResult.now(
           EtcdErrors.verbatim(
               Reason.INVALID_FIELD,
               Status.Code.UNIMPLEMENTED,
-              "stele: alarms cannot be raised or cleared by hand: 'stele cluster status' shows"
-                  + " the cause of each"));
+              "stele: alarms cannot be raised by hand"));
     }
     if (!alarmCalls.tryTake()) {
       return CallResult.now(EtcdError.TOO_MANY_REQUESTS.failure());

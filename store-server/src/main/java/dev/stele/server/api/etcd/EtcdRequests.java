@@ -17,6 +17,7 @@ import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Txn.Compare.Relation;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
@@ -47,9 +48,9 @@ final class EtcdRequests {
   /**
    * @throws RefusedException if the transaction is invalid on any state
    */
-  static EtcdTxn parse(TxnRequest request) {
+  static EtcdTxn parse(TxnRequest request, EtcdLimits limits) {
     EtcdTxn txn = txn(request);
-    require(txn.violation());
+    require(txn.violation(limits));
     return txn;
   }
 
@@ -65,16 +66,27 @@ final class EtcdRequests {
   /**
    * @throws RefusedException if the request is invalid on any state
    */
+  static void check(RangeRequest request, EtcdLimits limits) {
+    check(request);
+    if (request.getKey().size() + request.getRangeEnd().size() > limits.requestBytes()) {
+      throw EtcdError.REQUEST_TOO_LARGE.exception();
+    }
+  }
+
+  static EtcdTxn parse(TxnRequest request) {
+    return parse(request, EtcdLimits.DEFAULT);
+  }
+
   static void check(RangeRequest request) {
+    if (request.getKey().size() + request.getRangeEnd().size() > Limits.ETCD_REQUEST_MAX_BYTES) {
+      throw EtcdError.REQUEST_TOO_LARGE.exception();
+    }
     if (request.getKey().isEmpty()) {
       throw EtcdError.EMPTY_KEY.exception();
     }
     if (request.getSortOrder() == SortOrder.UNRECOGNIZED
         || request.getSortTarget() == SortTarget.UNRECOGNIZED) {
       throw EtcdError.INVALID_SORT.exception();
-    }
-    if (request.getKey().size() + request.getRangeEnd().size() > Limits.ETCD_REQUEST_MAX_BYTES) {
-      throw EtcdError.REQUEST_TOO_LARGE.exception();
     }
   }
 

@@ -17,6 +17,7 @@ import dev.stele.proto.etcd.LeaseGrpc;
 import dev.stele.proto.etcd.LockGrpc;
 import dev.stele.proto.etcd.MaintenanceGrpc;
 import dev.stele.proto.etcd.WatchGrpc;
+import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.peer.NodeStatusReader;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
@@ -71,7 +72,9 @@ public final class EtcdServices {
     headers = new EtcdHeaders(context);
     leader = new EtcdLeader(context, runtime.peers());
     members = new EtcdMembers(context, runtime.peers(), headers);
-    writes = new EtcdWrites(requests, leader);
+    writes =
+        new EtcdWrites(
+            requests, leader, settings.etcd().map(EtcdSettings::limits).orElse(EtcdLimits.DEFAULT));
     large = new LargeResponses(requests);
     kv = new EtcdKv(requests, headers, writes, large);
     maintenance = new EtcdMaintenance(requests, headers, leader, statuses);

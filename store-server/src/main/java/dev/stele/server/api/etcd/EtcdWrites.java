@@ -10,6 +10,7 @@ import dev.stele.server.core.command.EtcdCompact;
 import dev.stele.server.core.command.EtcdOutcome;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Result;
+import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.MalformedException;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
@@ -26,10 +27,12 @@ import java.util.function.Function;
 final class EtcdWrites {
   private final ServerContext context;
   private final WriteRouter writes;
+  private final EtcdLimits configured;
   private final EtcdLeader.Operation<TxnRequest, BytesValue> txns;
   private final EtcdLeader.Operation<CompactionRequest, ResponseHeader> compactions;
 
-  EtcdWrites(RequestLayer requests, EtcdLeader leader) {
+  EtcdWrites(RequestLayer requests, EtcdLeader leader, EtcdLimits configured) {
+    this.configured = configured;
     context = requests.context();
     writes = requests.writes();
     txns =
@@ -43,10 +46,18 @@ final class EtcdWrites {
             this::decide);
   }
 
+  /** The limits of the requests that this node receives from clients. */
+  EtcdLimits limits() {
+    return configured.at(context.store().meta());
+  }
+
   private CompletableFuture<CallResult<BytesValue>> decide(Call call, TxnRequest request) {
+    // The node that forwarded a request has applied its own settings.
+    EtcdLimits limits =
+        call.source().forwarded() ? EtcdLimits.inLog(context.store().meta()) : limits();
     return write(
         call,
-        EtcdRequests.parse(request),
+        EtcdRequests.parse(request, limits),
         result -> BytesValue.of(KeyValues.wire(((EtcdOutcome) result).encode())));
   }
 

@@ -252,7 +252,7 @@ public final class ConfigLoader {
               get(Settings.MEMBERS_REPORT_THRESHOLD_PERCENT),
               get(Settings.MEMBERS_REPORT_INTERVAL),
               get(Settings.MEMBERS_REPORT_WRITES_PER_SECOND)),
-          new StoreConfig.Auth(get(Settings.AUTH_STALE_ACCESS)),
+          new StoreConfig.Auth(get(Settings.AUTH_STALE_ACCESS), get(Settings.AUTH_ANONYMOUS)),
           new StoreConfig.Log(
               get(Settings.LOG_FORMAT), get(Settings.LOG_LEVEL), get(Settings.LOG_SLOW)),
           etcd(file),
@@ -268,7 +268,9 @@ public final class ConfigLoader {
           get(Settings.ETCD_PROGRESS_INTERVAL),
           beside(file, get(Settings.ETCD_CERT)),
           beside(file, get(Settings.ETCD_KEY)),
-          beside(file, get(Settings.ETCD_CLIENT_CA)));
+          beside(file, get(Settings.ETCD_CLIENT_CA)),
+          get(Settings.ETCD_MAX_TXN_OPS),
+          get(Settings.ETCD_MAX_REQUEST_BYTES));
     }
 
     private StoreConfig.Storage storage() {

@@ -28,6 +28,7 @@ final class ConfigRules {
       StoreConfig.Raft raft,
       StoreConfig.Http http,
       StoreConfig.Tls tls,
+      StoreConfig.Auth auth,
       StoreConfig.Etcd etcd,
       StoreConfig.Web web) {
     ConfigRules rules = new ConfigRules();
@@ -41,6 +42,7 @@ final class ConfigRules {
     rules.portIsKnownToTheOthers(cluster, api.listen());
     rules.modeCanBegin(cluster.auth(), node, tls);
     rules.etcdCertificatesFit(etcd, tls);
+    rules.callersCanAuthenticate(auth, tls);
     return rules.problems;
   }
 
@@ -83,7 +85,10 @@ final class ConfigRules {
     if (!config.cluster().auth().equals(ENFORCE)) {
       warnings.add(
           listen
-              + "any client that reaches it can read and write everything, unless `stele auth"
+              + (config.auth().anonymous() == StoreConfig.Anonymous.REFUSE
+                  ? "any authenticated client"
+                  : "any client that reaches it")
+              + " can read and write everything, unless `stele auth"
               + " mode enforce` was run. Set cluster.auth: enforce for a new cluster, or to"
               + " silence this warning");
     }
@@ -239,6 +244,15 @@ final class ConfigRules {
     if (tls.mode() == Mode.OFF) {
       needsTls(Settings.ETCD_CERT, etcd.cert());
       needsTls(Settings.ETCD_CLIENT_CA, etcd.clientCa());
+    }
+  }
+
+  private void callersCanAuthenticate(StoreConfig.Auth auth, StoreConfig.Tls tls) {
+    if (auth.anonymous() == StoreConfig.Anonymous.REFUSE && tls.mode() == Mode.OFF) {
+      report(
+          "\"refuse\" requires tls.mode: allow or require, because certificates and tokens need TLS",
+          Settings.AUTH_ANONYMOUS,
+          Settings.TLS_MODE);
     }
   }
 

@@ -48,6 +48,8 @@ public final class EffectiveSettings {
     put(Settings.ETCD_LISTEN, config.etcd().listen());
     put(Settings.ETCD_ADVERTISE, config.etcd().advertise());
     put(Settings.ETCD_PROGRESS_INTERVAL, config.etcd().progressInterval());
+    put(Settings.ETCD_MAX_TXN_OPS, config.etcd().maxTxnOps());
+    put(Settings.ETCD_MAX_REQUEST_BYTES, config.etcd().maxRequestBytes());
     put(Settings.ETCD_CERT, config.etcd().cert());
     put(Settings.ETCD_KEY, config.etcd().key());
     put(Settings.ETCD_CLIENT_CA, config.etcd().clientCa());
@@ -80,6 +82,7 @@ public final class EffectiveSettings {
     put(Settings.MEMBERS_REPORT_THRESHOLD_PERCENT, config.members().reportThresholdPercent());
     put(Settings.MEMBERS_REPORT_INTERVAL, config.members().reportInterval());
     put(Settings.MEMBERS_REPORT_WRITES_PER_SECOND, config.members().reportWritesPerSecond());
+    put(Settings.AUTH_ANONYMOUS, config.auth().anonymous());
     put(Settings.AUTH_STALE_ACCESS, config.auth().staleAccess());
     put(Settings.LOG_FORMAT, config.log().format());
     put(Settings.LOG_LEVEL, config.log().level());

@@ -17,6 +17,7 @@ import static dev.stele.server.boot.config.Setting.ValueTypes.word;
 import dev.stele.server.admission.ReportSettings;
 import dev.stele.server.boot.config.Setting.NodesType;
 import dev.stele.server.common.NodeTls;
+import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.integrity.Scrubber.ScrubSettings;
 import dev.stele.server.maintenance.CompactionPolicy;
@@ -264,6 +265,22 @@ public final class Settings {
           Duration.ofSeconds(5),
           "How often an idle etcd watch with progress_notify receives a progress notification.");
 
+  static final Setting<Integer> ETCD_MAX_TXN_OPS =
+      new Setting<>(
+          "etcd.max-txn-ops",
+          number(1, EtcdLimits.CEILING.operations()),
+          EtcdLimits.DEFAULT.operations(),
+          "The most compares or operations in one branch of an etcd transaction. More than the"
+              + " default needs feature level 5.");
+
+  static final Setting<Long> ETCD_MAX_REQUEST_BYTES =
+      new Setting<>(
+          "etcd.max-request-bytes",
+          size(1 << 10, EtcdLimits.CEILING.requestBytes()),
+          (long) EtcdLimits.DEFAULT.requestBytes(),
+          "The largest size of the keys and values in one etcd request. More than the default"
+              + " needs feature level 5.");
+
   static final Setting<String> ETCD_CERT =
       new Setting<>(
           "etcd.cert",
@@ -281,7 +298,8 @@ public final class Settings {
           FILE,
           "",
           "CA certificates for clients that are named by their common name, as etcd's are."
-              + " Such a client is the caller cn:NAME, and is accepted on etcd.listen only.");
+              + " Such a client is the caller cn:NAME, and is accepted on etcd.listen only."
+              + " That listener then refuses anonymous callers.");
 
   static final Setting<Optional<Endpoint>> WEB_LISTEN =
       new Setting<>(
@@ -475,6 +493,14 @@ public final class Settings {
           "The rate limit and burst size for writing reports, across all members. A quarter"
               + " of the burst is reserved for health changes.");
 
+  static final Setting<StoreConfig.Anonymous> AUTH_ANONYMOUS =
+      new Setting<>(
+          "auth.anonymous",
+          choice(StoreConfig.Anonymous.class),
+          StoreConfig.Anonymous.ALLOW,
+          "With refuse, api.listen, etcd.listen and web.listen serve only callers with a"
+              + " certificate or token, in every authorization mode. Health checks stay public.");
+
   static final Setting<Duration> AUTH_STALE_ACCESS =
       new Setting<>(
           "auth.stale-access",
@@ -555,6 +581,8 @@ public final class Settings {
           ETCD_LISTEN,
           ETCD_ADVERTISE,
           ETCD_PROGRESS_INTERVAL,
+          ETCD_MAX_TXN_OPS,
+          ETCD_MAX_REQUEST_BYTES,
           ETCD_CERT,
           ETCD_KEY,
           ETCD_CLIENT_CA,
@@ -584,6 +612,7 @@ public final class Settings {
           MEMBERS_REPORT_THRESHOLD_PERCENT,
           MEMBERS_REPORT_INTERVAL,
           MEMBERS_REPORT_WRITES_PER_SECOND,
+          AUTH_ANONYMOUS,
           AUTH_STALE_ACCESS,
           LOG_FORMAT,
           LOG_LEVEL,

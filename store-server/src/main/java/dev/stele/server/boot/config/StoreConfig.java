@@ -37,7 +37,7 @@ public record StoreConfig(
     Trace trace) {
   public StoreConfig {
     List<ConfigProblem> problems =
-        ConfigRules.broken(cluster, node, api, raft, http, tls, etcd, web);
+        ConfigRules.broken(cluster, node, api, raft, http, tls, auth, etcd, web);
     if (!problems.isEmpty()) {
       throw new ConfigException(problems);
     }
@@ -263,6 +263,8 @@ public record StoreConfig(
    * @param progressInterval between the progress notifications of an idle watch
    * @param cert presented instead of the node's certificate
    * @param clientCa the CA certificates for clients that are named by their common name
+   * @param maxTxnOps the most compares or operations in one branch of a transaction
+   * @param maxRequestBytes the largest size of the keys and values in one request
    */
   public record Etcd(
       Optional<Endpoint> listen,
@@ -270,7 +272,9 @@ public record StoreConfig(
       Duration progressInterval,
       String cert,
       String key,
-      String clientCa) {
+      String clientCa,
+      int maxTxnOps,
+      long maxRequestBytes) {
     /** The listener is off. */
     public static final Etcd OFF =
         new Etcd(
@@ -288,6 +292,27 @@ public record StoreConfig(
       cert = Settings.ETCD_CERT.require(cert);
       key = Settings.ETCD_KEY.require(key);
       clientCa = Settings.ETCD_CLIENT_CA.require(clientCa);
+      maxTxnOps = Settings.ETCD_MAX_TXN_OPS.require(maxTxnOps);
+      maxRequestBytes = Settings.ETCD_MAX_REQUEST_BYTES.require(maxRequestBytes);
+    }
+
+    /** With etcd's default limits. */
+    public Etcd(
+        Optional<Endpoint> listen,
+        List<String> advertise,
+        Duration progressInterval,
+        String cert,
+        String key,
+        String clientCa) {
+      this(
+          listen,
+          advertise,
+          progressInterval,
+          cert,
+          key,
+          clientCa,
+          Settings.ETCD_MAX_TXN_OPS.defaultValue(),
+          Settings.ETCD_MAX_REQUEST_BYTES.defaultValue());
     }
   }
 
@@ -413,13 +438,27 @@ public record StoreConfig(
    * Authorization settings.
    *
    * @param staleAccess how long a node without a leader keeps using its last known permissions
+   * @param anonymous whether callers without a certificate or token are served
    */
-  public record Auth(Duration staleAccess) {
+  public record Auth(Duration staleAccess, Anonymous anonymous) {
     static final Auth USUAL = new Auth(Settings.AUTH_STALE_ACCESS.defaultValue());
 
     public Auth {
       staleAccess = Settings.AUTH_STALE_ACCESS.require(staleAccess);
+      anonymous = Settings.AUTH_ANONYMOUS.require(anonymous);
     }
+
+    /** With anonymous callers allowed. */
+    public Auth(Duration staleAccess) {
+      this(staleAccess, Anonymous.ALLOW);
+    }
+  }
+
+  /** What happens to callers without a certificate or token. */
+  public enum Anonymous {
+    /** They are the caller {@code anonymous}, and its permissions decide. */
+    ALLOW,
+    REFUSE
   }
 
   /**

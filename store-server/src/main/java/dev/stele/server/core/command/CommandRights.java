@@ -7,12 +7,15 @@ import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Stamp;
+import dev.stele.server.core.view.EtcdLeaseRights;
 import dev.stele.server.core.view.View;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  * only the store itself proposes. The refusal names what is missing and nothing of the state.
  */
 public final class CommandRights {
+  private final View view;
   private final Principal caller;
   private final Rights rights;
 
@@ -38,8 +42,12 @@ public final class CommandRights {
   /** The first thing that the caller could not do if the store enforced its rules. */
   private @Nullable Refusal observed;
 
-  private CommandRights(Principal caller, Rights rights, boolean observes) {
-    this.caller = caller;
+  /** The etcd leases that were checked. A transaction can name one many times. */
+  private final List<String> etcdLeases = new ArrayList<>(0);
+
+  private CommandRights(View view, Rights rights, boolean observes) {
+    this.view = view;
+    this.caller = view.caller();
     this.rights = rights;
     this.observes = observes;
   }
@@ -91,7 +99,7 @@ public final class CommandRights {
   }
 
   private static CommandRights check(View view, Rights rights, Command command, boolean observes) {
-    CommandRights check = new CommandRights(view.caller(), rights, observes);
+    CommandRights check = new CommandRights(view, rights, observes);
     command.requirePermissions(check);
     return check;
   }
@@ -115,6 +123,18 @@ public final class CommandRights {
 
   void lease(Access access, String name, String field) {
     key(access, Leases.key(name), field);
+    if (access == Access.WRITE && name.startsWith(EtcdKeys.LEASE_PREFIX)) {
+      etcdLease(name, field);
+    }
+  }
+
+  private void etcdLease(String name, String field) {
+    // Outside the log no work budget applies, so only the first lease is scanned there.
+    boolean isChecked = observes ? !etcdLeases.isEmpty() : etcdLeases.contains(name);
+    if (refusal == null && !isChecked && counts(EtcdLeaseRights.ofAnyLease(view, rights))) {
+      etcdLeases.add(name);
+      require(EtcdLeaseRights.of(view, caller, rights, name), field, EtcdLeaseRights.missing(name));
+    }
   }
 
   void key(Access access, Key key, String field) {

@@ -6,6 +6,7 @@ import dev.stele.server.core.command.Footprint.DeleteStep;
 import dev.stele.server.core.command.Footprint.PutStep;
 import dev.stele.server.core.command.Footprint.Step;
 import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.EtcdRevisions;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
@@ -43,8 +44,8 @@ public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<Etcd
   }
 
   /** Why this is refused on any state. Check it before proposing the transaction. */
-  public Optional<Refusal> violation() {
-    return EtcdTxnCheck.violation(this);
+  public Optional<Refusal> violation(EtcdLimits limits) {
+    return EtcdTxnCheck.violation(this, limits);
   }
 
   /** Whether no branch puts or deletes. Such a transaction needs no log entry. */

@@ -3,6 +3,7 @@ package dev.stele.server.core.command;
 
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Limits;
@@ -24,14 +25,14 @@ final class EtcdTxnCheck {
 
   private EtcdTxnCheck() {}
 
-  static Optional<Refusal> violation(EtcdTxn txn) {
+  static Optional<Refusal> violation(EtcdTxn txn, EtcdLimits limits) {
     EtcdTxnCheck check = new EtcdTxnCheck();
-    check.shape(txn, Limits.TXN_MAX_OPERATIONS, 1);
+    check.shape(txn, limits.operations(), 1);
     if (check.refusal == null) {
       if (check.writeSteps > 1) {
         check.writes(txn);
       }
-      check.size(txn);
+      check.size(txn, limits.requestBytes());
     }
     return Optional.ofNullable(check.refusal);
   }
@@ -86,7 +87,7 @@ final class EtcdTxnCheck {
     }
   }
 
-  private void size(EtcdTxn txn) {
+  private void size(EtcdTxn txn, int maxBytes) {
     if (hasLongKey) {
       refuse(
           EtcdRefusal.REQUEST_TOO_LARGE,
@@ -94,14 +95,11 @@ final class EtcdTxnCheck {
           "key has more than " + Limits.ETCD_NAME_MAX_BYTES + " bytes after encoding");
     }
     long bytes = txn.sizeBytes();
-    if (bytes > Limits.ETCD_REQUEST_MAX_BYTES) {
+    if (bytes > maxBytes) {
       refuse(
           EtcdRefusal.REQUEST_TOO_LARGE,
           "value",
-          "the request has "
-              + bytes
-              + " bytes of keys and values, but the limit is "
-              + Limits.ETCD_REQUEST_MAX_BYTES);
+          "the request has " + bytes + " bytes of keys and values, but the limit is " + maxBytes);
     }
   }
 

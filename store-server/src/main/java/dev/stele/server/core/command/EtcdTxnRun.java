@@ -4,6 +4,7 @@ package dev.stele.server.core.command;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.EtcdRevisions;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
@@ -58,7 +59,8 @@ final class EtcdTxnRun {
   }
 
   Decision decide(EtcdTxn txn) {
-    Optional<Refusal> early = EtcdRefusal.ofLevel(before.meta()).or(txn::violation);
+    Optional<Refusal> early =
+        EtcdRefusal.ofLevel(before.meta()).or(() -> txn.violation(EtcdLimits.inLog(before.meta())));
     if (early.isPresent()) {
       return changeSet.refused(early.get());
     }

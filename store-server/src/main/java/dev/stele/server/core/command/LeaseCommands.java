@@ -125,7 +125,7 @@ public final class LeaseCommands {
 
     @Override
     public void requirePermissions(CommandRights rights) {
-      rights.lease(Access.WRITE, name, "name");
+      rights.key(Access.WRITE, Leases.key(name), "name");
     }
 
     @Override

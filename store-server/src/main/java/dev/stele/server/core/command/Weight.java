@@ -30,7 +30,7 @@ public final class Weight {
   /** One fact of the kind {@code stele-etcd}, which may be this many times larger. */
   static final int ETCD_FACT =
       1
-          + (Limits.ETCD_KEY_MAX_BYTES + Limits.ETCD_REQUEST_MAX_BYTES)
+          + (Limits.ETCD_KEY_MAX_BYTES + Limits.ETCD_REQUEST_CEILING_BYTES)
               / (Limits.KEY_MAX_BYTES + Limits.BODY_MAX_BYTES);
 
   private Weight() {}

@@ -54,7 +54,7 @@ public record KindPolicy(
   public static final KindPolicy OF_ETCD =
       new KindPolicy(
           BodyType.BYTES,
-          Limits.ETCD_REQUEST_MAX_BYTES,
+          Limits.ETCD_REQUEST_CEILING_BYTES,
           Long.MAX_VALUE,
           Optional.empty(),
           "",

@@ -56,5 +56,11 @@ public final class FeatureLevels {
   /** Changes no rule of the state. Log entries may carry the trace contexts of their commands. */
   public static final int TRACES = 4;
 
+  /** A caller can use an etcd lease only if it granted it, or may write all keys on it. */
+  public static final int ETCD_LEASE_OWNERS = 5;
+
+  /** The log accepts etcd transactions up to {@link EtcdLimits#CEILING}. */
+  public static final int ETCD_LARGE_REQUESTS = 5;
+
   private FeatureLevels() {}
 }

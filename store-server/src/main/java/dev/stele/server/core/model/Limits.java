@@ -57,7 +57,7 @@ public final class Limits {
   public static final int ENTRY_MAX_BYTES = 1 << 20;
 
   /** Encoded bytes of a log entry that holds one {@code EtcdTxn} alone. */
-  public static final int ETCD_ENTRY_MAX_BYTES = 2 << 20;
+  public static final int ETCD_ENTRY_MAX_BYTES = 7 << 19;
 
   /** Bytes in the name of an etcd key after encoding: see {@link EtcdKeys}. */
   public static final int ETCD_NAME_MAX_BYTES = 4_096;
@@ -65,8 +65,11 @@ public final class Limits {
   /** Bytes in the longest key that the store can hold. */
   public static final int ETCD_KEY_MAX_BYTES = KindNames.ETCD.length() + 1 + ETCD_NAME_MAX_BYTES;
 
-  /** Bytes of all keys and values in an etcd request, and so the bound of one value. */
+  /** Bytes of all keys and values in an etcd request, by default and at feature level 4. */
   public static final int ETCD_REQUEST_MAX_BYTES = 3 << 19;
+
+  /** The most that a node can be configured to accept instead, and so the bound of one value. */
+  public static final int ETCD_REQUEST_CEILING_BYTES = 3 << 20;
 
   /** Levels of an etcd transaction, including the outermost one. */
   public static final int ETCD_TXN_MAX_DEPTH = 32;
@@ -228,7 +231,7 @@ public final class Limits {
   public static final int DENIALS_MAX = 10_000;
 
   /** The highest feature level that this build supports: see {@link FeatureLevels}. */
-  public static final int FEATURE_LEVEL_MAX = 4;
+  public static final int FEATURE_LEVEL_MAX = 5;
 
   private Limits() {}
 }

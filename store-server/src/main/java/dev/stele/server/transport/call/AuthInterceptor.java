@@ -164,6 +164,11 @@ public final class AuthInterceptor implements ServerInterceptor {
       return new Admission<>(role, call, headers, next, shown);
     }
 
+    boolean isEtcd() {
+      String method = call.getMethodDescriptor().getFullMethodName();
+      return !method.startsWith("stele.") && !method.startsWith("grpc.");
+    }
+
     Connection connection() {
       return Connection.of(call.getAttributes());
     }
@@ -190,10 +195,34 @@ public final class AuthInterceptor implements ServerInterceptor {
   }
 
   private <Q, R> ServerCall.Listener<Q> admit(Admission<Q, R> admission, Source source) {
+    Optional<String> anonymous = anonymousRefusal(admission, source);
+    if (anonymous.isPresent()) {
+      return refuseAnonymous(admission, anonymous.get());
+    }
     Optional<String> forbidden = refusal(admission, source.caller());
     return forbidden.isEmpty()
         ? begin(admission, source)
         : confirm(admission, source, forbidden.get());
+  }
+
+  /** A forwarded call was admitted by the node that received it, under that node's settings. */
+  private Optional<String> anonymousRefusal(Admission<?, ?> admission, Source source) {
+    if (source.caller().kind() != Kind.ANONYMOUS
+        || source.peer().isPresent()
+        || admission.role() == Role.ANYBODY) {
+      return Optional.empty();
+    }
+    return accesses.anonymous().refusal(admission.isEtcd());
+  }
+
+  private <Q, R> ServerCall.Listener<Q> refuseAnonymous(Admission<Q, R> admission, String why) {
+    accesses.denied(Caller.ANONYMOUS.name(), why);
+    try (StateStore.Snapshot snapshot = store.snapshot()) {
+      // FORBIDDEN becomes the error after which etcd's clients send their password.
+      boolean asksForPassword = admission.isEtcd() && !snapshot.permissions().isOpen();
+      return refuse(
+          admission.call(), asksForPassword ? Reason.FORBIDDEN : Reason.UNAUTHENTICATED, why);
+    }
   }
 
   /** Judges a caller once more on a confirmed state: its right may be newer than this node's. */

@@ -17,6 +17,7 @@ import dev.stele.proto.etcd.LeaderRequest;
 import dev.stele.proto.etcd.LeaseGrpc;
 import dev.stele.proto.etcd.LeaseKeepAliveRequest;
 import dev.stele.proto.etcd.LeaseLeasesRequest;
+import dev.stele.proto.etcd.LeaseStatus;
 import dev.stele.proto.etcd.LeaseTimeToLiveRequest;
 import dev.stele.proto.etcd.LockRequest;
 import dev.stele.proto.etcd.WatchResponse;
@@ -173,6 +174,26 @@ final class EtcdAuthTest {
           Code.PERMISSION_DENIED,
           DENIED);
     }
+  }
+
+  @Test
+  void theLeaseOfAnotherCallerIsHiddenAndCannotBeRevoked() throws InterruptedException {
+    permit("mode", "open");
+    long foreign = stranger.grant(600);
+    stranger.put("other/bound", "", foreign);
+    permit("mode", "enforce");
+    permit("role/app", KEYS + "\nwrite lease/stele-etcd/");
+    long own = app.grant(600);
+
+    assertFails(() -> app.revoke(foreign), Code.PERMISSION_DENIED, DENIED);
+    assertFails(() -> app.put("app/a", "", foreign), Code.PERMISSION_DENIED, DENIED);
+    assertThat(app.leases().leaseLeases(LeaseLeasesRequest.getDefaultInstance()).getLeasesList())
+        .extracting(LeaseStatus::getID)
+        .contains(own)
+        .doesNotContain(foreign);
+
+    permit("role/app", "write stele-etcd/=other/\nwrite lease/stele-etcd/");
+    assertThat(app.revoke(foreign)).isPositive();
   }
 
   @Test

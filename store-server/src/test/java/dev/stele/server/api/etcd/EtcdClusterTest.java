@@ -19,6 +19,7 @@ import dev.stele.proto.etcd.PutResponse;
 import dev.stele.proto.etcd.RangeRequest;
 import dev.stele.proto.etcd.StatusRequest;
 import dev.stele.proto.etcd.StatusResponse;
+import dev.stele.proto.etcd.TxnRequest;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.testing.LocalCluster;
 import io.grpc.CallOptions;
@@ -45,7 +46,16 @@ final class EtcdClusterTest {
 
   @BeforeAll
   static void start() throws InterruptedException {
-    cluster = LocalCluster.start(3, Map.of("etcd.listen", LocalCluster.FREE_PORT));
+    cluster =
+        LocalCluster.start(
+            3,
+            Map.of(
+                "etcd.listen",
+                LocalCluster.FREE_PORT,
+                "etcd.max-txn-ops",
+                "200",
+                "etcd.max-request-bytes",
+                "3MiB"));
     nodes = cluster.etcdEndpoints().stream().map(EtcdStubs::new).toList();
   }
 
@@ -70,7 +80,7 @@ final class EtcdClusterTest {
 
   @Test
   void everyNodeWritesTheLargestValueAndThenReadsItLocally() {
-    String value = "v".repeat(Limits.ETCD_REQUEST_MAX_BYTES - 1);
+    String value = "v".repeat(Limits.ETCD_REQUEST_CEILING_BYTES - 1);
     for (EtcdStubs node : nodes) {
       despiteElections(
           () -> {
@@ -176,6 +186,40 @@ final class EtcdClusterTest {
   }
 
   @Test
+  void everyNodeAppliesTheConfiguredNumberOfOperations() {
+    TxnRequest.Builder writes = TxnRequest.newBuilder();
+    for (int i = 0; i < 200; i++) {
+      writes.addSuccessBuilder().setRequestPut(put("wide/" + i, ""));
+    }
+    for (EtcdStubs node : nodes) {
+      for (TxnRequest.Builder txn : List.of(writes)) {
+        despiteElections(
+            () -> assertThat(node.kv().txn(txn.build()).getResponsesCount()).isEqualTo(200));
+        TxnRequest.Builder wider = txn.clone();
+        wider.addSuccessBuilder().setRequestRange(get("wide/0"));
+        assertThat(refusal(() -> node.kv().txn(wider.build())))
+            .isEqualTo("INVALID_ARGUMENT etcdserver: too many operations in txn request");
+      }
+    }
+  }
+
+  @Test
+  void theDatabaseSizeIsWhatTheQuotaLimits() {
+    EtcdStubs node = nodes.get(0);
+    Runnable rewrite = () -> node.kv().put(put("rewritten", "v".repeat(100_000)).build());
+    despiteElections(rewrite);
+    long size = status(node).getDbSize();
+
+    despiteElections(rewrite);
+
+    StatusResponse status = status(node);
+    assertThat(status.getDbSize()).isEqualTo(size).isGreaterThan(100_000);
+    assertThat(status.getDbSizeInUse()).isEqualTo(size);
+    assertThat(status.getDbSizeQuota()).isEqualTo(4L << 30);
+    assertThat(status.getStorageVersion()).isEqualTo("3.6.0");
+  }
+
+  @Test
   void alarmsAreListedButNotChanged() {
     MaintenanceGrpc.MaintenanceBlockingStub maintenance = nodes.get(0).maintenance();
     AlarmRequest disarm =
@@ -186,7 +230,9 @@ final class EtcdClusterTest {
                 .alarm(AlarmRequest.newBuilder().setAlarm(AlarmType.CORRUPT).build())
                 .getAlarmsList())
         .isEmpty();
-    assertThat(refusal(() -> maintenance.alarm(disarm))).startsWith("UNIMPLEMENTED stele: ");
+    assertThat(maintenance.alarm(disarm).getAlarmsList()).isEmpty();
+    AlarmRequest raise = disarm.toBuilder().setAction(AlarmRequest.AlarmAction.ACTIVATE).build();
+    assertThat(refusal(() -> maintenance.alarm(raise))).startsWith("UNIMPLEMENTED stele: ");
   }
 
   @Test

@@ -28,6 +28,7 @@ import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -201,10 +202,40 @@ final class EtcdGatewayTest {
   }
 
   @Test
+  void inModeOpenTheClientCaStillRefusesAnonymousCallersAndAnAlarmNamesTheOtherPorts()
+      throws Exception {
+    HttpClient anonymous = client("");
+    permit("mode", "open");
+    try {
+      for (String path :
+          List.of("kv/range", "kv/put", "watch", "lease/grant", "maintenance/status")) {
+        assertThat(send(anonymous, post("/v3/" + path, "{'key':'eA=='}")))
+            .startsWith("401")
+            .contains("refuses anonymous callers, because etcd.client-ca is set");
+      }
+      assertThat(send(client("api"), post("/v3/kv/range", "{'key':'eA=='}"))).startsWith("200");
+      awaitAnonymousAccessAlarm("1.0");
+    } finally {
+      permit("mode", "enforce");
+    }
+    awaitAnonymousAccessAlarm("0.0");
+  }
+
+  private static void awaitAnonymousAccessAlarm(String value) {
+    URI metrics = URI.create("http://" + cluster.node(0).httpAddress() + "/metrics");
+    Awaitility.await()
+        .atMost(PATIENCE)
+        .untilAsserted(
+            () ->
+                assertThat(send(client, HttpRequest.newBuilder(metrics)))
+                    .contains("stele_alarm{alarm='ANONYMOUS_ACCESS',node='n0'} " + value));
+  }
+
+  @Test
   void versionHealthAndMembersNeedNoCaller() throws Exception {
     HttpClient anonymous = client("");
     assertThat(send(anonymous, at("/version")))
-        .isEqualTo("200 {'etcdserver':'3.5.21','etcdcluster':'3.5.0'}");
+        .isEqualTo("200 {'etcdserver':'3.6.9','etcdcluster':'3.6.0','storage':'3.6.0'}");
     assertThat(send(anonymous, at("/health"))).isEqualTo("200 {'health':'true','reason':''}");
     assertThat(send(anonymous, at("/livez"))).isEqualTo("200 ok\n");
     assertThat(send(anonymous, post("/v3/cluster/member/list", "")))

@@ -176,7 +176,7 @@ final class EtcdKvPermissionsTest {
         .forEach(call -> assertThat(refusal(call)).isEqualTo(DENIED));
 
     assertThat(client.maintenance().status(StatusRequest.getDefaultInstance()).getVersion())
-        .isEqualTo("3.5.21");
+        .isEqualTo("3.6.9");
   }
 
   @Test

@@ -74,6 +74,8 @@ final class SettingsTest {
             List.of("a:7403", "http://a:7403/", "http://a,", "unix://a")),
         row("etcd.progress-interval", List.of("100ms", "1h"), List.of("99ms", "61m")),
         // ConfigRulesTest checks what the files need.
+        row("etcd.max-txn-ops", List.of("1", "4096"), List.of("0", "4097")),
+        row("etcd.max-request-bytes", List.of("1KiB", "3MiB"), List.of("1023B", "3073KiB")),
         row("etcd.cert", List.of(""), List.of("a\0b")),
         row("etcd.key", List.of(""), List.of("a\0b")),
         row("etcd.client-ca", List.of(""), List.of("a\0b")),
@@ -132,6 +134,8 @@ final class SettingsTest {
             "members.report-writes-per-second",
             List.of("1", "1000000"),
             List.of("0", "1000001", "1e3")),
+        // AnonymousCallersTest checks what refuse needs.
+        row("auth.anonymous", List.of("allow"), List.of("deny", "", "false")),
         row("auth.stale-access", List.of("1s", "8784h"), List.of("0s", "8785h")),
         row("log.slow", List.of("0s", "1ms", "1m"), List.of("61s", "-1ms", "250")),
         row(

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.core.view;
+
+import dev.stele.server.core.auth.Access;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights;
+import dev.stele.server.core.auth.Rights.Verdict;
+import dev.stele.server.core.kind.Leases;
+import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.FeatureLevels;
+
+/**
+ * Who may use an etcd lease. One permission covers all of them, because their ids are random. By
+ * itself it would let a caller revoke any lease, and so delete keys that it may not write.
+ */
+public final class EtcdLeaseRights {
+  private EtcdLeaseRights() {}
+
+  /**
+   * The verdict for a lease that is not the caller's, as far as it is known without the lease.
+   * {@link Verdict#ALLOWED} means that there is nothing to check.
+   */
+  public static Verdict ofAnyLease(View view, Rights rights) {
+    return view.meta().featureLevel() < FeatureLevels.ETCD_LEASE_OWNERS
+        ? Verdict.ALLOWED
+        : rights.range(Access.WRITE, EtcdKeys.ALL);
+  }
+
+  /** Imported leases, and those of anonymous callers, have no owner. */
+  public static boolean isOwner(Principal caller, Fact lease) {
+    return !lease.by().isEmpty() && lease.by().equals(caller.keptName());
+  }
+
+  /** Whether {@code caller} may renew, revoke or hand over the lease, or attach a key to it. */
+  public static Verdict of(View view, Principal caller, Rights rights, String name) {
+    if (EtcdKeys.leaseId(name) == EtcdKeys.NO_LEASE
+        || ofAnyLease(view, rights) == Verdict.ALLOWED
+        || view.fact(Leases.key(name)).map(lease -> isOwner(caller, lease)).orElse(true)) {
+      return Verdict.ALLOWED;
+    }
+    Verdict[] verdict = {Verdict.ALLOWED};
+    view.scanBound(
+        name,
+        key -> {
+          if (verdict[0] == Verdict.ALLOWED) {
+            verdict[0] = rights.key(Access.WRITE, key);
+          }
+        });
+    return verdict[0];
+  }
+
+  /** Completes "CALLER may not". It names no key, because the caller may not know them. */
+  public static String missing(String name) {
+    return "use lease " + name + ": another caller granted it, and it has keys of others";
+  }
+}
