@@ -15,10 +15,12 @@ import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -106,24 +108,17 @@ final class EtcdImport {
 
   private Imported finish(Path file, ChangeFeed feed) throws IOException {
     // The file contains every secret that etcd does.
-    Imported imported =
-        WholeFile.write(
-            file,
-            Optional.of(FileAccess.OWNER_ONLY),
-            out -> {
-              try {
-                return write(out, feed);
-              } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new InterruptedIOException("the import was interrupted");
-              }
-            });
-    if (imported.keysWithMissingLease() > 0) {
-      say(
-          imported.keysWithMissingLease()
-              + " keys name a lease that etcd does not have; as in etcd, they will never expire");
-    }
-    return imported;
+    return WholeFile.write(
+        file,
+        Optional.of(FileAccess.OWNER_ONLY),
+        out -> {
+          try {
+            return write(out, feed);
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("the import was interrupted");
+          }
+        });
   }
 
   private Imported write(OutputStream out, ChangeFeed feed)
@@ -134,7 +129,7 @@ final class EtcdImport {
     long revision = catchUpWithoutWrites(feed, writes);
     long keys = ImportLimits.require(copy.read(), leases.size());
     say(String.format(Locale.ROOT, "verifying %,d keys at revision %d", keys, revision));
-    try (ImportFile file = new ImportFile(out, revision, leases);
+    try (ImportFile file = new ImportFile(out, UUID.randomUUID(), Instant.now(), revision, leases);
         FactProgress progress = new FactProgress(terminal)) {
       Entries own = copy.read();
       Entries etcd = counted(new KeyPages(source, revision), progress, "verified %,d keys");

@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -24,11 +25,14 @@ import picocli.CommandLine.Parameters;
 /** {@code stele etcd import}. */
 @Command(
     name = "import",
-    header = "Copy a running etcd into a snapshot file.",
+    header = "Copy a running etcd, or one of its snapshots, into a snapshot file.",
     description = {
-      "Copies all keys while etcd keeps serving, and follows its changes. Stop etcd's clients when"
+      "With --from, copies all keys while etcd keeps serving, and follows its changes. Stop etcd's clients when"
           + " the command says so. Once nothing was written for --quiet-period, it adds the leases,"
           + " compares the copy with etcd, and creates FILE. It never writes to etcd.",
+      "",
+      "With --from-snapshot, converts a file of 'etcdctl snapshot save'. One release always converts"
+          + " the same file to the same bytes, so each node can convert its own copy.",
       "",
       "'stele snapshot restore' creates a cluster from FILE. Keys keep their revisions and"
           + " versions, and leases their ids and TTLs. Users and roles are not copied. See"
@@ -37,6 +41,7 @@ import picocli.CommandLine.Parameters;
     footerHeading = "%nExamples:%n",
     footer = {
       "  stele etcd import etcd.snapshot --from http://127.0.0.1:2379",
+      "  stele etcd import etcd.snapshot --from-snapshot backup.db",
       "  stele etcd import etcd.snapshot --from https://10.0.0.1:2379 --ca ca.crt \\",
       "      --cert client.crt --cert-key client.key",
       "  stele etcd import etcd.snapshot --from 10.0.0.1:2379 --user root --password-file -"
@@ -49,6 +54,12 @@ public final class EtcdImportCommand implements Callable<Integer> {
 
   @Parameters(paramLabel = "FILE", description = "The snapshot to create; must not exist.")
   private Path file = Path.of("");
+
+  @Option(
+      names = "--from-snapshot",
+      paramLabel = "FILE",
+      description = "A file of 'etcdctl snapshot save' to read instead of a running etcd.")
+  private @Nullable Path snapshot;
 
   @Option(
       names = "--quiet-period",
@@ -69,17 +80,41 @@ public final class EtcdImportCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
+    if (snapshot == null ? !etcd.hasUrl() : etcd.isUsed()) {
+      throw CliException.badInput(
+          "--from", "give either --from with its connection options, or --from-snapshot");
+    }
     Path target = target();
-    Imported imported;
+    Imported imported = snapshot == null ? copy(target) : convert(snapshot, target);
+    if (imported.keysWithMissingLease() > 0) {
+      terminal
+          .err()
+          .println(
+              "stele: "
+                  + imported.keysWithMissingLease()
+                  + " keys name a lease that etcd does not have; as in etcd, they will never expire");
+    }
+    terminal.out().println(output.isJson() ? json(target, imported) : text(imported));
+    return ExitCode.OK;
+  }
+
+  private Imported copy(Path target) throws IOException, InterruptedException {
     try (EtcdSource source = etcd.connect(terminal)) {
       try (LocalCopy copy = new LocalCopy(target.getParent(), LocalCopy.BUFFER_BYTES)) {
-        imported = new EtcdImport(source, copy, terminal).run(target, quietPeriod, wait);
+        return new EtcdImport(source, copy, terminal).run(target, quietPeriod, wait);
       } catch (IOException e) {
         throw CliException.file(target, e);
       }
     }
-    terminal.out().println(output.isJson() ? json(target, imported) : text(imported));
-    return ExitCode.OK;
+  }
+
+  private Imported convert(Path given, Path target) throws InterruptedException {
+    Path source = FileArguments.readable(terminal, "--from-snapshot", given, Long.MAX_VALUE);
+    try {
+      return SnapshotImport.run(terminal, source, target);
+    } catch (IOException e) {
+      throw CliException.file(target, e);
+    }
   }
 
   private Path target() throws IOException {
@@ -100,7 +135,8 @@ public final class EtcdImportCommand implements Callable<Integer> {
     return String.format(
         Locale.ROOT,
         "imported and verified %,d keys and %,d leases at revision %d, %,d bytes: %s%n"
-            + "Stop etcd now: later writes are not in this file. Then run 'stele snapshot restore'"
+            + (snapshot == null ? "Stop etcd now" : "Keep etcd stopped")
+            + ": later writes are not in this file. Then run 'stele snapshot restore'"
             + " on each node.%nIf etcd required certificates or passwords, set auth.anonymous: refuse"
             + " on each node before it starts.",
         imported.keys(),

@@ -21,7 +21,9 @@ import java.security.KeyStore;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
@@ -33,10 +35,9 @@ final class EtcdOptions {
 
   @Option(
       names = "--from",
-      required = true,
       paramLabel = "URL",
       description = "The client URL of one etcd member, such as https://10.0.0.1:2379.")
-  private String from = "";
+  private @Nullable String from;
 
   @Option(
       names = {"--ca", "--cacert"},
@@ -71,13 +72,22 @@ final class EtcdOptions {
       description = "The timeout of each request to etcd, including retries (default: 30s).")
   private Duration timeout = Duration.ofSeconds(30);
 
+  boolean hasUrl() {
+    return from != null;
+  }
+
+  /** Whether any option names an etcd or a credential for it. */
+  boolean isUsed() {
+    return hasUrl() || Stream.of(ca, cert, key, user, passwordFile).anyMatch(Objects::nonNull);
+  }
+
   /** Checks the options, and connects. */
   EtcdSource connect(Terminal terminal) throws IOException, InterruptedException {
     if (timeout.isZero()) {
       throw CliException.badInput("--timeout", "must be greater than 0");
     }
     boolean hasTlsFiles = ca != null || cert != null || key != null;
-    URI url = url(hasTlsFiles);
+    URI url = url(Objects.requireNonNull(from), hasTlsFiles);
     boolean tls = url.getScheme().equals("https");
     if (hasTlsFiles && !tls) {
       throw CliException.badInput(
@@ -87,7 +97,7 @@ final class EtcdOptions {
     return EtcdSource.connect(url, credentials, login(terminal), timeout);
   }
 
-  private URI url(boolean hasTlsFiles) {
+  private static URI url(String from, boolean hasTlsFiles) {
     CliException invalid =
         CliException.badInput(
             "--from", "must be one URL such as https://10.0.0.1:2379, but is '" + from + "'");

@@ -48,19 +48,21 @@ final class ImportFile implements AutoCloseable {
    *
    * @param leases each lease's TTL in seconds, by unsigned id
    */
-  ImportFile(OutputStream out, long revision, SortedMap<Long, Long> leases) throws IOException {
+  ImportFile(
+      OutputStream out, UUID cluster, Instant takenAt, long revision, SortedMap<Long, Long> leases)
+      throws IOException {
     this.revision = revision;
     this.leases = leases;
     this.writer =
         new SnapshotWriter(
             out,
             new SnapshotHeader(
-                UUID.randomUUID().toString(),
+                cluster.toString(),
                 0,
                 revision,
                 0,
-                FeatureLevels.ETCD,
-                Instant.now(),
+                FeatureLevels.ETCD_LARGE_REQUESTS,
+                takenAt,
                 List.of(),
                 "stele etcd import",
                 FORMAT,

@@ -32,7 +32,7 @@ final class ImportLimits {
   }
 
   /** Checks a whole key space, and returns its number of keys. */
-  static long require(Entries all, int leases) throws IOException, InterruptedException {
+  static long require(Entries all, long leases) throws IOException, InterruptedException {
     List<String> problems = new ArrayList<>();
     Map<Long, Long> keysOfLease = new HashMap<>();
     long unshown = 0;
@@ -89,7 +89,7 @@ final class ImportLimits {
             "the value of %s has more than %,d bytes, but the limit is %,d",
             show(head.getKey()),
             EtcdSource.RESPONSE_MAX_BYTES,
-            Limits.ETCD_REQUEST_MAX_BYTES));
+            Limits.ETCD_REQUEST_CEILING_BYTES));
   }
 
   private static Optional<String> problem(KeyValue entry) {
@@ -99,9 +99,9 @@ final class ImportLimits {
       return Optional.of(exceeds(what, name, "bytes after encoding", Limits.ETCD_NAME_MAX_BYTES));
     }
     int value = entry.getValue().size();
-    if (value > Limits.ETCD_REQUEST_MAX_BYTES) {
+    if (value > Limits.ETCD_REQUEST_CEILING_BYTES) {
       String what = "the value of " + show(entry.getKey()) + " has";
-      return Optional.of(exceeds(what, value, "bytes", Limits.ETCD_REQUEST_MAX_BYTES));
+      return Optional.of(exceeds(what, value, "bytes", Limits.ETCD_REQUEST_CEILING_BYTES));
     }
     return Optional.empty();
   }

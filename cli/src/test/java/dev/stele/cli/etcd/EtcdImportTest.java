@@ -146,7 +146,7 @@ final class EtcdImportTest {
           1,
           "has 4,097 bytes after encoding, but the limit is 4,096");
 
-      client.put(bytes("/large"), filled(Limits.ETCD_REQUEST_MAX_BYTES + 1), 0);
+      client.put(bytes("/large"), filled(Limits.ETCD_REQUEST_CEILING_BYTES + 1), 0);
       TxnRequest.Builder many = TxnRequest.newBuilder();
       long lease = client.grant(0xab, 600);
       for (int i = 0; i <= Limits.LEASE_MAX_BOUND_FACTS; i++) {
@@ -154,7 +154,7 @@ final class EtcdImportTest {
       }
       assertThat(client.kv().txn(many.build()).getSucceeded()).isTrue();
       Result result = run().from(etcd.url);
-      assertFails(result, 1, "LIMIT_REACHED: the value of '/large' has 1,572,865 bytes");
+      assertFails(result, 1, "LIMIT_REACHED: the value of '/large' has 3,145,729 bytes");
       assertThat(result.err())
           .contains("lease 00000000000000ab has more than the limit of 10,000 keys")
           .contains("4,097 bytes after encoding")

@@ -43,6 +43,12 @@ final class ImportRun {
   }
 
   Result from(String url, String... options) {
+    List<String> args = new ArrayList<>(List.of("--from", url, "--quiet-period", "0s"));
+    args.addAll(List.of(options));
+    return with(args.toArray(String[]::new));
+  }
+
+  Result with(String... options) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ByteArrayOutputStream err = new ByteArrayOutputStream();
     PrintStream acting =
@@ -68,8 +74,7 @@ final class ImportRun {
             (endpoints, timeout) -> {
               throw new AssertionError("an import needs no Stele cluster");
             });
-    List<String> args = new ArrayList<>(List.of("etcd", "import", file.toString(), "--from", url));
-    args.addAll(List.of("--quiet-period", "0s"));
+    List<String> args = new ArrayList<>(List.of("etcd", "import", file.toString()));
     args.addAll(List.of(options));
     int code = Cli.run(terminal, args.toArray(String[]::new));
     return new Result(

@@ -110,7 +110,8 @@ final class PartSettings {
         at.port(),
         etcd.advertise().isEmpty() ? List.of(etcdUrl(config, at)) : etcd.advertise(),
         etcd.progressInterval(),
-        new EtcdLimits(etcd.maxTxnOps(), (int) etcd.maxRequestBytes()));
+        new EtcdLimits(etcd.maxTxnOps(), (int) etcd.maxRequestBytes()),
+        config.node().dataDir());
   }
 
   private static String etcdUrl(StoreConfig config, Endpoint at) {

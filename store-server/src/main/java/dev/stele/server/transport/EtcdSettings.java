@@ -2,6 +2,7 @@
 package dev.stele.server.transport;
 
 import dev.stele.server.core.model.EtcdLimits;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
@@ -12,6 +13,12 @@ import java.util.List;
  * @param advertise this node's client URLs for the member list
  * @param progressInterval between the progress notifications of an idle watch
  * @param limits of the requests that this node receives
+ * @param scratch the directory for temporary files
  */
 public record EtcdSettings(
-    String host, int port, List<String> advertise, Duration progressInterval, EtcdLimits limits) {}
+    String host,
+    int port,
+    List<String> advertise,
+    Duration progressInterval,
+    EtcdLimits limits,
+    Path scratch) {}

@@ -104,7 +104,6 @@ public final class EtcdErrors implements ServerInterceptor {
       case "MemberRemove" -> ": use 'stele cluster remove'";
       case "MemberPromote" -> ": use 'stele cluster promote'";
       case "MemberUpdate" -> ": use 'stele cluster replace'";
-      case "Snapshot" -> ": use 'stele snapshot save'";
       case "Hash" -> ": use 'stele hash'";
       case "Downgrade" -> ": the feature level cannot be lowered, see 'stele cluster level'";
       default -> "";

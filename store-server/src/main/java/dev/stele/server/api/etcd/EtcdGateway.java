@@ -79,6 +79,7 @@ public final class EtcdGateway {
     add("maintenance/alarm", MaintenanceGrpc.getAlarmMethod());
     add("maintenance/defragment", MaintenanceGrpc.getDefragmentMethod());
     add("maintenance/hashkv", MaintenanceGrpc.getHashKVMethod());
+    add("maintenance/snapshot", MaintenanceGrpc.getSnapshotMethod());
     add("maintenance/transfer-leadership", MaintenanceGrpc.getMoveLeaderMethod());
     add("auth/authenticate", AuthGrpc.getAuthenticateMethod());
     add("auth/status", AuthGrpc.getAuthStatusMethod());

@@ -53,7 +53,7 @@ public final class EtcdServices {
   private final LargeResponses large;
   private final EtcdKv kv;
   private final EtcdMaintenance maintenance;
-
+  private final EtcdSnapshots snapshots;
   private final EtcdLeaseService leases;
   private final EtcdKeepAlives keepAlives;
   private final WaitingCalls waiting;
@@ -78,7 +78,7 @@ public final class EtcdServices {
     large = new LargeResponses(requests);
     kv = new EtcdKv(requests, headers, writes, large);
     maintenance = new EtcdMaintenance(requests, headers, leader, statuses);
-
+    snapshots = new EtcdSnapshots(requests, runtime, headers, settings.etcd());
     leases = new EtcdLeaseService(requests, leader, headers);
     keepAlives = new EtcdKeepAlives(context, runtime, leases);
     waiting = new WaitingCalls(context, timer);
@@ -132,6 +132,7 @@ public final class EtcdServices {
   public void endLongCalls() {
     keepAlives.close();
     waiting.close();
+    snapshots.close();
   }
 
   private ServiceBuilder service(ServiceDescriptor descriptor) {
@@ -204,6 +205,7 @@ public final class EtcdServices {
         .add(MaintenanceGrpc.getAlarmMethod(), KNOWN, READ, maintenance::alarm)
         .add(MaintenanceGrpc.getHashKVMethod(), CLUSTER_READER, READ, maintenance::hash)
         .add(MaintenanceGrpc.getDefragmentMethod(), CLUSTER_WRITER, READ, maintenance::defragment)
+        .addStream(MaintenanceGrpc.getSnapshotMethod(), BY_REQUEST, snapshots::open)
         .add(MaintenanceGrpc.getMoveLeaderMethod(), CLUSTER_WRITER, WRITE, maintenance::moveLeader)
         .build();
   }

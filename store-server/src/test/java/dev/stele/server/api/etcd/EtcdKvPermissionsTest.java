@@ -18,6 +18,7 @@ import dev.stele.proto.etcd.MoveLeaderRequest;
 import dev.stele.proto.etcd.PutRequest;
 import dev.stele.proto.etcd.RangeRequest;
 import dev.stele.proto.etcd.RequestOp;
+import dev.stele.proto.etcd.SnapshotRequest;
 import dev.stele.proto.etcd.StatusRequest;
 import dev.stele.proto.etcd.TxnRequest;
 import dev.stele.server.testing.LocalCluster;
@@ -170,6 +171,7 @@ final class EtcdKvPermissionsTest {
             () -> client.kv().put(put("shown/a", "").build()),
             () -> client.kv().deleteRange(delete("shown/a", "", false).getRequestDeleteRange()),
             () -> client.kv().compact(CompactionRequest.newBuilder().setRevision(1).build()),
+            () -> client.maintenance().snapshot(SnapshotRequest.getDefaultInstance()).next(),
             () -> client.maintenance().hashKV(HashKVRequest.getDefaultInstance()),
             () -> client.maintenance().defragment(DefragmentRequest.getDefaultInstance()),
             () -> client.maintenance().moveLeader(MoveLeaderRequest.getDefaultInstance()))

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.command.FactProgress;
+import dev.stele.cli.etcd.ImportFile.Imported;
+import dev.stele.proto.etcd.KeyValue;
+import dev.stele.server.api.etcd.snapshot.EtcdSnapshotReader;
+import dev.stele.server.api.etcd.snapshot.KeyEntry;
+import dev.stele.snapshot.FileAccess;
+import dev.stele.snapshot.SnapshotException;
+import dev.stele.snapshot.WholeFile;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Converts a file of {@code etcdctl snapshot save}. The result depends only on that file, so each
+ * node can convert its own copy and still join the same cluster.
+ */
+final class SnapshotImport {
+  private static final int PROGRESS_EVERY = 1_000;
+
+  private SnapshotImport() {}
+
+  /** Creates {@code target}, which exists only if this returns. */
+  static Imported run(Terminal terminal, Path source, Path target)
+      throws IOException, InterruptedException {
+    try (FileChannel file = FileChannel.open(source);
+        FactProgress progress = new FactProgress(terminal);
+        EtcdSnapshotReader snapshot =
+            EtcdSnapshotReader.open(file, target.getParent(), shown(progress))) {
+      long keys =
+          ImportLimits.require(
+              entries(snapshot, progress, "checked %,d keys"), snapshot.leaseCount());
+      // The file contains every secret that etcd does.
+      Imported imported =
+          WholeFile.write(
+              target,
+              Optional.of(FileAccess.OWNER_ONLY),
+              out ->
+                  write(
+                      snapshot,
+                      entries(
+                          snapshot,
+                          progress,
+                          "converted %,d of " + String.format(Locale.ROOT, "%,d keys", keys)),
+                      out));
+      if (snapshot.users() > 0) {
+        terminal
+            .err()
+            .println(
+                "stele: warning: the snapshot has "
+                    + snapshot.users()
+                    + " etcd users, which are not imported; create tokens and roles with 'stele auth'");
+      }
+      return imported;
+    } catch (SnapshotException e) {
+      throw CliException.badInput("--from-snapshot", String.valueOf(e.getMessage()))
+          .withAdvice("No file was created. Use a complete file from 'etcdctl snapshot save'.");
+    }
+  }
+
+  private static Imported write(EtcdSnapshotReader snapshot, Loaded entries, OutputStream out)
+      throws IOException {
+    UUID cluster = UUID.nameUUIDFromBytes(snapshot.checksum());
+    // etcd's file does not say when it was taken.
+    try (ImportFile file =
+        new ImportFile(out, cluster, Instant.EPOCH, snapshot.revision(), snapshot.leases())) {
+      for (KeyValue entry = entries.next(); entry != null; entry = entries.next()) {
+        file.add(entry);
+      }
+      return file.finish();
+    }
+  }
+
+  /** Entries from a file, which is read without waiting. */
+  private interface Loaded extends Entries {
+    @Override
+    @Nullable KeyValue next() throws IOException;
+  }
+
+  private static Loaded entries(EtcdSnapshotReader snapshot, FactProgress progress, String format)
+      throws IOException {
+    KeyEntry.Cursor keys = snapshot.keys();
+    long[] count = {0};
+    return () -> {
+      KeyEntry key = keys.next();
+      if (key == null) {
+        return null;
+      }
+      if (key.valueBytes() > EtcdSource.RESPONSE_MAX_BYTES) {
+        throw ImportLimits.hugeValue(key.head());
+      }
+      if (++count[0] % PROGRESS_EVERY == 0) {
+        progress.show(format, count[0]);
+      }
+      return snapshot.load(key);
+    };
+  }
+
+  private static EtcdSnapshotReader.Progress shown(FactProgress progress) {
+    return new EtcdSnapshotReader.Progress() {
+      @Override
+      public void checked(long bytes, long totalBytes) {
+        progress.show("verified the checksum of %,d of %,d MiB", bytes >> 20, totalBytes >> 20);
+      }
+
+      @Override
+      public void indexed(long changes) {
+        if (changes % PROGRESS_EVERY == 0) {
+          progress.show("indexed %,d changes", changes);
+        }
+      }
+    };
+  }
+}

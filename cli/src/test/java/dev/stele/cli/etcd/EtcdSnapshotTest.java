@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import static dev.stele.cli.etcd.EtcdClient.bytes;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.stele.cli.CliRun.Result;
+import dev.stele.cli.command.LostCluster;
+import dev.stele.proto.etcd.CompactionRequest;
+import dev.stele.proto.etcd.KeyValue;
+import dev.stele.proto.etcd.LeaseLeasesRequest;
+import dev.stele.proto.etcd.LeaseStatus;
+import dev.stele.proto.etcd.LeaseTimeToLiveRequest;
+import dev.stele.proto.etcd.LeaseTimeToLiveResponse;
+import dev.stele.proto.etcd.MaintenanceGrpc;
+import dev.stele.proto.etcd.SnapshotRequest;
+import dev.stele.proto.etcd.SnapshotResponse;
+import dev.stele.proto.etcd.TxnRequest;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.Limits;
+import dev.stele.server.testing.LocalCluster;
+import dev.stele.snapshot.SnapshotFact;
+import dev.stele.snapshot.SnapshotReader;
+import io.grpc.InsecureChannelCredentials;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Snapshots in etcd's format, between Stele and real etcd, with real etcdctl. */
+final class EtcdSnapshotTest {
+  private static final Map<String, String> SETTINGS =
+      Map.of("etcd.listen", LocalCluster.FREE_PORT, "etcd.max-request-bytes", "3MiB");
+  private static final long LEASE = -2;
+
+  @TempDir private Path folder;
+
+  private static EtcdClient connect(LocalCluster stele) {
+    return new EtcdClient(stele.etcdEndpoints().get(0), InsecureChannelCredentials.create());
+  }
+
+  private Path save(String endpoint, String name) throws Exception {
+    Path file = folder.resolve(name);
+    RealEtcd.snapshot("save", file.toString(), "--endpoints=" + endpoint);
+    return file;
+  }
+
+  private Path convert(Path snapshot, String name) {
+    Result result =
+        new ImportRun(folder.resolve(name)).with("--from-snapshot", snapshot.toString());
+    assertThat(result.code()).as(result.err()).isZero();
+    assertThat(result.out()).contains("auth.anonymous: refuse");
+    return folder.resolve(name);
+  }
+
+  /** More than a hundred leaves, keys that share a revision, and keys with a past. */
+  private static void fill(EtcdClient client) {
+    Random random = new Random(1);
+    for (int batch = 0; batch < 12; batch++) {
+      TxnRequest.Builder txn = TxnRequest.newBuilder();
+      for (int i = 0; i < 100; i++) {
+        txn.addSuccessBuilder()
+            .getRequestPutBuilder()
+            .setKey(bytes("/many/" + i + "/" + batch))
+            .setValue(noise(random, random.nextInt(7_000)));
+      }
+      assertThat(client.kv().txn(txn.build()).getSucceeded()).isTrue();
+    }
+    client.put(bytes("/large"), noise(random, Limits.ETCD_REQUEST_MAX_BYTES - 100), 0);
+    client.put(noise(random, 256), ByteString.EMPTY, 0);
+    client.put(bytes("/leased"), bytes("v"), client.grant(LEASE, 3_600));
+    client.grant(9, 600);
+    client.put("/twice", "one");
+    client.put("/twice", "two");
+    client.delete("/many/1/", "/many/10");
+    client.put("/many/1/0", "again");
+  }
+
+  private static ByteString noise(Random random, int length) {
+    byte[] bytes = new byte[length];
+    random.nextBytes(bytes);
+    return ByteString.copyFrom(bytes);
+  }
+
+  private static void assertLeases(EtcdClient client) {
+    assertThat(client.leases().leaseLeases(LeaseLeasesRequest.getDefaultInstance()).getLeasesList())
+        .extracting(LeaseStatus::getID)
+        .containsExactlyInAnyOrder(LEASE, 9L);
+    LeaseTimeToLiveResponse lease =
+        client
+            .leases()
+            .leaseTimeToLive(
+                LeaseTimeToLiveRequest.newBuilder().setID(LEASE).setKeys(true).build());
+    assertThat(lease.getGrantedTTL()).isEqualTo(3_600);
+    assertThat(lease.getKeysList()).containsExactly(bytes("/leased"));
+  }
+
+  @Test
+  void keysRevisionsAndLeasesSurviveTheWayToSteleAndBack() throws Exception {
+    List<KeyValue> original;
+    Path fromEtcd;
+    try (RealEtcd etcd = RealEtcd.start(folder)) {
+      fill(etcd.client);
+      original = etcd.client.all();
+      fromEtcd = save(etcd.url, "etcd.db");
+    }
+    Path converted = convert(fromEtcd, "one.snapshot");
+    assertThat(convert(fromEtcd, "two.snapshot")).hasSameBinaryContentAs(converted);
+
+    List<KeyValue> written;
+    long revision;
+    Path fromStele;
+    try (LostCluster stele = LostCluster.start(1, SETTINGS)) {
+      stele.lose();
+      stele.comeBack(converted);
+      try (EtcdClient client = connect(stele.nodes)) {
+        assertThat(client.all()).isEqualTo(original);
+        assertLeases(client);
+        client.put(
+            bytes("/largest"), noise(new Random(2), Limits.ETCD_REQUEST_CEILING_BYTES - 8), 0);
+        client.put("/twice", "three");
+        revision = client.delete("/many/2/", "/many/20");
+        written = client.all();
+      }
+      fromStele = save(stele.nodes.etcdEndpoints().get(0), "stele.db");
+    }
+
+    assertThat(RealEtcd.snapshot("status", fromStele.toString(), "-w", "json"))
+        .contains("totalKey");
+    try (RealEtcd etcd = RealEtcd.restore(fromStele, folder.resolve("back"))) {
+      assertThat(etcd.client.all()).isEqualTo(written);
+      assertThat(etcd.client.revision()).isEqualTo(revision);
+      assertLeases(etcd.client);
+      // Compaction makes bbolt merge and free the pages that Stele wrote.
+      long deleted = etcd.client.delete("/many/", "/many0");
+      assertThat(deleted).isEqualTo(revision + 1);
+      var unused =
+          etcd.client
+              .kv()
+              .compact(
+                  CompactionRequest.newBuilder()
+                      .setRevision(etcd.client.put("/after", ""))
+                      .setPhysical(true)
+                      .build());
+      Path again = save(etcd.url, "again.db");
+      RealEtcd.snapshot("status", again.toString());
+      assertThat(keysOf(again)).isEqualTo(etcd.client.all());
+    }
+  }
+
+  private List<KeyValue> keysOf(Path snapshot) throws IOException {
+    List<KeyValue> keys = new ArrayList<>();
+    try (SnapshotReader reader =
+        SnapshotReader.open(convert(snapshot, snapshot.getFileName() + ".snapshot"))) {
+      for (Optional<SnapshotFact> next = reader.next(); next.isPresent(); next = reader.next()) {
+        SnapshotFact fact = next.get();
+        EtcdKeys.tryDecode(Key.trusted(Bytes.utf8(fact.key())))
+            .ifPresent(
+                key ->
+                    keys.add(
+                        KeyValue.newBuilder()
+                            .setKey(ByteString.copyFrom(key.unsafeArray()))
+                            .setValue(ByteString.copyFrom(fact.body()))
+                            .setCreateRevision(fact.createRevision())
+                            .setModRevision(fact.modRevision())
+                            .setVersion(fact.version())
+                            .setLease(
+                                fact.lease()
+                                    .map(lease -> EtcdKeys.leaseId(lease.name()))
+                                    .orElse(0L))
+                            .build()));
+      }
+    }
+    return keys;
+  }
+
+  @Test
+  @Tag("long")
+  void aSnapshotIsOfOneRevisionWhateverHappensWhileItIsSent() throws Exception {
+    try (LocalCluster stele = LocalCluster.start(1, SETTINGS);
+        EtcdClient client = connect(stele)) {
+      String endpoint = stele.etcdEndpoints().get(0);
+      try (RealEtcd empty = RealEtcd.restore(save(endpoint, "empty.db"), folder.resolve("empty"))) {
+        assertThat(empty.client.all()).isEmpty();
+        assertThat(empty.client.put("/first", "")).isEqualTo(client.revision() + 1);
+      }
+      assertThat(stele.node(0).config().node().dataDir().resolve("last-backup")).exists();
+
+      fill(client);
+      for (int i = 0; i < 8; i++) {
+        client.put(bytes("/ballast/" + i), noise(new Random(i), 2 << 20), 0);
+      }
+      client.put("/last", "before");
+      List<KeyValue> before = client.all();
+      // Flow control keeps the node waiting in the middle of the ballast.
+      Iterator<SnapshotResponse> messages = open(client);
+      SnapshotResponse first = messages.next();
+      assertThat(first.getHeader().getRevision()).isEqualTo(client.revision());
+      client.put("/last", "after");
+      client.delete("/ballast/", "/ballast0");
+      client.compact(client.revoke(LEASE));
+
+      Path file = folder.resolve("moving.db");
+      try (OutputStream out = Files.newOutputStream(file)) {
+        first.getBlob().writeTo(out);
+        while (messages.hasNext()) {
+          messages.next().getBlob().writeTo(out);
+        }
+      }
+      assertThat(Files.size(file))
+          .isEqualTo(first.getBlob().size() + first.getRemainingBytes() + 32);
+      assertThat(keysOf(file)).isEqualTo(before);
+    }
+  }
+
+  private static Iterator<SnapshotResponse> open(EtcdClient client) {
+    return MaintenanceGrpc.newBlockingStub(client.channel)
+        .withDeadlineAfter(2, TimeUnit.MINUTES)
+        .snapshot(SnapshotRequest.getDefaultInstance());
+  }
+
+  @Test
+  @Tag("long")
+  void anAbandonedSnapshotFreesTheNodeAndOneNodeAloneStillGivesOne() throws Exception {
+    try (LocalCluster stele = LocalCluster.start(2, SETTINGS)) {
+      List<KeyValue> keys;
+      try (EtcdClient client = connect(stele)) {
+        Awaitility.await()
+            .atMost(Duration.ofMinutes(1))
+            .ignoreExceptions()
+            .until(
+                () -> {
+                  for (int i = 0; i < 6; i++) {
+                    client.put(bytes("/ballast/" + i), noise(new Random(i), 2 << 20), 0);
+                  }
+                  return true;
+                });
+        keys = client.all();
+        assertThat(open(client).next().getRemainingBytes()).isPositive();
+      }
+      stele.kill(1);
+
+      assertThat(keysOf(save(stele.etcdEndpoints().get(0), "alone.db"))).isEqualTo(keys);
+      assertThat(stele.node(0).config().node().dataDir().resolve("last-backup"))
+          .as("a snapshot that may be stale is no backup")
+          .doesNotExist();
+    }
+  }
+
+  @Test
+  void aDamagedFileIsNamedAndLeavesNothingBehind() throws Exception {
+    byte[] whole;
+    try (RealEtcd etcd = RealEtcd.start(folder)) {
+      etcd.client.put("/a", "v");
+      whole = Files.readAllBytes(save(etcd.url, "etcd.db"));
+    }
+    byte[] flipped = whole.clone();
+    flipped[9_000] ^= 1;
+    Path output = Files.createDirectory(folder.resolve("output"));
+    Map<String, byte[]> files =
+        Map.of(
+            "the file is empty", new byte[0],
+            "not an etcd snapshot", "STELESNP".repeat(100).getBytes(StandardCharsets.UTF_8),
+            "it is truncated", Arrays.copyOf(whole, whole.length - 1),
+            "copied from a data directory", Arrays.copyOf(whole, whole.length - 32),
+            "SHA-256 does not match", flipped);
+    for (Map.Entry<String, byte[]> bad : files.entrySet()) {
+      Path file = Files.write(folder.resolve("bad.db"), bad.getValue());
+      Result result = new ImportRun(output.resolve("out")).with("--from-snapshot", file.toString());
+      assertThat(result.code()).isEqualTo(2);
+      assertThat(result.err()).contains(bad.getKey(), "No file was created");
+    }
+    ImportRun run = new ImportRun(output.resolve("out"));
+    assertThat(run.with("--from-snapshot", "missing.db").err()).contains("cannot read");
+    assertThat(run.with().err()).contains("give either --from");
+    assertThat(run.with("--from-snapshot", "a", "--user", "b").err())
+        .contains("give either --from");
+    assertThat(output).isEmptyDirectory();
+  }
+}
