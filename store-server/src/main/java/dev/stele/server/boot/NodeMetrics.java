@@ -8,6 +8,8 @@ import dev.stele.server.storage.RocksStateStore;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.Meter;
+import io.micrometer.core.instrument.Tags;
+import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
 import io.micrometer.core.instrument.binder.jvm.JvmMemoryMetrics;
 import io.micrometer.core.instrument.binder.jvm.JvmThreadMetrics;
@@ -15,14 +17,17 @@ import io.micrometer.core.instrument.binder.system.FileDescriptorMetrics;
 import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
 import io.micrometer.core.instrument.binder.system.UptimeMetrics;
 import io.micrometer.core.instrument.config.MeterFilter;
+import io.micrometer.core.instrument.config.MeterFilterReply;
 import io.micrometer.core.instrument.distribution.DistributionStatisticConfig;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /**
- * The metrics of one node and of its JVM. Each has the node's id as a tag. Histograms have few,
- * fixed buckets, so that those of several nodes can be added up.
+ * The metrics of one node and of its JVM. Stele's own have the node's id as a tag. Histograms have
+ * few, fixed buckets, so that those of several nodes can be added up.
  */
 record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
     implements AutoCloseable {
@@ -34,7 +39,11 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
           "stele.commit",
           "stele.apply",
           "stele.confirm.rounds",
-          "stele.fsync");
+          "stele.fsync",
+          "etcd.disk.wal.fsync.duration",
+          "etcd.disk.backend.commit.duration",
+          "etcd.network.peer.round.trip.time",
+          "grpc.server.handling");
 
   private static final double[] LATENCY_BUCKETS_NANOS = {
     0.1 * MILLI,
@@ -59,9 +68,9 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
   /** The last one is the most commands that an entry can have. */
   private static final double[] BATCH_BUCKETS = {1, 2, 4, 8, 16, 32, 64, 128, 256, 512};
 
-  static NodeMetrics open(String nodeId) {
+  static NodeMetrics open(String nodeId, boolean servesEtcd) {
     PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-    registry.config().commonTags("node", nodeId).meterFilter(buckets());
+    registry.config().meterFilter(labels(nodeId, servesEtcd)).meterFilter(buckets());
     new JvmMemoryMetrics().bindTo(registry);
     new JvmThreadMetrics().bindTo(registry);
     new ProcessorMetrics().bindTo(registry);
@@ -74,6 +83,11 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
 
   /** Adds the metrics of the store. */
   void watch(RocksStateStore store) {
+    Timer commits =
+        Timer.builder("etcd.disk.backend.commit.duration")
+            .description("Time to write a batch of applied changes to RocksDB")
+            .register(registry);
+    store.timeWriteBacks(nanos -> commits.record(nanos, TimeUnit.NANOSECONDS));
     Gauge.builder("stele.store.unsettled.bytes", store, RocksStateStore::unwrittenBytes)
         .description("Estimated heap used by applied writes that are not yet in RocksDB")
         .register(registry);
@@ -102,6 +116,29 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
           .tag("alarm", alarm.name())
           .register(registry);
     }
+  }
+
+  /**
+   * etcd's alerts add up the members by dropping {@code instance}, which a node label would undo.
+   */
+  private static MeterFilter labels(String nodeId, boolean servesEtcd) {
+    MeterFilter node = MeterFilter.commonTags(Tags.of("node", nodeId));
+    return new MeterFilter() {
+      @Override
+      public Meter.Id map(Meter.Id id) {
+        return isEtcds(id) ? id : node.map(id);
+      }
+
+      @Override
+      public MeterFilterReply accept(Meter.Id id) {
+        return isEtcds(id) && !servesEtcd ? MeterFilterReply.DENY : MeterFilterReply.NEUTRAL;
+      }
+    };
+  }
+
+  private static boolean isEtcds(Meter.Id id) {
+    return Stream.of("etcd.", "grpc.server.", "process.resident.")
+        .anyMatch(id.getName()::startsWith);
   }
 
   private static MeterFilter buckets() {

@@ -62,7 +62,7 @@ record StorageComponents(
         DataDirectory.open(
             node.dataDir(), config.cluster().name(), node.id(), config.cluster().join());
     opened.first(directory::close);
-    NodeMetrics metrics = NodeMetrics.open(node.id());
+    NodeMetrics metrics = NodeMetrics.open(node.id(), config.etcd().listen().isPresent());
     opened.first(metrics::close);
     Alarms alarms = new Alarms(new AlarmLog(node.id()));
     metrics.watch(alarms);

@@ -8,6 +8,7 @@ import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.Row.Tombstone;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Ticker;
 import dev.stele.server.storage.HistoryPruner.HistoryFiles;
 import dev.stele.server.storage.HistoryPruner.TombstonePruner;
 import dev.stele.server.storage.MemTable.VersionedRows;
@@ -22,6 +23,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongConsumer;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksIterator;
 
@@ -70,6 +72,9 @@ final class MemTables {
   private final AtomicInteger unreleased = new AtomicInteger();
   private final LongAdder waits = new LongAdder();
   private volatile StateVersion current;
+
+  /** Receives the nanoseconds of each write-back. */
+  volatile LongConsumer writeBackTimes = nanos -> {};
 
   /**
    * @param standing what RocksDB contains
@@ -216,6 +221,7 @@ final class MemTables {
   }
 
   private void writeSealed() {
+    long beganNanos = Ticker.SYSTEM.nanos();
     MemTable sealed = current.sealed();
     BaseSnapshot before = current.base();
     longReplies.write(sealed, before.view());
@@ -234,6 +240,7 @@ final class MemTables {
     Position reclaimed = before.reclaimed();
     long floor = sealed.sealedMeta().floor();
     put(new BaseSnapshot(database, sealed.sealedAt(), floor, reclaimed, open), MemTable.NONE);
+    writeBackTimes.accept(Ticker.SYSTEM.nanos() - beganNanos);
   }
 
   /** Makes {@code base} the state below the memtables. */

@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
@@ -410,6 +411,11 @@ public final class RocksStateStore implements StateStore {
   /** Approximate heap that the memtables take. Any thread. */
   public long unwrittenBytes() {
     return memTables.current().unwrittenBytes();
+  }
+
+  /** From now on {@code nanos} receives the duration of each write of memtables to RocksDB. */
+  public void timeWriteBacks(LongConsumer nanos) {
+    memTables.writeBackTimes = nanos;
   }
 
   /** How many entries had to wait for RocksDB since the start. Any thread. */

@@ -57,7 +57,11 @@ public final class EtcdGateway {
     gateway.addCalls();
     gateway.addPages();
     return new Site(
-        services, List.of(new EtcdErrors()), true, gateway.routes, new GatewayDialect());
+        services,
+        List.of(new EtcdErrors(), new EtcdCallMetrics(context.meters(), context.ticker())),
+        true,
+        gateway.routes,
+        new GatewayDialect());
   }
 
   private void addCalls() {

@@ -33,6 +33,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.stream.Stream;
 
@@ -54,6 +55,7 @@ public final class EtcdServices {
   private final EtcdKv kv;
   private final EtcdMaintenance maintenance;
   private final EtcdSnapshots snapshots;
+  private final Optional<EtcdMetrics> metrics;
   private final EtcdLeaseService leases;
   private final EtcdKeepAlives keepAlives;
   private final WaitingCalls waiting;
@@ -79,6 +81,7 @@ public final class EtcdServices {
     kv = new EtcdKv(requests, headers, writes, large);
     maintenance = new EtcdMaintenance(requests, headers, leader, statuses);
     snapshots = new EtcdSnapshots(requests, runtime, headers, settings.etcd());
+    metrics = settings.etcd().map(any -> new EtcdMetrics(context, runtime.peers(), timer));
     leases = new EtcdLeaseService(requests, leader, headers);
     keepAlives = new EtcdKeepAlives(context, runtime, leases);
     waiting = new WaitingCalls(context, timer);
@@ -133,6 +136,7 @@ public final class EtcdServices {
     keepAlives.close();
     waiting.close();
     snapshots.close();
+    metrics.ifPresent(EtcdMetrics::close);
   }
 
   private ServiceBuilder service(ServiceDescriptor descriptor) {

@@ -32,7 +32,7 @@ public final class RatisMetrics extends MetricRegistries {
   /** As {@code SegmentedRaftLogMetrics} calls it: the force of the log's file alone. */
   private static final String SYNC_TIME = "syncTime";
 
-  private static final Map<String, Timer> SYNCS = new ConcurrentHashMap<>();
+  private static final Map<String, List<Timer>> SYNCS = new ConcurrentHashMap<>();
   private static final Timekeeper.Context NOTHING = () -> 0;
 
   private final Map<MetricRegistryInfo, RatisMetricRegistry> registries = new ConcurrentHashMap<>();
@@ -41,13 +41,17 @@ public final class RatisMetrics extends MetricRegistries {
   static Timer bind(String member, MeterRegistry meters) {
     Timer timer =
         Timer.builder("stele.fsync").description("Latency of Raft log fsyncs").register(meters);
-    SYNCS.put(member, timer);
+    Timer etcd =
+        Timer.builder("etcd.disk.wal.fsync.duration")
+            .description("Latency of Raft log fsyncs")
+            .register(meters);
+    SYNCS.put(member, List.of(timer, etcd));
     return timer;
   }
 
   /** Undoes what {@link #bind} did, unless another node of this name came since. */
   static void unbind(String member, Timer timer) {
-    SYNCS.remove(member, timer);
+    SYNCS.computeIfPresent(member, (any, timers) -> timers.get(0) == timer ? null : timers);
   }
 
   @Override
@@ -105,8 +109,7 @@ public final class RatisMetrics extends MetricRegistries {
     }
 
     private static long synced(String member, long nanos) {
-      Timer timer = SYNCS.get(member);
-      if (timer != null) {
+      for (Timer timer : SYNCS.getOrDefault(member, List.of())) {
         timer.record(nanos, TimeUnit.NANOSECONDS);
       }
       return nanos;
