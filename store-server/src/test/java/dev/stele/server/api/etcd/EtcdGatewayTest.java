@@ -17,6 +17,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -24,6 +25,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
@@ -178,6 +180,20 @@ final class EtcdGatewayTest {
         .endsWith("'ID':'7','TTL':'600'}");
     assertThat(send(client, post("/v3/lease/keepalive", "{'ID':7}\n{'ID':8}")))
         .matches("200 \\{'result':.*'ID':'7','TTL':'600'}}\n\\{'result':.*'ID':'8'}}\n");
+  }
+
+  @Test
+  void aSnapshotEndsWithItsChecksum() throws Exception {
+    List<byte[]> blobs =
+        Pattern.compile("'blob':'([^']*)'")
+            .matcher(send(client, post("/v3/maintenance/snapshot", "{}")))
+            .results()
+            .map(blob -> Base64.getDecoder().decode(blob.group(1)))
+            .toList();
+
+    MessageDigest checksum = MessageDigest.getInstance("SHA-256");
+    blobs.subList(0, blobs.size() - 1).forEach(checksum::update);
+    assertThat(blobs).hasSizeGreaterThan(1).last().isEqualTo(checksum.digest());
   }
 
   @Test
