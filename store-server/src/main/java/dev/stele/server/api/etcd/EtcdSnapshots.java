@@ -4,7 +4,11 @@ package dev.stele.server.api.etcd;
 import dev.stele.proto.etcd.SnapshotRequest;
 import dev.stele.server.api.etcd.snapshot.EtcdSnapshotWriter;
 import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
@@ -25,6 +29,7 @@ import java.nio.channels.ClosedByInterruptException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -43,6 +48,18 @@ final class EtcdSnapshots {
   /** After this time a snapshot is taken from this node's state, which may be all that is left. */
   private static final Duration QUORUM_TIMEOUT = Duration.ofSeconds(3);
 
+  /**
+   * The keys that are sorted at once, a page of keys, the messages in flight, and the largest value
+   * with the two copies that reading it from history makes.
+   */
+  private static final long WORK_BYTES =
+      SnapshotSource.SORT_BYTES
+          + (1 << 20)
+          + 4L * SnapshotStream.CHUNK_BYTES
+          + 3L * Limits.ETCD_REQUEST_CEILING_BYTES;
+
+  private static final int LEASE_BYTES = 40;
+  private static final Duration MEMORY_TIMEOUT = Duration.ofSeconds(10);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
   private static final Logger log = LoggerFactory.getLogger(EtcdSnapshots.class);
 
@@ -132,7 +149,9 @@ final class EtcdSnapshots {
     private void enqueue(boolean hasQuorum) {
       isConfirmed = hasQuorum;
       try {
-        if (!isOver()) {
+        if (!responses.keepOpen()) {
+          fail(Failure.noMemory(responses.memory()));
+        } else if (!isOver()) {
           sender.execute(this);
         }
       } catch (RejectedExecutionException full) {
@@ -161,8 +180,10 @@ final class EtcdSnapshots {
 
     @Override
     public void run() {
-      try {
-        send();
+      // The memory stays in use until this thread notices that the call has ended.
+      responses.memory().retain();
+      try (Account memory = responses.memory()) {
+        send(memory);
       } catch (RefusedException e) {
         abort(e.failure());
       } catch (InterruptedIOException | ClosedByInterruptException e) {
@@ -176,12 +197,31 @@ final class EtcdSnapshots {
       }
     }
 
-    private void send() throws IOException {
+    /** The reservation ends with the account. */
+    private void reserve(Account memory, long bytes) throws InterruptedIOException {
+      BlockingQueue<Boolean> granted = new ArrayBlockingQueue<>(1);
+      memory.reserve(
+          Purpose.RESPONSE, bytes, MEMORY_TIMEOUT, Runnable::run, got -> granted.add(got != null));
+      try {
+        if (!granted.take()) {
+          throw new RefusedException(Failure.noMemory(memory));
+        }
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw new InterruptedIOException();
+      }
+    }
+
+    private void send(Account memory) throws IOException {
+      stream.check();
+      reserve(
+          memory, WORK_BYTES + LEASE_BYTES * context.store().meta().usage().facts(KindNames.LEASE));
       long beganNanos = context.ticker().nanos();
       try (SnapshotSource state =
           new SnapshotSource(context, settings.orElseThrow().scratch(), stream::check)) {
         state.index(
             snapshot -> requests.reads().rights().requireRead(snapshot, step(), EtcdKeys.ALL));
+        reserve(memory, state.mergeBytes());
         EtcdSnapshotWriter writer = new EtcdSnapshotWriter(state);
         stream.begin(headers.at(state.revision()), writer.databaseBytes(), state::pause);
         stream.finish(writer.writeDatabase(stream));

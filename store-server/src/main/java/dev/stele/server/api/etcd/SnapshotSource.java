@@ -117,6 +117,11 @@ final class SnapshotSource implements EtcdSnapshotWriter.Source, Closeable {
     }
   }
 
+  /** The heap that reading the sorted keys needs. */
+  long mergeBytes() {
+    return sorter.cursorBytes();
+  }
+
   /** Whether the store has no native facts, so that this snapshot is a backup of it. */
   boolean isWholeStore() {
     return isWholeStore;
