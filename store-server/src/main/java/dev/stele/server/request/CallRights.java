@@ -10,10 +10,12 @@ import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.CommandRights.Objection;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.view.EtcdLeaseRights;
 import dev.stele.server.port.StateStore.Snapshot;
 import java.util.Collection;
 import java.util.Optional;
@@ -45,6 +47,12 @@ public final class CallRights {
   /** Requires that the caller may renew {@code lease}. */
   public void requireRenewal(Snapshot snapshot, Call call, LeaseRef lease) {
     require(snapshot, call, Access.WRITE, lease.key(), "lease");
+    if (lease.name().startsWith(EtcdKeys.LEASE_PREFIX)) {
+      Principal caller = call.caller().principal();
+      Rights rights = snapshot.rights(caller);
+      Verdict verdict = EtcdLeaseRights.of(snapshot, caller, rights, lease.name());
+      require(rights, verdict, caller, "lease", () -> EtcdLeaseRights.missing(lease.name()));
+    }
   }
 
   private void require(Snapshot snapshot, Call call, Access access, Key key, String field) {

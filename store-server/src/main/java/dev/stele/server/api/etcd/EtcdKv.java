@@ -98,7 +98,7 @@ final class EtcdKv {
   /** Runs {@code step} on a snapshot on which the caller may read {@code request}. */
   <R> CompletableFuture<CallResult<R>> readRange(
       Call call, RangeRequest request, SnapshotStep<R> step) {
-    EtcdRequests.check(request);
+    EtcdRequests.check(request, writes.limits());
     return read(
         call,
         request.getSerializable() ? LOCAL : LINEARIZABLE,
@@ -167,7 +167,7 @@ final class EtcdKv {
   /** Decides a transaction that only reads on one snapshot, without a log entry. */
   private <R> CompletableFuture<CallResult<R>> evaluate(Call call, RequestOp op, Sender<R> sender) {
     TxnRequest request = op.getRequestTxn();
-    EtcdTxn txn = EtcdRequests.parse(request);
+    EtcdTxn txn = EtcdRequests.parse(request, writes.limits());
     TxnReads cost = TxnReads.atMost(request);
     List<RequestOp> steps = new ArrayList<>(request.getSuccessList());
     steps.addAll(request.getFailureList());

@@ -19,7 +19,6 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.KeyRange;
-import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.request.RefusedException;
 import java.util.ArrayList;
@@ -73,14 +72,7 @@ final class EtcdRequests {
     }
   }
 
-  static EtcdTxn parse(TxnRequest request) {
-    return parse(request, EtcdLimits.DEFAULT);
-  }
-
-  static void check(RangeRequest request) {
-    if (request.getKey().size() + request.getRangeEnd().size() > Limits.ETCD_REQUEST_MAX_BYTES) {
-      throw EtcdError.REQUEST_TOO_LARGE.exception();
-    }
+  private static void check(RangeRequest request) {
     if (request.getKey().isEmpty()) {
       throw EtcdError.EMPTY_KEY.exception();
     }

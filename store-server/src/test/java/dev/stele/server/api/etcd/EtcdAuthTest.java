@@ -186,6 +186,21 @@ final class EtcdAuthTest {
     long own = app.grant(600);
 
     assertFails(() -> app.revoke(foreign), Code.PERMISSION_DENIED, DENIED);
+    assertFails(
+        () ->
+            app.leases()
+                .leaseTimeToLive(LeaseTimeToLiveRequest.newBuilder().setID(foreign).build()),
+        Code.PERMISSION_DENIED,
+        DENIED);
+    try (var renewals = app.open(LeaseGrpc.getLeaseKeepAliveMethod())) {
+      assertThat(
+              renewals.send(LeaseKeepAliveRequest.newBuilder().setID(own).build()).next().getTTL())
+          .isEqualTo(600);
+      assertStatus(
+          renewals.send(LeaseKeepAliveRequest.newBuilder().setID(foreign).build()).end(),
+          Code.PERMISSION_DENIED,
+          DENIED);
+    }
     assertFails(() -> app.put("app/a", "", foreign), Code.PERMISSION_DENIED, DENIED);
     assertThat(app.leases().leaseLeases(LeaseLeasesRequest.getDefaultInstance()).getLeasesList())
         .extracting(LeaseStatus::getID)

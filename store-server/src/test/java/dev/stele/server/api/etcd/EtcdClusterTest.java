@@ -188,11 +188,13 @@ final class EtcdClusterTest {
   @Test
   void everyNodeAppliesTheConfiguredNumberOfOperations() {
     TxnRequest.Builder writes = TxnRequest.newBuilder();
+    TxnRequest.Builder reads = TxnRequest.newBuilder();
     for (int i = 0; i < 200; i++) {
+      reads.addSuccessBuilder().setRequestRange(get("wide/" + i));
       writes.addSuccessBuilder().setRequestPut(put("wide/" + i, ""));
     }
     for (EtcdStubs node : nodes) {
-      for (TxnRequest.Builder txn : List.of(writes)) {
+      for (TxnRequest.Builder txn : List.of(writes, reads)) {
         despiteElections(
             () -> assertThat(node.kv().txn(txn.build()).getResponsesCount()).isEqualTo(200));
         TxnRequest.Builder wider = txn.clone();
