@@ -23,6 +23,7 @@ public final class Call extends StageClock {
 
   private final List<Runnable> onCancel = new ArrayList<>(1);
   private boolean cancelled;
+  private volatile long extraReadNanos;
   private volatile boolean readOnly;
 
   /** The client's call, which has the stage times: this one, unless it is a {@link #step}. */
@@ -118,6 +119,19 @@ public final class Call extends StageClock {
   /** Time until the deadline; zero or less after it. */
   public long remainingNanos() {
     return deadlineNanos - ticker.nanos();
+  }
+
+  /**
+   * Lets reading the store outlast the deadline, which then bounds only the waits for other nodes.
+   */
+  public Call withExtraReadTime(Duration extra) {
+    extraReadNanos = extra.toNanos();
+    return this;
+  }
+
+  /** The time by which a read of the store must have ended. */
+  public long readDeadlineNanos() {
+    return deadlineNanos + extraReadNanos;
   }
 
   /** Whether the caller no longer waits for the answer. */

@@ -273,7 +273,7 @@ public final class ReadExecutor {
       cancelled.increment();
       return false;
     }
-    return call.remainingNanos() > 0;
+    return call.readDeadlineNanos() - context.ticker().nanos() > 0;
   }
 
   private void requireInTime(Call call) {

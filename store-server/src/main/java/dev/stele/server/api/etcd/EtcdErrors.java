@@ -77,7 +77,7 @@ public final class EtcdErrors implements ServerInterceptor {
       case OUTCOME_UNKNOWN -> EtcdError.TIMEOUT.status();
       case FORBIDDEN -> EtcdError.PERMISSION_DENIED.status();
       case UNAUTHENTICATED -> EtcdError.INVALID_TOKEN.status();
-      // Only this node is corrupt, and clients try another one only after UNAVAILABLE.
+      // Clients try another node only after UNAVAILABLE.
       case CORRUPT -> own(Code.UNAVAILABLE, failure);
       case REPLY_TOO_LARGE -> own(Code.RESOURCE_EXHAUSTED, failure);
       default -> own(StatusMapping.code(failure), failure);

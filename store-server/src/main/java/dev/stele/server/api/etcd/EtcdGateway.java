@@ -15,6 +15,7 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.call.Deadlines;
 import dev.stele.server.transport.http.Reply;
 import dev.stele.server.transport.http.RequestHead;
 import dev.stele.server.transport.http.Route;
@@ -58,10 +59,16 @@ public final class EtcdGateway {
     gateway.addPages();
     return new Site(
         services,
-        List.of(new EtcdErrors(), new EtcdCallMetrics(context.meters(), context.ticker())),
+        List.of(
+            Deadlines.unlessSet(EtcdLeader.TIMEOUT),
+            new EtcdErrors(),
+            new EtcdCallMetrics(context.meters(), context.ticker())),
         true,
         gateway.routes,
-        new GatewayDialect());
+        new GatewayDialect(),
+        // Go's client spreads its calls over all endpoints that it is connected to, and never
+        // retries a write.
+        () -> !context.alarms().isRaised(Alarm.CORRUPT));
   }
 
   private void addCalls() {

@@ -53,7 +53,7 @@ public final class EtcdLeader {
    * The longest wait for one leader, as in etcd. A leader that is cut off never responds, and the
    * client's deadline may be a minute.
    */
-  private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(7);
+  static final Duration TIMEOUT = Duration.ofSeconds(7);
 
   private final ServerContext context;
   private final PeerClient peers;
@@ -207,7 +207,7 @@ public final class EtcdLeader {
               .setRequest(request.toByteString())
               .build()
               .toByteArray();
-      long nanos = Math.min(call.remainingNanos(), ATTEMPT_TIMEOUT.toNanos());
+      long nanos = Math.min(call.remainingNanos(), TIMEOUT.toNanos());
       Call attempt = call.step(this, context.ticker().nanos() + nanos);
       call.onCancel(attempt::cancel);
       return peers

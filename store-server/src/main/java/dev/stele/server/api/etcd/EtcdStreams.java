@@ -6,10 +6,8 @@ import dev.stele.server.port.Ticker;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.Source;
-import dev.stele.server.transport.call.Deadlines;
 import dev.stele.server.watch.WatchError;
 import io.grpc.Status.Code;
-import java.util.OptionalLong;
 
 /** What etcd's streaming calls have in common. */
 final class EtcdStreams {
@@ -37,9 +35,6 @@ final class EtcdStreams {
   /** A call for one step of a stream, which has no deadline of its own. */
   static Call step(Source source, Ticker ticker) {
     return new Call(
-        source,
-        EtcdLeader.UNFORWARDED,
-        Deadlines.endNanos(ticker.nanos(), OptionalLong.empty()),
-        ticker);
+        source, EtcdLeader.UNFORWARDED, ticker.nanos() + EtcdLeader.TIMEOUT.toNanos(), ticker);
   }
 }

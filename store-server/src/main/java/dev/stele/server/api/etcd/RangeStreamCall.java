@@ -46,7 +46,7 @@ final class RangeStreamCall extends OneRequestCall<RangeRequest> {
     this.headers = headers;
     this.large = large;
     Ticker ticker = runtime.ticker();
-    call = new Call(source, EtcdLeader.UNFORWARDED, Deadlines.ofThisCall(ticker), ticker);
+    call = Deadlines.call(source, EtcdLeader.UNFORWARDED, ticker, () -> 0);
   }
 
   @Override

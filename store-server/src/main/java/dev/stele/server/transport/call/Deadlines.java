@@ -2,8 +2,16 @@
 package dev.stele.server.transport.call;
 
 import dev.stele.server.port.Ticker;
+import dev.stele.server.request.Call;
+import dev.stele.server.request.Request;
+import dev.stele.server.request.Source;
 import io.grpc.Context;
+import io.grpc.Contexts;
 import io.grpc.Deadline;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
@@ -25,6 +33,9 @@ public final class Deadlines {
 
   private static final int WAY_BACK_PART = 10;
 
+  /** Replaces {@link #DEFAULT} on a listener with {@link #unlessSet}. */
+  private static final Context.Key<Duration> WAIT = Context.key("stele-default-wait");
+
   private Deadlines() {}
 
   /**
@@ -39,6 +50,10 @@ public final class Deadlines {
   /** The time by which the gRPC call must be answered whose context this thread has. */
   public static long ofThisCall(Ticker ticker) {
     Deadline deadline = Context.current().getDeadline();
+    Duration wait = WAIT.get();
+    if (deadline == null && wait != null) {
+      return ticker.nanos() + wait.toNanos();
+    }
     return endNanos(
         ticker.nanos(),
         deadline == null
@@ -55,6 +70,28 @@ public final class Deadlines {
     long most = MAX.minus(DEFAULT).toMillis();
     return ticker.nanos()
         + DEFAULT.plusMillis(millis < 0 || millis > most ? most : millis).toNanos();
+  }
+
+  /** The call with the deadlines of the gRPC call whose context this thread has. */
+  public static Call call(Source source, Request request, Ticker ticker, LongSupplier waitMillis) {
+    Duration wait = WAIT.get();
+    return wait == null || Context.current().getDeadline() != null
+        ? new Call(source, request, ofThisCall(ticker, waitMillis), ticker)
+        : new Call(source, request, ofThisCall(ticker), ticker).withExtraReadTime(MAX.minus(wait));
+  }
+
+  /**
+   * Gives calls without a deadline {@code wait} for writes and quorum checks, and {@link #MAX} for
+   * reading.
+   */
+  public static ServerInterceptor unlessSet(Duration wait) {
+    return new ServerInterceptor() {
+      @Override
+      public <Q, R> ServerCall.Listener<Q> interceptCall(
+          ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+        return Contexts.interceptCall(Context.current().withValue(WAIT, wait), call, headers, next);
+      }
+    };
   }
 
   private static long ownNanos(OptionalLong callerNanos) {

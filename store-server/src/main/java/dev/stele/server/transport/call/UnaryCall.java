@@ -184,16 +184,13 @@ public final class UnaryCall<Q extends Message, R extends Message>
       this.control = control;
       this.request = request;
       call =
-          new Call(
-              CallRuntime.SOURCE.get(),
-              this,
-              Deadlines.ofThisCall(runtime.ticker(), () -> waitMillis(request)),
-              runtime.ticker());
+          Deadlines.call(
+              CallRuntime.SOURCE.get(), this, runtime.ticker(), () -> waitMillis(request));
     }
 
     void begin(long beganNanos, @Nullable String traceparent) {
       timing.began(call, beganNanos);
-      control.expireAt(call.deadlineNanos() + CallLimits.REPLY_TIME.toNanos());
+      control.expireAt(call.readDeadlineNanos() + CallLimits.REPLY_TIME.toNanos());
       Q parsed;
       try {
         parsed = RequestBytes.parse(prototype, request, true);

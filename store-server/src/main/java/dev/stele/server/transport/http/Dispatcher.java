@@ -50,6 +50,10 @@ final class Dispatcher {
     }
   }
 
+  boolean servesHttp2() {
+    return site.servesHttp2().getAsBoolean();
+  }
+
   /**
    * Serves a request whose head has arrived. Runs on the event loop.
    *

@@ -164,6 +164,9 @@ final class Http2Handler extends Http2ConnectionHandler {
 
   private void tick(ChannelHandlerContext context) {
     List.copyOf(open).forEach(Exchange::tick);
+    if (!dispatcher.servesHttp2()) {
+      link.connection.close();
+    }
     KeepAlives.Action action = keepAlives.check(link.nanos());
     if (action == KeepAlives.Action.PING) {
       ChannelFuture unused = encoder().writePing(context, false, 0, context.newPromise());

@@ -52,6 +52,11 @@ final class ProtocolSwitch extends ByteToMessageDecoder {
       return;
     }
     if (Arrays.equals(HTTP2, ByteBufUtil.getBytes(in, in.readerIndex(), HTTP2.length))) {
+      if (!dispatcher.servesHttp2()) {
+        // Before the settings frame, with which a client takes the connection for usable.
+        Link.cut(link.channel);
+        return;
+      }
       context.pipeline().addLast(Http2Handler.create(link, dispatcher));
     } else {
       Http1Handler.install(link, dispatcher);
