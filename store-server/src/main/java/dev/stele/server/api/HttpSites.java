@@ -66,7 +66,7 @@ final class HttpSites {
 
   /** Opens the etcd listener, and returns its port. */
   int etcd(EtcdSettings settings, List<ServerServiceDefinition> services) throws IOException {
-    Site site = EtcdGateway.site(services, context, readiness::obstacle);
+    Site site = EtcdGateway.site(services, context, readiness::obstacle, requests.readers());
     Optional<? extends ServerTls> tls =
         context.tls().etcd().isPresent() ? context.tls().etcd() : context.tls().context();
     return listen("etcd", settings.host(), settings.port(), site, tls);

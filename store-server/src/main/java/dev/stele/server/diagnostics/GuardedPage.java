@@ -10,6 +10,7 @@ import dev.stele.server.port.Caller;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.TlsAcceptor;
 import dev.stele.server.transport.TrustedHosts;
 import dev.stele.server.transport.call.TokenCallers;
 import dev.stele.server.transport.http.Reply;
@@ -37,12 +38,23 @@ public final class GuardedPage implements Route.Resource {
   private final Executor thread;
   private final TokenCallers tokens;
   private final Supplier<Reply> page;
+  private final boolean isAtEtcd;
 
   /**
    * @param hosts the setting {@code web.hosts}
    * @param thread verifies tokens and makes the page, off the event loop
    */
   GuardedPage(ServerContext context, List<String> hosts, Executor thread, Supplier<Reply> page) {
+    this(context, hosts, thread, page, false);
+  }
+
+  private GuardedPage(
+      ServerContext context,
+      List<String> hosts,
+      Executor thread,
+      Supplier<Reply> page,
+      boolean isAtEtcd) {
+    this.isAtEtcd = isAtEtcd;
     this.context = context;
     this.hosts = new TrustedHosts(hosts, context.cluster());
     this.thread = thread;
@@ -53,10 +65,18 @@ public final class GuardedPage implements Route.Resource {
   /** The metrics in Prometheus' text format. */
   public static GuardedPage metrics(
       ServerContext context, List<String> hosts, Executor thread, PrometheusMeterRegistry metrics) {
+    return new GuardedPage(context, hosts, thread, () -> scrape(metrics));
+  }
+
+  public static Reply scrape(PrometheusMeterRegistry metrics) {
     Map<String, String> headers =
         Map.of("content-type", "text/plain; version=0.0.4; charset=utf-8");
-    return new GuardedPage(
-        context, hosts, thread, () -> new Reply(200, headers, Bytes.utf8(metrics.scrape())));
+    return new Reply(200, headers, Bytes.utf8(metrics.scrape()));
+  }
+
+  /** A page of the etcd listener, whose rules for TLS and anonymous callers apply as well. */
+  public static GuardedPage atEtcd(ServerContext context, Executor thread, Supplier<Reply> page) {
+    return new GuardedPage(context, List.of(), thread, page, true);
   }
 
   @Override
@@ -90,6 +110,10 @@ public final class GuardedPage implements Route.Resource {
   }
 
   private CompletableFuture<Reply> show(RequestHead head, Caller caller) {
+    Optional<String> unwelcome = isAtEtcd ? etcdRefusal(head, caller) : Optional.empty();
+    if (unwelcome.isPresent()) {
+      return refuse(Failure.of(Reason.UNAUTHENTICATED, unwelcome.get()));
+    }
     // A web page in a browser on this machine is not local.
     boolean isLocal =
         head.connection().address() instanceof InetSocketAddress from
@@ -101,6 +125,15 @@ public final class GuardedPage implements Route.Resource {
     } catch (RejectedExecutionException full) {
       return refuse(Failure.of(Reason.OVERLOADED, "too many requests are queued: retry later"));
     }
+  }
+
+  private Optional<String> etcdRefusal(RequestHead head, Caller caller) {
+    if (head.connection().lacksTls()) {
+      return Optional.of(TlsAcceptor.ONLY_TLS);
+    }
+    return caller.kind() == Caller.Kind.ANONYMOUS
+        ? context.accesses().anonymous().refusal(true)
+        : Optional.empty();
   }
 
   /** Why a caller on another machine may not see the page; empty if it may. */

@@ -119,6 +119,8 @@ public final class HttpListener implements AutoCloseable {
             GuardedPage.metrics(context, settings.hosts(), scraper, metrics),
             "/version",
             new GuardedPage(context, settings.hosts(), scraper, () -> version(context)),
+            "/health",
+            new EtcdHealthPage(context),
             "/livez",
             Route.Resource.of(Reply.text(200, "ok")),
             "/readyz",
@@ -252,7 +254,8 @@ public final class HttpListener implements AutoCloseable {
     @Override
     public Reply noRoute(RequestHead head, SortedSet<String> allowed) {
       return allowed.isEmpty()
-          ? Reply.text(404, "this is http.listen, which has /livez, /metrics, /readyz and /version")
+          ? Reply.text(
+              404, "this is http.listen, which has /health, /livez, /metrics, /readyz and /version")
           : Reply.text(405, "only GET and HEAD").with("allow", "GET, HEAD");
     }
 

@@ -22,7 +22,7 @@ final class TestSite {
 
   /** Serves {@code services} by gRPC, and by JSON at /get, /put and /watch. */
   static int open(TestNode node, List<ServerServiceDefinition> services) throws IOException {
-    Site etcd = EtcdGateway.site(List.of(), node.context, Optional::empty);
+    Site etcd = EtcdGateway.site(List.of(), node.context, Optional::empty, Runnable::run);
     Routes routes =
         etcd.routes()
             .post("/get", new Route.Rpc(FactsGrpc.getGetMethod()))

@@ -12,34 +12,30 @@ import dev.stele.proto.etcd.LockGrpc;
 import dev.stele.proto.etcd.MaintenanceGrpc;
 import dev.stele.proto.etcd.WatchGrpc;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.diagnostics.EtcdHealthPage;
+import dev.stele.server.diagnostics.GuardedPage;
 import dev.stele.server.port.Alarm;
-import dev.stele.server.port.ReadIndex;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.call.Deadlines;
 import dev.stele.server.transport.http.Reply;
-import dev.stele.server.transport.http.RequestHead;
 import dev.stele.server.transport.http.Route;
 import dev.stele.server.transport.http.Routes;
 import dev.stele.server.transport.http.Site;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerServiceDefinition;
-import java.time.Duration;
+import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /** What the etcd listener serves: gRPC, the paths of etcd's JSON gateway, and its health pages. */
 public final class EtcdGateway {
-  private static final Duration HEALTH_TIMEOUT = Duration.ofSeconds(3);
 
   private final Routes routes = new Routes();
   private final ServerContext context;
   private final Supplier<Optional<String>> obstacle;
-
-  /** Anybody may ask, so concurrent probes share one quorum check. */
-  private @Nullable CompletableFuture<Reply> probe;
 
   private EtcdGateway(ServerContext context, Supplier<Optional<String>> obstacle) {
     this.context = context;
@@ -49,14 +45,20 @@ public final class EtcdGateway {
   /**
    * @param services from {@link EtcdServices#all}
    * @param obstacle why the node is not ready; empty if it is
+   * @param readers threads that may block
    */
   public static Site site(
       List<ServerServiceDefinition> services,
       ServerContext context,
-      Supplier<Optional<String>> obstacle) {
+      Supplier<Optional<String>> obstacle,
+      Executor readers) {
     EtcdGateway gateway = new EtcdGateway(context, obstacle);
     gateway.addCalls();
     gateway.addPages();
+    if (context.meters() instanceof PrometheusMeterRegistry registry) {
+      EtcdMetricsPage metrics = new EtcdMetricsPage(registry, context.ticker());
+      gateway.routes.get("/metrics", GuardedPage.atEtcd(context, readers, metrics::scrape));
+    }
     return new Site(
         services,
         List.of(
@@ -116,11 +118,10 @@ public final class EtcdGateway {
             .put("etcdcluster", EtcdHeaders.MINOR_VERSION)
             .put("storage", EtcdHeaders.MINOR_VERSION)
             .toString();
-    Route.Resource health = this::health;
     Route.Resource ready = head -> CompletableFuture.completedFuture(ready());
     routes
         .get("/version", Route.Resource.of(Reply.json(200, Bytes.utf8(versions))))
-        .get("/health", health)
+        .get("/health", new EtcdHealthPage(context))
         .get("/livez", Route.Resource.of(Reply.text(200, "ok")))
         .get("/readyz", ready);
   }
@@ -130,45 +131,5 @@ public final class EtcdGateway {
         .get()
         .map(why -> Reply.text(503, "not ready: " + why))
         .orElseGet(() -> Reply.text(200, "ok"));
-  }
-
-  /** With {@code serializable=true}, as in kubeadm's liveness probe, no quorum is needed. */
-  private synchronized CompletableFuture<Reply> health(RequestHead head) {
-    if (context.alarms().isRaised(Alarm.CORRUPT)) {
-      return CompletableFuture.completedFuture(health("ALARM CORRUPT"));
-    }
-    if (head.query().getOrDefault("serializable", List.of()).contains("true")) {
-      return CompletableFuture.completedFuture(health(""));
-    }
-    if (probe == null || probe.isDone()) {
-      probe =
-          context
-              .readIndex()
-              .linearizable(context.ticker().nanos() + HEALTH_TIMEOUT.toNanos())
-              .thenApply(
-                  read ->
-                      health(
-                          read instanceof ReadIndex.Denied denied
-                              ? denied.message()
-                              : levelProblem()));
-    }
-    return probe;
-  }
-
-  private String levelProblem() {
-    return context.store().meta().hasEtcd() ? "" : "etcd's protocol needs feature level 4";
-  }
-
-  /**
-   * @param problem empty if the node is healthy
-   */
-  private static Reply health(String problem) {
-    String body =
-        JsonNodeFactory.instance
-            .objectNode()
-            .put("health", Boolean.toString(problem.isEmpty()))
-            .put("reason", problem)
-            .toString();
-    return Reply.json(problem.isEmpty() ? 200 : 503, Bytes.utf8(body));
   }
 }

@@ -183,6 +183,21 @@ final class EtcdGatewayTest {
   }
 
   @Test
+  void metricsNeedACredentialAndHealthIsAlsoAtTheMetricsPort() throws Exception {
+    assertThat(send(client("api"), at("/metrics")))
+        .startsWith("200")
+        .contains("\netcd_server_has_leader 1.0");
+    assertThat(send(client(""), at("/metrics")))
+        .startsWith("401")
+        .contains("etcd.client-ca is set");
+
+    URI health =
+        URI.create("http://" + cluster.node(0).httpAddress() + "/health?serializable=false");
+    assertThat(send(client, HttpRequest.newBuilder(health)))
+        .isEqualTo("200 {'health':'true','reason':''}");
+  }
+
+  @Test
   void aSnapshotEndsWithItsChecksum() throws Exception {
     List<byte[]> blobs =
         Pattern.compile("'blob':'([^']*)'")

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.diagnostics;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.port.Alarm;
+import dev.stele.server.port.ReadIndex;
+import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.http.Reply;
+import dev.stele.server.transport.http.RequestHead;
+import dev.stele.server.transport.http.Route;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** etcd's {@code /health}, which probes ask for at its client port or at its metrics port. */
+public final class EtcdHealthPage implements Route.Resource {
+  private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+  private final ServerContext context;
+
+  /** Anybody may ask, so concurrent probes share one quorum check. */
+  private @Nullable CompletableFuture<Reply> probe;
+
+  public EtcdHealthPage(ServerContext context) {
+    this.context = context;
+  }
+
+  /** With {@code serializable=true}, as in kubeadm's liveness probe, no quorum is needed. */
+  @Override
+  public synchronized CompletableFuture<Reply> get(RequestHead head) {
+    if (context.alarms().isRaised(Alarm.CORRUPT)) {
+      return CompletableFuture.completedFuture(health("ALARM CORRUPT"));
+    }
+    if (head.query().getOrDefault("serializable", List.of()).contains("true")) {
+      return CompletableFuture.completedFuture(health(""));
+    }
+    if (probe == null || probe.isDone()) {
+      probe =
+          context
+              .readIndex()
+              .linearizable(context.ticker().nanos() + TIMEOUT.toNanos())
+              .thenApply(
+                  read ->
+                      health(
+                          read instanceof ReadIndex.Denied denied
+                              ? denied.message()
+                              : levelProblem()));
+    }
+    return probe;
+  }
+
+  private String levelProblem() {
+    return context.store().meta().hasEtcd() ? "" : "etcd's protocol needs feature level 4";
+  }
+
+  /**
+   * @param problem empty if the node is healthy
+   */
+  private static Reply health(String problem) {
+    String body =
+        JsonNodeFactory.instance
+            .objectNode()
+            .put("health", Boolean.toString(problem.isEmpty()))
+            .put("reason", problem)
+            .toString();
+    return Reply.json(problem.isEmpty() ? 200 : 503, Bytes.utf8(body));
+  }
+}
