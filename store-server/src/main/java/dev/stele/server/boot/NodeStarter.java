@@ -241,6 +241,7 @@ final class NodeStarter {
 
   private HttpListener http(ServerContext context, ApiServer api, NodeMetrics metrics)
       throws IOException {
+    BuildVersion.bindTo(metrics.registry());
     options.meters().ifPresent(extra -> extra.bindTo(metrics.registry()));
     CredentialRefresh.measure(context.tls(), metrics.registry());
     return listening(
