@@ -237,6 +237,25 @@ groups:
           description: "{{ $value }} leases are held. Above 100,000, acquisitions fail with LIMIT_REACHED."
           runbook: docs/operations/troubleshoot.md#leases-expire
 
+      - alert: SteleMemoryBudgetFull
+        expr: sum by (node) (rate(stele_memory_rejections_total[2m])) > 0
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Clients exceed the memory budget of node {{ $labels.node }}
+          description: "{{ $value }} connections, calls or watches per second are rejected for lack of memory, for over five minutes."
+          runbook: docs/operations/troubleshoot.md#memory-budget-full
+
+      - alert: SteleMemoryBackstop
+        expr: increase(stele_memory_backstop_total[10m]) > 0
+        labels:
+          severity: ticket
+        annotations:
+          summary: Node {{ $labels.node }} shed load because its heap was nearly full
+          description: A garbage collection freed too little, so the node holds memory outside its budget.
+          runbook: docs/operations/troubleshoot.md#heap-full
+
       - alert: SteleHeapFull
         expr: sum by (node) (jvm_memory_used_bytes{job="stele", area="heap"}) / sum by (node) (jvm_memory_max_bytes{job="stele", area="heap"} > 0) > 0.95
         for: 2m

@@ -42,6 +42,8 @@ tests:
       - {series: 'stele_leases_lost_total{node="n0", reason="EXPIRED"}', values: 0+20x20}
       - {series: 'stele_renewals_total{node="n0", outcome="not_confirmed"}', values: 3x20}
       - {series: 'stele_leases{node="n0"}', values: 80000x20}
+      - {series: 'stele_memory_rejections_total{node="n0", pool="clients"}', values: 0x16 9 9 9 9}
+      - {series: 'stele_memory_backstop_total{node="n0"}', values: 0x20}
       - {series: 'jvm_memory_used_bytes{job="stele", node="n0", area="heap"}', values: 95x20}
       - {series: 'jvm_memory_max_bytes{job="stele", node="n0", area="heap"}', values: 100x20}
       - {series: 'jvm_memory_used_bytes{job="other", area="heap"}', values: 99x20}
@@ -84,6 +86,8 @@ tests:
       - {series: 'stele_leases_lost_total{node="n0", reason="EXPIRED"}', values: 0+40x20}
       - {series: 'stele_renewals_total{node="n0", outcome="not_confirmed"}', values: 0+1x20}
       - {series: 'stele_leases{node="n0"}', values: 80001x20}
+      - {series: 'stele_memory_rejections_total{node="n0", pool="clients"}', values: 0+1x20}
+      - {series: 'stele_memory_backstop_total{node="n0"}', values: 0x5 1x14}
       - {series: 'jvm_memory_used_bytes{job="stele", node="n0", area="heap"}', values: 96x20}
       - {series: 'jvm_memory_max_bytes{job="stele", node="n0", area="heap"}', values: 100x20}
     promql_expr_test:
@@ -113,6 +117,8 @@ tests:
           - {labels: '{alertname="SteleLeasesExpire"}', value: 1}
           - {labels: '{alertname="SteleRenewalsNotConfirmed"}', value: 1}
           - {labels: '{alertname="SteleLeasesFilling"}', value: 1}
+          - {labels: '{alertname="SteleMemoryBudgetFull"}', value: 1}
+          - {labels: '{alertname="SteleMemoryBackstop"}', value: 1}
           - {labels: '{alertname="SteleHeapFull"}', value: 1}
 
   - name: a backup that is more than 26 hours old

@@ -45,6 +45,7 @@ public final class ClientsCommand extends DiagnosticCommand {
             "CALLS/MIN",
             "REJECTED",
             "WATCHES",
+            "MEMORY",
             "IN",
             "OUT",
             "AGENT");
@@ -58,6 +59,7 @@ public final class ClientsCommand extends DiagnosticCommand {
           client.getCallsPerMinute(),
           client.getRejected(),
           client.getWatchStreams(),
+          StatusCommand.size(client.getMemoryBytes()),
           StatusCommand.size(client.getReceivedBytes()),
           StatusCommand.size(client.getSentBytes()),
           orDash(client.getUserAgent()));

@@ -8,12 +8,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Groups connections into clients, and keeps the busiest. */
+/** Groups connections into clients, and keeps the heaviest and busiest. */
 final class ClientTable {
   static final int LISTED_MAX = 100;
 
   private static final Comparator<ConnectedClient> BUSIEST_FIRST =
-      Comparator.comparingLong(ConnectedClient::getCallsPerMinute)
+      // A stalled client makes no calls, but may hold much.
+      Comparator.<ConnectedClient>comparingLong(client -> client.getMemoryBytes() >> 20)
+          .thenComparingLong(ConnectedClient::getCallsPerMinute)
           .thenComparingLong(client -> client.getReceivedBytes() + client.getSentBytes())
           .reversed();
 
@@ -41,7 +43,18 @@ final class ClientTable {
         .setReceivedBytes(one.getReceivedBytes() + other.getReceivedBytes())
         .setSentBytes(one.getSentBytes() + other.getSentBytes())
         .setWatchStreams(one.getWatchStreams() + other.getWatchStreams())
+        .setMemoryBytes(one.getMemoryBytes() + other.getMemoryBytes())
         .build();
+  }
+
+  /** Adds the memory that is charged to identities, and not to their connections. */
+  void addMemory(Map<String, Long> byCaller) {
+    groups.replaceAll(
+        (key, client) ->
+            client.toBuilder()
+                .setMemoryBytes(
+                    client.getMemoryBytes() + byCaller.getOrDefault(client.getCaller(), 0L))
+                .build());
   }
 
   /** This node's connections, merged with the lists of other nodes. */

@@ -39,6 +39,7 @@ import dev.stele.server.transport.call.PeerClient;
 import dev.stele.server.transport.call.PeerClient.PeerAnswer;
 import io.grpc.stub.StreamObserver;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
@@ -163,7 +164,9 @@ public final class DiagnosticsService {
         (stub, observer) -> stub.clients(local, observer),
         (others, missing) -> {
           ClientTable table = new ClientTable();
-          connections.forEachClient(table::add);
+          Map<String, Long> memory = connections.memoryByCaller();
+          connections.forEachClient(memory, table::add);
+          table.addMemory(memory);
           return table
               .mergedWith(others)
               .setHeader(headers.current())

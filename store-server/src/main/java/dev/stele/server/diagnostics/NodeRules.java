@@ -41,12 +41,7 @@ final class NodeRules {
         .ifPresent(text -> found.at(node, Problem.SLOW_COMMITS, text));
     load(node, found);
     leases(node, found);
-    long live = node.value(Measure.LIVE_HEAP_BYTES);
-    long heap = node.value(Measure.MAX_HEAP_BYTES);
-    if (exceeds(live, heap, HEAP_SHARE)) {
-      found.at(
-          node, Problem.HEAP_FULL, mebibytes(live, heap) + " are in use after garbage collection");
-    }
+    memory(node, found);
     if (node.value(Measure.TRACE_EXPORT_FAILING) > 0) {
       found.at(node, Problem.TRACES_LOST, "the last export of spans failed");
     }
@@ -97,6 +92,30 @@ final class NodeRules {
                     node, Problem.OVERLOAD, count + " rejections with " + reason + node.window());
               }
             });
+  }
+
+  private static void memory(Inspection node, Observations found) {
+    long live = node.value(Measure.LIVE_HEAP_BYTES);
+    long heap = node.value(Measure.MAX_HEAP_BYTES);
+    if (exceeds(live, heap, HEAP_SHARE)) {
+      found.at(
+          node, Problem.HEAP_FULL, mebibytes(live, heap) + " are in use after garbage collection");
+    }
+    long backstops = node.value(Measure.MEMORY_BACKSTOPS);
+    if (backstops > 0) {
+      found.at(
+          node,
+          Problem.HEAP_FULL,
+          "load was shed after " + backstops + " garbage collections" + node.window());
+    }
+    long rejected = node.value(Measure.MEMORY_REJECTIONS);
+    if (rejected >= MANY) {
+      long pool = node.byLabel(Measure.MEMORY_LIMIT_BYTES).getOrDefault("clients", 0L);
+      found.at(
+          node,
+          Problem.MEMORY_BUDGET_FULL,
+          rejected + " rejections" + node.window() + ", with " + (pool >> 20) + " MiB for clients");
+    }
   }
 
   private static void leases(Inspection node, Observations found) {

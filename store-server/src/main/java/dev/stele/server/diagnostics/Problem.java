@@ -116,6 +116,11 @@ enum Problem {
       "A kind is nearly full",
       "Delete facts, or raise the quota with 'stele kind set KIND --max-facts N'.",
       "troubleshoot.md#store-or-kind-nearly-full"),
+  MEMORY_BUDGET_FULL(
+      WARNING,
+      "Clients exceed the memory budget on %s",
+      "Find the caller that holds the most with 'stele cluster clients', or raise STELE_SERVER_HEAP.",
+      "troubleshoot.md#memory-budget-full"),
   OVERLOAD(
       WARNING,
       "Requests are queued or rejected by limits on %s",

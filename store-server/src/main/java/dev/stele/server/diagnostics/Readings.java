@@ -87,6 +87,12 @@ final class Readings {
       counts.put(new Series(Measure.REJECTED, tag(rejected, "reason")), value(rejected));
     }
     counts.put(
+        new Series(Measure.MEMORY_REJECTIONS, ""),
+        count("stele.memory.rejections", "pool", "clients"));
+    for (Meter backstops : meters.find("stele.memory.backstop").meters()) {
+      counts.put(new Series(Measure.MEMORY_BACKSTOPS, ""), value(backstops));
+    }
+    counts.put(
         new Series(Measure.LEASES_EXPIRED, ""), count("stele.leases.lost", "reason", "EXPIRED"));
     counts.put(
         new Series(Measure.RENEWALS_NOT_CONFIRMED, ""),
@@ -126,6 +132,7 @@ final class Readings {
     gauges(response, Measure.LEASES, "stele.leases", "");
     gauges(response, Measure.BACKUP_AGE_SECONDS, "stele.backup.age.seconds", "");
     gauges(response, Measure.TRACE_EXPORT_FAILING, "stele.trace.export.failing", "");
+    gauges(response, Measure.MEMORY_LIMIT_BYTES, "stele.memory.limit.bytes", "pool");
     // The old generation after a collection. Garbage that is yet to be collected is no problem.
     gauges(response, Measure.LIVE_HEAP_BYTES, "jvm.gc.live.data.size", "");
     gauges(response, Measure.MAX_HEAP_BYTES, "jvm.gc.max.data.size", "");

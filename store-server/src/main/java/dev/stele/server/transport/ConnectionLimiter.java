@@ -198,14 +198,20 @@ public final class ConnectionLimiter {
     everyOne.forEach(visitor);
   }
 
+  /** The bytes that each caller holds, by its identity or else by the name of its connection. */
+  public Map<String, Long> memoryByCaller() {
+    return budget.usageByCaller();
+  }
+
   /** Describes each open connection that is not from another node. */
-  public void forEachClient(Consumer<ConnectedClient> visitor) {
+  public void forEachClient(Map<String, Long> memory, Consumer<ConnectedClient> visitor) {
     for (Connection each : everyOne) {
       if (!each.isOfNode() && each.address() instanceof InetSocketAddress from) {
         visitor.accept(
             each.stats()
                 .read(each.client().caller().name(), Ticker.SYSTEM.nanos())
                 .setNode(nodeId)
+                .setMemoryBytes(memory.getOrDefault(each.client().origin().name(), 0L))
                 .setHost(from.getAddress().getHostAddress())
                 .build());
       }

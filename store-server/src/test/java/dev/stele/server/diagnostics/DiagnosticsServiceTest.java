@@ -171,6 +171,35 @@ final class DiagnosticsServiceTest {
   }
 
   @Test
+  void aClientsMemoryFollowsWhatItHolds() {
+    ManagedChannel own = connect(1, "holder");
+    try {
+      ClientCall<WatchRequest, WatchResponse> watch =
+          own.newCall(WatchGrpc.getWatchMethod(), CallOptions.DEFAULT);
+      watch.start(new ClientCall.Listener<>() {}, new Metadata());
+      watch.request(Integer.MAX_VALUE);
+      for (int id = 1; id <= 2_000; id++) {
+        WatchRequest.Builder request = WatchRequest.newBuilder();
+        request
+            .getCreateBuilder()
+            .setWatchId(id)
+            .getSelectorBuilder()
+            .setPrefix(ByteString.copyFromUtf8("config/" + "x".repeat(400)));
+        watch.sendMessage(request.build());
+      }
+      awaitClient(
+          client ->
+              client.getUserAgent().startsWith("holder") && client.getMemoryBytes() > 1 << 20);
+      watch.cancel("done", null);
+      awaitClient(
+          client ->
+              client.getUserAgent().startsWith("holder") && client.getMemoryBytes() < 256 << 10);
+    } finally {
+      own.shutdownNow();
+    }
+  }
+
+  @Test
   void watchStreamsAndPipelinedCallsAreCounted() {
     ManagedChannel own = connect(1, "busy");
     try {

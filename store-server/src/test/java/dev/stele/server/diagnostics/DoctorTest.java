@@ -64,6 +64,8 @@ final class DoctorTest {
     "overload, QUEUED_WRITES, '', 4096, COMMITS, 0",
     "overload, REJECTED, OVERLOADED, 19, COMMITS, 0",
     "heap-full, LIVE_HEAP_BYTES, '', 95, MAX_HEAP_BYTES, 100",
+    "heap-full, MEMORY_BACKSTOPS, '', 0, COMMITS, 0",
+    "memory-budget-full, MEMORY_REJECTIONS, '', 19, COMMITS, 0",
     "store-full, STORE_BYTES, '', 80, STORE_LIMIT_BYTES, 100",
     "kind-full, FACTS, config, 80, FACTS_LIMIT, 100",
     "frequent-elections, ELECTIONS_IN_TEN_MINUTES, '', 3, COMMITS, 0",

@@ -22,7 +22,8 @@
  * @typedef {{node: string, timeMillis: number, method: string, caller: string, key: string, outcome: string,
  *   micros: number, stages: {stage: string, micros: number}[], gcMicros: number, fsyncMicros: number}} SlowCall
  * @typedef {{node: string, caller: string, host: string, protocol: string, userAgent: string, connections: number,
- *   callsPerMinute: number, rejected: number, receivedBytes: number, sentBytes: number, watchStreams: number}} Client
+ *   callsPerMinute: number, rejected: number, receivedBytes: number, sentBytes: number, watchStreams: number,
+ *   memoryBytes: number}} Client
  * @typedef {{name: string, label: string, value: number}} Reading
  */
 

@@ -83,6 +83,7 @@ function busiest({ clients, omitted }, limit) {
       ["", (client) => meter([{ share: client.callsPerMinute / peak, color: "c0" }]), "wide-only"],
       ["Rejected", (client) => number(client.rejected), "number"],
       ["Watch streams", (client) => number(client.watchStreams), "number wide-only"],
+      ["Memory", (client) => bytes(client.memoryBytes), "number wide-only"],
       ["Traffic", (client) => bytes(client.receivedBytes + client.sentBytes), "number wide-only"],
     ]),
     omitted > 0 && footnote(`Not listed: ${count(omitted, "less busy client")}.`),
