@@ -341,6 +341,21 @@ final class Http2Handler extends Http2ConnectionHandler {
       }
     }
 
+    /**
+     * A client may use the default window until it has seen the settings. Netty then shrinks the
+     * windows of its open streams, possibly below zero, without checking whether an update is due.
+     */
+    @Override
+    public void onSettingsAckRead(ChannelHandlerContext context) throws Http2Exception {
+      connection()
+          .forEachActiveStream(
+              stream -> {
+                decoder().flowController().incrementWindowSize(stream, 0);
+                return true;
+              });
+      link.flushSoon();
+    }
+
     @Override
     public void onPingAckRead(ChannelHandlerContext context, long data) {
       heard();
