@@ -79,6 +79,9 @@ final class EtcdDescriptorsTest {
             "etcdserverpb.LeaseStatus.1",
             "etcdserverpb.MemberListRequest.1",
             "etcdserverpb.RangeStreamResponse.1",
+            "etcdserverpb.SnapshotResponse.4",
+            "etcdserverpb.StatusResponse.11",
+            "etcdserverpb.StatusResponse.12",
             "etcdserverpb.WatchCreateRequest.7",
             "etcdserverpb.WatchCreateRequest.8",
             "etcdserverpb.WatchResponse.7");
