@@ -58,7 +58,7 @@
     <tests.left-out>long</tests.left-out>
     <tests.simulations>1</tests.simulations>
     <tests.tries>300</tests.tries>
-    <!-- Error Prone takes minutes to check the tests, so only -Plong includes them. -->
+    <!-- Error Prone takes minutes to check the tests, so only -Plong includes them, and .ci/run the new ones. -->
     <errorprone.left-out>target/generated-|src/test/</errorprone.left-out>
     <!--
       No test runs the same code long enough to gain from the second compiler, or from a collector with threads. That
