@@ -26,7 +26,6 @@ import java.io.OutputStreamWriter;
 import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -95,7 +94,7 @@ final class GatewayDialect implements JsonDialect {
   @Override
   public Metadata metadata(RequestHead head) {
     Metadata metadata = new Metadata();
-    String token = passed(head, "token");
+    String token = passed(head, "token", "grpc-metadata-token");
     if (token.isEmpty()) {
       token =
           head.authorization()
@@ -105,19 +104,21 @@ final class GatewayDialect implements JsonDialect {
       boolean hasScheme = token.regionMatches(true, 0, BEARER, 0, BEARER.length());
       metadata.put(AUTHORIZATION, hasScheme ? token : BEARER + token);
     }
-    for (Metadata.Key<String> key : List.of(HAS_LEADER, TRACEPARENT)) {
-      String value = passed(head, key.name());
-      if (!value.isEmpty()) {
-        metadata.put(key, value);
-      }
-    }
+    pass(passed(head, "hasleader", "grpc-metadata-hasleader"), HAS_LEADER, metadata);
+    pass(passed(head, "traceparent", "grpc-metadata-traceparent"), TRACEPARENT, metadata);
     return metadata;
   }
 
+  private static void pass(String value, Metadata.Key<String> key, Metadata metadata) {
+    if (!value.isEmpty()) {
+      metadata.put(key, value);
+    }
+  }
+
   /** The gateway also takes metadata from headers with a prefix. Empty if there is none. */
-  private static String passed(RequestHead head, String name) {
+  private static String passed(RequestHead head, String name, String prefixed) {
     String value = head.headers().get(name);
-    return value != null ? value : head.headers().getOrDefault("grpc-metadata-" + name, "");
+    return value != null ? value : head.headers().getOrDefault(prefixed, "");
   }
 
   @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.http;
 
+import com.google.common.base.CharMatcher;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Reservation;
@@ -24,7 +25,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
 
@@ -32,7 +32,7 @@ import java.util.zip.GZIPInputStream;
 final class GrpcFormat implements CallFormat {
   private static final Pattern CONTENT_TYPE =
       Pattern.compile("application/grpc(\\+proto)?(;.*)?", Pattern.CASE_INSENSITIVE);
-  private static final Pattern TIMEOUT = Pattern.compile("([0-9]{1,8})([HMSmun])");
+  private static final CharMatcher DIGITS = CharMatcher.inRange('0', '9');
 
   /** A response is copied into one array unless its parts are this large on average. */
   private static final int SHARED_PART_BYTES = 1 << 10;
@@ -63,23 +63,26 @@ final class GrpcFormat implements CallFormat {
   }
 
   static Duration timeout(String text) {
-    Matcher parts = TIMEOUT.matcher(text);
-    if (!parts.matches()) {
+    String digits = text.substring(0, Math.max(0, text.length() - 1));
+    if (digits.isEmpty()
+        || digits.length() > 8
+        || !DIGITS.matchesAllOf(digits)
+        || "HMSmun".indexOf(text.charAt(digits.length())) < 0) {
       throw new RefusedException(
           Reason.INVALID_FIELD,
           "grpc-timeout",
           "grpc-timeout must be 1 to 8 digits and a unit, but is '" + text + "'");
     }
     TimeUnit unit =
-        switch (parts.group(2)) {
-          case "H" -> TimeUnit.HOURS;
-          case "M" -> TimeUnit.MINUTES;
-          case "S" -> TimeUnit.SECONDS;
-          case "m" -> TimeUnit.MILLISECONDS;
-          case "u" -> TimeUnit.MICROSECONDS;
+        switch (text.charAt(digits.length())) {
+          case 'H' -> TimeUnit.HOURS;
+          case 'M' -> TimeUnit.MINUTES;
+          case 'S' -> TimeUnit.SECONDS;
+          case 'm' -> TimeUnit.MILLISECONDS;
+          case 'u' -> TimeUnit.MICROSECONDS;
           default -> TimeUnit.NANOSECONDS;
         };
-    return Duration.of(Long.parseLong(parts.group(1)), unit.toChronoUnit());
+    return Duration.of(Long.parseLong(digits), unit.toChronoUnit());
   }
 
   @Override

@@ -36,6 +36,10 @@ public record RequestHead(
     Map<String, String> headers,
     String target,
     Connection connection) {
+  /** A target of these characters needs no decoding, like that of every gRPC call. */
+  private static final CharMatcher PLAIN =
+      CharMatcher.ascii().and(CharMatcher.noneOf("#%?")).precomputed();
+
   private static final Pattern BAD_ESCAPE = Pattern.compile("%(?!\\p{XDigit}{2})");
 
   /** What a proxy that asks for a password passes on. No such credential is meant for a node. */
@@ -49,6 +53,9 @@ public record RequestHead(
    */
   static RequestHead of(
       String method, String target, Map<String, String> headers, Connection connection) {
+    if (PLAIN.matchesAllOf(target)) {
+      return new RequestHead(method, target, Map.of(), headers, target, connection);
+    }
     if (target.indexOf('#') >= 0) {
       throw invalidAt(target, target.indexOf('#'), "has a #: write it as %23");
     }
