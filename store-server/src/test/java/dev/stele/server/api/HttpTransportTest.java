@@ -24,6 +24,7 @@ import dev.stele.proto.v1.GetResponse;
 import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.memory.Account;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.ApiSettings;
@@ -249,6 +250,17 @@ final class HttpTransportTest {
     assertThat(Pattern.compile("HTTP/1.1 (\\d+)").matcher(answers).results().map(it -> it.group(1)))
         .containsExactly("200", "404", "400", "405", "400", "200");
     assertThat(answers).doesNotContain("etcdserver").endsWith("ok\n");
+  }
+
+  @Test
+  void largePageIsRefusedWhileItsMemoryIsMissing() throws IOException {
+    String page = "GET /v1/openapi.json HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+    port = node.webPort();
+    try (Account hog = node.memory().open("hog")) {
+      hog.record(Purpose.RESPONSE, node.memory().shares().clients() / 4 * 3);
+      assertThat(http(page)).startsWith("HTTP/1.1 503").contains("retry-after");
+    }
+    assertThat(http(page)).startsWith("HTTP/1.1 200");
   }
 
   @Test

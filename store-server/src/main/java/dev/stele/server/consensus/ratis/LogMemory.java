@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.memory.HeapShares;
+
 /**
  * The limits that keep the Raft log within a node's heap, whatever the configuration allows.
  *
@@ -10,8 +12,6 @@ package dev.stele.server.consensus.ratis;
 record LogMemory(long heapBytes) {
   /** The default size, which the smallest supported heap holds. */
   private static final long SAFE_SEGMENT_BYTES = 8L << 20;
-
-  private static final long LARGEST_CACHE_BYTES = 64L << 20;
 
   /** Several segments are cached at once, and small entries take five times their size on disk. */
   private static final int SEGMENT_PART_OF_HEAP = 32;
@@ -32,7 +32,7 @@ record LogMemory(long heapBytes) {
 
   /** Beyond this size, segments that nothing is reading are evicted from the cache. */
   long cacheBytes() {
-    return Math.min(LARGEST_CACHE_BYTES, heapBytes / SEGMENT_PART_OF_HEAP);
+    return new HeapShares(heapBytes).cache();
   }
 
   /** How many entries of closed segments may be kept for nodes that are behind. */

@@ -4,6 +4,7 @@ package dev.stele.server.transport.http;
 import dev.stele.server.memory.Account;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.memory.Reservation;
+import dev.stele.server.request.Failure;
 import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.call.CallControl;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
@@ -211,8 +212,18 @@ abstract class Exchange {
     finishWith(done -> writeHead(status, headers, true, done));
   }
 
-  /** Sends a whole response. */
-  final void respond(Reply reply, Map<String, String> moreHeaders, boolean headOnly) {
+  /** Sends a whole response, or status 503 if there is no memory to hold it for a slow client. */
+  final void respond(Reply page, Map<String, String> moreHeaders, boolean headOnly) {
+    int bytes = headOnly ? 0 : page.body().length();
+    Reply reply = page;
+    if (bytes > CallLimits.FREE_RESPONSE_BYTES
+        && page.status() == 200
+        && memory.tryReserve(Purpose.RESPONSE, bytes) == null) {
+      reply = Reply.text(503, Failure.noMemory(memory).message()).with("retry-after", "1");
+    } else if (bytes > CallLimits.FREE_RESPONSE_BYTES && page.status() != 200) {
+      // An error may quote its request, which had a reservation.
+      memory.record(Purpose.RESPONSE, bytes);
+    }
     Map<String, String> headers = new LinkedHashMap<>(moreHeaders);
     headers.putAll(reply.headers());
     if (!Reply.lacksBody(reply.status())) {

@@ -243,7 +243,10 @@ final class JsonCallFormat implements CallFormat {
     } else if (body == null) {
       fail(Failure.of(Reason.OUTCOME_UNKNOWN, "the call ended without a response"));
     } else {
-      respond(Objects.requireNonNull(described), body);
+      // HTTP/1.1 copies the text to a network buffer.
+      ByteBuf text = body;
+      body = null;
+      respond(Objects.requireNonNull(described), text);
     }
   }
 
