@@ -67,6 +67,7 @@ final class HttpTransportTest {
   private static final String PUT = FactsGrpc.getPutMethod().getFullMethodName();
   private static final String GET = FactsGrpc.getGetMethod().getFullMethodName();
   private static final String WATCH = WatchGrpc.getWatchMethod().getFullMethodName();
+  private static final int WINDOW_UPDATE = 8;
   private static final int INTERNAL_ERROR = 2;
   private static final int ENHANCE_YOUR_CALM = 11;
   private static final Duration PATIENCE = Duration.ofSeconds(30);
@@ -118,6 +119,20 @@ final class HttpTransportTest {
       assertThat(goAway.error()).isEqualTo(ENHANCE_YOUR_CALM);
       assertThat(new String(goAway.payload(), StandardCharsets.US_ASCII))
           .endsWith("too_many_pings");
+    }
+  }
+
+  @Test
+  void windowThatWasUsedUpBeforeTheSettingsAppliedIsRefilled() throws IOException {
+    try (FrameClient client = new FrameClient(port)) {
+      // Until it acknowledges the settings, a client may use the protocol's default window.
+      byte[] message = prefixed(new byte[100_000]);
+      client.write(call(1, WATCH));
+      client.write(frame(DATA, 0, 1, Arrays.copyOfRange(message, 0, 10_000)));
+      client.write(frame(DATA, 0, 1, Arrays.copyOfRange(message, 10_000, 20_000)));
+      client.sync();
+      client.write(frame(FrameClient.SETTINGS, 1, 0, new byte[0]));
+      assertThat(client.next(WINDOW_UPDATE).stream()).isEqualTo(1);
     }
   }
 
