@@ -42,7 +42,7 @@ tests:
       - {series: 'stele_leases_lost_total{node="n0", reason="EXPIRED"}', values: 0+20x20}
       - {series: 'stele_renewals_total{node="n0", outcome="not_confirmed"}', values: 3x20}
       - {series: 'stele_leases{node="n0"}', values: 80000x20}
-      - {series: 'stele_memory_rejections_total{node="n0", pool="clients"}', values: 0x16 9 9 9 9}
+      - {series: 'stele_memory_rejections_total{node="n0", pool="clients"}', values: 5x20}
       - {series: 'stele_memory_backstop_total{node="n0"}', values: 0x20}
       - {series: 'jvm_memory_used_bytes{job="stele", node="n0", area="heap"}', values: 95x20}
       - {series: 'jvm_memory_max_bytes{job="stele", node="n0", area="heap"}', values: 100x20}
