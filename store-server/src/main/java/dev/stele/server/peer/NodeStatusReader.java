@@ -148,7 +148,7 @@ public final class NodeStatusReader implements PeerStateHashes {
     return standing.leader().isEmpty()
             && !membership.isNewcomer()
             && membership.members().index() < 0
-        ? "; its log is empty, so its vote does not count once the cluster has data. Start a"
+        ? ", and its log is empty, so its vote does not count once the cluster has data. Start a"
             + " quorum of the nodes that have run before"
         : "";
   }
