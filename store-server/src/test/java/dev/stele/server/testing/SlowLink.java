@@ -6,24 +6,37 @@ import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Duration;
+import java.util.Arrays;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
-/** A TCP proxy on loopback. All its connections share one bandwidth towards the target. */
+/**
+ * A TCP proxy on loopback that adds a delay. All its connections share one bandwidth towards the
+ * target.
+ */
 final class SlowLink implements AutoCloseable {
+  /** Makes up for a thread that woke late. */
+  private static final long BURST_NANOS = 50_000_000;
+
   private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
   private final AtomicLong carried = new AtomicLong();
   private final AtomicLong freeNanos = new AtomicLong(System.nanoTime());
   private final long bytesPerSecond;
+  private final long delayNanos;
 
-  SlowLink(int targetPort, long bytesPerSecond) throws IOException {
+  SlowLink(int targetPort, long bytesPerSecond, Duration roundTrip) throws IOException {
+    this.delayNanos = roundTrip.toNanos() / 2;
     this.bytesPerSecond = bytesPerSecond;
     threads.execute(() -> accept(targetPort));
   }
@@ -55,6 +68,8 @@ final class SlowLink implements AutoCloseable {
       near.close();
       throw e;
     }
+    near.setTcpNoDelay(true);
+    far.setTcpNoDelay(true);
     sockets.add(near);
     sockets.add(far);
     threads.execute(() -> pump(near, far, true));
@@ -62,26 +77,44 @@ final class SlowLink implements AutoCloseable {
   }
 
   private void pump(Socket from, Socket to, boolean slow) {
-    try (from;
-        to) {
-      to.setTcpNoDelay(true);
-      InputStream in = from.getInputStream();
-      byte[] buffer = new byte[256];
+    // One thread, so that the delayed steps keep their order. Its queue is run after the shutdown.
+    ScheduledExecutorService wire = Executors.newSingleThreadScheduledExecutor();
+    try (InputStream in = from.getInputStream()) {
+      byte[] buffer = new byte[(int) (bytesPerSecond / 100)];
       for (int length = in.read(buffer); length >= 0; length = in.read(buffer)) {
         if (slow) {
           pace(length);
         }
-        to.getOutputStream().write(buffer, 0, length);
+        byte[] bytes = Arrays.copyOf(buffer, length);
+        Future<?> unused =
+            wire.schedule(
+                () -> {
+                  to.getOutputStream().write(bytes);
+                  return null;
+                },
+                delayNanos,
+                TimeUnit.NANOSECONDS);
       }
     } catch (IOException e) {
-      // One end has closed the connection, and now both are closed.
+      // One end has closed the connection.
+    } finally {
+      Future<?> unused =
+          wire.schedule(
+              () -> {
+                to.close();
+                return null;
+              },
+              delayNanos,
+              TimeUnit.NANOSECONDS);
+      wire.shutdown();
     }
   }
 
   private void pace(int bytes) {
     carried.addAndGet(bytes);
     long nanos = bytes * 1_000_000_000L / bytesPerSecond;
-    long due = freeNanos.updateAndGet(free -> Math.max(free, System.nanoTime()) + nanos);
+    long due =
+        freeNanos.updateAndGet(free -> Math.max(free, System.nanoTime() - BURST_NANOS) + nanos);
     LockSupport.parkNanos(due - System.nanoTime());
   }
 

@@ -26,7 +26,7 @@ final class SlowLinkTest {
         Map.of("raft.election-timeout-min", "1s", "raft.election-timeout-max", "2s");
     int raftPort = FreePorts.find();
     try (LocalCluster cluster = LocalCluster.start(1, timeouts);
-        SlowLink link = new SlowLink(raftPort, BYTES_PER_SECOND);
+        SlowLink link = new SlowLink(raftPort, BYTES_PER_SECOND, Duration.ZERO);
         StoreServer far = Newcomers.start(cluster, "far", raftPort, link.address(), timeouts);
         RawClient client = new RawClient(cluster.endpoints().get(0))) {
       Membership.Add add = new Membership.Add(far.config().address(), false);
