@@ -166,8 +166,8 @@ function EditDialog({ edit: initial, onClose }) {
 
 /** @param {{writeKey: string, title: string, onClick: () => void}} props disabled if the user may not write the key */
 function WriteButton({ writeKey, title, onClick }) {
-  const { data: denial, busy } = usePoll(() => writeDenial(writeKey), [writeKey], 15_000);
-  return html`<button disabled=${busy || !!denial} title=${denial} onClick=${onClick}>${title}</button>`;
+  const { data: denial } = usePoll(() => writeDenial(writeKey), [writeKey], 15_000);
+  return html`<button disabled=${!!denial} title=${denial} onClick=${onClick}>${title}</button>`;
 }
 
 /** @returns {[dialog: View, button: (edit: Edit, title?: string) => View]} */
