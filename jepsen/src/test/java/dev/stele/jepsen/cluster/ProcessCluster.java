@@ -13,8 +13,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -55,13 +53,6 @@ public final class ProcessCluster implements AutoCloseable {
   public ProcessCluster withEtcd() {
     etcd = true;
     return this;
-  }
-
-  /** The addresses of the etcd listeners, separated by commas. */
-  public String etcdEndpoints() {
-    return IntStream.range(0, nodes.size())
-        .mapToObj(node -> "127.0.0.1:" + (basePort + PORT_STEP * node + 3))
-        .collect(Collectors.joining(","));
   }
 
   /**
