@@ -9,6 +9,7 @@ import dev.stele.jepsen.run.CellResult.Verdict;
 import dev.stele.jepsen.run.CellResult.WorkloadResult;
 import dev.stele.jepsen.sandbox.Sandbox;
 import dev.stele.jepsen.sandbox.SandboxCluster;
+import dev.stele.jepsen.sandbox.ServerNode;
 import dev.stele.jepsen.workload.Workload.KeySpace;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -87,7 +88,10 @@ public final class LivenessRun {
    */
   public List<String> run(long seed, Duration duration, Duration bound)
       throws IOException, InterruptedException {
-    cluster.start();
+    for (ServerNode node : cluster.nodes()) {
+      node.start();
+    }
+    cluster.awaitReady(Nodes.START_TIMEOUT);
     Nodes nodes = new Nodes(cluster, history);
     SplittableRandom random = new SplittableRandom(seed);
     List<String> violations = new ArrayList<>();

@@ -9,6 +9,7 @@ import dev.stele.jepsen.sandbox.Sandbox.Tools;
 import dev.stele.jepsen.sandbox.SandboxCluster;
 import dev.stele.jepsen.sandbox.ServerNode;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -22,6 +23,9 @@ final class Nodes {
 
   /** For the voters, and for a newcomer in each episode of a round. */
   static final int ADDRESSES = VOTERS + Round.MAX_EPISODES;
+
+  /** The start of a JVM is not under test, and can take minutes on an overloaded machine. */
+  static final Duration START_TIMEOUT = Duration.ofMinutes(10);
 
   private final SandboxCluster cluster;
   private final LoopbackNetwork network;
@@ -90,7 +94,7 @@ final class Nodes {
     node.disturbed = true;
     all.add(node);
     node.server.start();
-    node.server.awaitListening();
+    node.server.awaitListening(START_TIMEOUT);
     return node;
   }
 
@@ -120,7 +124,7 @@ final class Nodes {
     if (outage == Outage.KILLED) {
       node.server.start();
       if (node.isMember()) {
-        node.server.awaitListening();
+        node.server.awaitListening(START_TIMEOUT);
       }
     } else if (outage == Outage.PAUSED) {
       signal(node.server, "CONT");

@@ -226,7 +226,12 @@ public final class ServerNode {
    * @throws IOException when it ends, or it takes longer than two minutes
    */
   public void awaitListening() throws IOException {
-    long until = System.nanoTime() + START_TIMEOUT.toNanos();
+    awaitListening(START_TIMEOUT);
+  }
+
+  /** The same with another timeout. */
+  public void awaitListening(Duration timeout) throws IOException {
+    long until = System.nanoTime() + timeout.toNanos();
     while (true) {
       try (Socket listening = new Socket(network.address(number), Network.API_PORT)) {
         return;
