@@ -80,6 +80,7 @@ final class Oracle implements AutoCloseable {
   Optional<String> judge(Load load) {
     Optional<String> fault = attempt(load);
     for (int i = 1; i < ATTEMPTS && fault.isPresent(); i++) {
+      System.out.println("RETRY " + fault.get());
       fault = attempt(load);
     }
     return fault;

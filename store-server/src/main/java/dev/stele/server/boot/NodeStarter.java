@@ -144,6 +144,7 @@ final class NodeStarter {
             storage, consensus, log, reads, watches, named, leases, identity, tls, accesses);
     RequestLayer requests = requests(context, storage, tracer);
     opened.first(requests::close);
+    requests.monitor().track("caches", "raft_log", consensus::cachedLogBytes);
     ApiServer api = api(requests);
     HttpListener http = http(context, api, metrics);
     opened.first(http::close);

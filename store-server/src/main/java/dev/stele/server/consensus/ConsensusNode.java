@@ -315,6 +315,11 @@ public final class ConsensusNode implements AutoCloseable {
     return downloader.copying();
   }
 
+  /** The size of the Raft log's entries on the heap. */
+  public long cachedLogBytes() {
+    return raft.cachedLogBytes();
+  }
+
   /** Raft's entry of the last configuration that was applied here; blocks on the disk. */
   public Bytes configuration() {
     return raft.configuration();

@@ -94,7 +94,8 @@ public final class MemoryMonitor {
     HeapShares shares = budget.shares();
     limit("clients", shares.clients());
     limit("protected", shares.protectedCalls() + shares.unflushedWrites());
-    limit("caches", 2 * shares.cache());
+    // Events, schemas, and the open and closed segments of the Raft log.
+    limit("caches", 4 * shares.cache());
     rejections("clients", budget.clientRejections);
     rejections("protected", budget.protectedRejections);
   }

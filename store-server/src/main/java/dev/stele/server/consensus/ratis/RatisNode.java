@@ -314,6 +314,15 @@ public final class RatisNode implements EntryLog {
     }
   }
 
+  /** The size of the log entries on the heap. */
+  public long cachedLogBytes() {
+    try {
+      return started && !closing ? RatisInternals.get().cachedLogBytes(division) : 0;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   /** Whether Ratis ended by itself: it does when it failed, and when this node was removed. */
   public boolean closedItself() {
     return started

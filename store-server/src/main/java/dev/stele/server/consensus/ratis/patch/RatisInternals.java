@@ -25,6 +25,8 @@ import org.apache.ratis.server.RaftServer.Division;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.segmented.LogSegment;
+import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog;
 import org.apache.ratis.util.AwaitForSignal;
 import org.apache.ratis.util.Timestamp;
 import org.jspecify.annotations.Nullable;
@@ -68,6 +70,12 @@ public final class RatisInternals {
   private final Field stagingState;
   private final Method failStaging;
   private final Field noProgress;
+  private final Field logCache;
+  private final Field openSegment;
+  private final Method getTotalCacheSize;
+  private final Field closedSegments;
+  private final Method getCacheInfo;
+  private final Method getSize;
 
   private RatisInternals(ClassLoader loader) throws ReflectiveOperationException {
     Class<?> division = type(loader, "RaftServerImpl");
@@ -114,6 +122,17 @@ public final class RatisInternals {
     stagingState = field(leader, staging, "stagingState");
     failStaging = method(staging, void.class, "fail", progress);
     noProgress = field(progress, progress, "NOPROGRESS");
+
+    String cacheName = RATIS + ".server.raftlog.segmented.SegmentedRaftLogCache";
+    Class<?> cache = Class.forName(cacheName, false, loader);
+    Class<?> segments = Class.forName(cacheName + "$LogSegmentList", false, loader);
+    Class<?> info = Class.forName(cacheName + "$CacheInfo", false, loader);
+    logCache = field(SegmentedRaftLog.class, cache, "cache");
+    openSegment = field(cache, LogSegment.class, "openSegment");
+    getTotalCacheSize = method(LogSegment.class, long.class, "getTotalCacheSize");
+    closedSegments = field(cache, segments, "closedSegments");
+    getCacheInfo = method(segments, info, "getCacheInfo");
+    getSize = method(info, long.class, "getSize");
   }
 
   /**
@@ -187,6 +206,14 @@ public final class RatisInternals {
   public TermIndex lastEntry(Division division) throws IOException {
     TermIndex last = (TermIndex) call(getLastEntry, call(getState, division));
     return last == null ? TermIndex.INITIAL_VALUE : last;
+  }
+
+  /** The encoded size of the log entries that are cached on the heap. */
+  public long cachedLogBytes(Division division) throws IOException {
+    Object cache = read(logCache, division.getRaftLog());
+    Object open = read(openSegment, cache);
+    long closed = (long) call(getSize, call(getCacheInfo, read(closedSegments, cache)));
+    return closed + (open == null ? 0 : (long) call(getTotalCacheSize, open));
   }
 
   /** The vote in the current term. */
