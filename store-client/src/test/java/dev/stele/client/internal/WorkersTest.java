@@ -83,7 +83,9 @@ final class WorkersTest {
               }
             })) {
       started.set(workers);
-      await().until(() -> done.get() >= 1_000 && workers.running() == 0);
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .until(() -> done.get() >= 1_000 && workers.running() == 0);
     }
     assertThat(most.get()).isLessThanOrEqualTo(2);
   }

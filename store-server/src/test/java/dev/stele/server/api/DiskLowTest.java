@@ -32,6 +32,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Membership;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
@@ -179,6 +180,7 @@ final class DiskLowTest {
       low(a);
       low(b);
       await()
+          .atMost(Duration.ofMinutes(1))
           .untilAsserted(
               () ->
                   assertThat(

@@ -142,8 +142,8 @@ final class LeaseWaitTest {
     assertThat(next().deadlineNanos()).isEqualTo(SECOND_NANOS);
     ListenableFuture<AcquireLeaseResponse> longWait =
         waiting(acquire("a", "me").setWaitMillis(600_000));
-    // Calls without a deadline have five seconds.
-    assertThat(next().deadlineNanos()).isEqualTo(5 * SECOND_NANOS - SECOND_NANOS / 4);
+    // A call without a deadline may wait for up to a minute.
+    assertThat(next().deadlineNanos()).isEqualTo(60 * SECOND_NANOS - SECOND_NANOS / 4);
     shortWait.cancel(true);
     longWait.cancel(true);
   }

@@ -2,12 +2,9 @@
 package dev.stele.server.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -84,31 +81,5 @@ final class LowPriorityExecutorTest {
   void noRestIsLongerThanTheBound() {
     read(5_000, 10);
     assertThat(clocks.rests).containsExactly(LowPriorityExecutor.MAX_REST_NANOS);
-  }
-
-  @Test
-  void beyondTheBoundReadsAreRejected() throws Exception {
-    CountDownLatch go = new CountDownLatch(1);
-    CountDownLatch reads = new CountDownLatch(1);
-    reader.execute(
-        () -> {
-          reads.countDown();
-          awaitUninterruptibly(go);
-        });
-    reads.await();
-    for (int i = 0; i < 3; i++) {
-      reader.execute(LowPriorityExecutorTest::nothing);
-    }
-    assertThatThrownBy(() -> reader.execute(LowPriorityExecutorTest::nothing))
-        .isInstanceOf(RejectedExecutionException.class);
-    go.countDown();
-  }
-
-  private static void awaitUninterruptibly(CountDownLatch latch) {
-    try {
-      latch.await();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
   }
 }

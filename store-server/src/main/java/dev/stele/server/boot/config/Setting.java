@@ -188,7 +188,10 @@ public final class Setting<T> {
     /** The same in any case. The value is in lower case. */
     static ValueType<String> word(String pattern, String accepts) {
       return new Simple<>(
-          accepts, Ascii::toLowerCase, Function.identity(), text -> text.matches(pattern));
+          accepts,
+          text -> text.toLowerCase(Locale.ROOT),
+          Function.identity(),
+          text -> text.matches(pattern));
     }
 
     /** Only {@code true} and {@code false}, in any case. */
