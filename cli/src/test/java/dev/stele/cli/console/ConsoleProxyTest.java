@@ -120,7 +120,7 @@ final class ConsoleProxyTest {
     Path file = Files.writeString(directory.resolve("token"), token.text());
     try (Tab tab = new Tab(new ClientFiles(admin.authorities(), null, null, file))) {
       tab.ok("facts/list", "{'prefix':'desired/'}");
-      assertThat(send(tab.call("facts/put", "{'key':'desired/a'}")).body())
+      assertThat(send(tab.call("facts/put", "{'key':'desired/a','body':{}}")).body())
           .contains("FORBIDDEN", "token:ci may not write desired/a");
       assertThat(send(tab.call("facts/put", "{'ifRevison':1}")).body())
           .contains("\"field\":\"ifRevison\"");
