@@ -11,6 +11,7 @@ import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.port.DelegatingStore;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.StateStore;
 import java.nio.file.Path;
 import java.util.List;
@@ -19,9 +20,13 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -91,6 +96,60 @@ final class StaleEntriesTest {
         await().atMost(TestNode.PATIENCE).until(() -> applied.size() == 2 * ROUNDS + 1);
       }
     }
+  }
+
+  /** A deposed leader's entries are replaced by ones that include a membership change. */
+  @Test
+  void aConfigurationThatArrivesWithATruncationTakesEffect() throws Exception {
+    assertKnowsLearnerAfter(
+        List.of(entry(1, 1), entry(1, 2)), List.of(entry(2, 1), addingLearner(2, 2), entry(2, 3)));
+  }
+
+  @Test
+  void aConfigurationOutlastsARepeatedAppendOfEarlierEntries() throws Exception {
+    assertKnowsLearnerAfter(List.of(entry(1, 1), addingLearner(1, 2)), List.of(entry(1, 1)));
+  }
+
+  /** Sends two appends that both start at index 1, from the leaders of terms 1 and 2. */
+  private void assertKnowsLearnerAfter(List<LogEntryProto> first, List<LogEntryProto> second)
+      throws Exception {
+    try (TestCluster cluster = new TestCluster.Plan(directory).build()) {
+      TestNode node = cluster.node("n1");
+      node.start();
+      try (PretendedNode others =
+          new PretendedNode("test", "n2", "n1", node.settings().self().raft())) {
+        Leadership leadership = others.lead(1);
+        assertThat(leadership.append(entry(1, 0), Optional.empty(), -1).answer()).isNotNull();
+        Optional<TermIndexProto> previous = Optional.of(position(1, 0));
+        assertTaken(leadership.send(previous, -1, first));
+        assertTaken(leadership.at(2).send(previous, -1, second));
+
+        assertThat(node.consensus.membership().members().learners())
+            .extracting(NodeAddress::id)
+            .containsExactly("learner");
+      }
+    }
+  }
+
+  private static LogEntryProto addingLearner(long term, long index) {
+    RaftConfigurationProto.Builder nodes = RaftConfigurationProto.newBuilder();
+    List.of("n0", "n1", "n2").forEach(id -> nodes.addPeers(peer(id, RaftPeerRole.FOLLOWER)));
+    nodes.addListeners(peer("learner", RaftPeerRole.LISTENER));
+    return LogEntryProto.newBuilder()
+        .setTerm(term)
+        .setIndex(index)
+        .setConfigurationEntry(nodes)
+        .build();
+  }
+
+  private static RaftPeerProto peer(String id, RaftPeerRole role) {
+    return RaftPeer.newBuilder()
+        .setId(id)
+        .setAddress("127.0.0.1:1")
+        .setClientAddress("127.0.0.1:1")
+        .setStartupRole(role)
+        .build()
+        .getRaftPeerProto();
   }
 
   private StateStore noting(StateStore store) {

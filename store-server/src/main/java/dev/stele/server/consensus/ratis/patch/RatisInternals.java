@@ -320,7 +320,7 @@ public final class RatisInternals {
       RaftConfiguration current = division.getRaftConf();
       Optional<RaftConfiguration> updated = update.apply(current);
       if (updated.isPresent()) {
-        call(addConfiguration, manager, current.getLogEntryIndex(), updated.get());
+        call(addConfiguration, manager, updated.get().getLogEntryIndex(), updated.get());
       }
     }
   }

@@ -18,6 +18,8 @@ import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ServerImplUtils;
+import org.apache.ratis.server.raftlog.LogProtoUtils;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
 
@@ -80,13 +82,15 @@ public final class RaftRoles {
   CompletableFuture<AppendEntriesReplyProto> append(
       RaftServer.Division division, AppendEntriesRequestProto request) throws IOException {
     RaftConfiguration before = division.getRaftConf();
-    AtomicInteger held = hasConfiguration(request) ? follow(division) : null;
+    long committed = division.getRaftLog().getLastCommittedIndex();
+    boolean configures = hasConfiguration(request);
+    AtomicInteger held = configures ? follow(division) : null;
     try {
       return server.appendEntriesAsync(request);
     } finally {
       // An append without a configuration can still truncate one.
-      if (held != null || division.getRaftConf() != before) {
-        settle(division, held);
+      if (configures || division.getRaftConf() != before) {
+        settle(division, held, committed);
       }
     }
   }
@@ -122,7 +126,8 @@ public final class RaftRoles {
     }
   }
 
-  private static void settle(RaftServer.Division division, @Nullable AtomicInteger held)
+  private static void settle(
+      RaftServer.Division division, @Nullable AtomicInteger held, long committed)
       throws IOException {
     synchronized (division) {
       if (held != null) {
@@ -130,7 +135,28 @@ public final class RaftRoles {
       }
       DivisionInfo info = division.getInfo();
       if (info.isFollower() || info.isListener()) {
+        restoreConfigurations(division, committed);
         RatisInternals.get().setRole(division, role(division));
+      }
+    }
+  }
+
+  /**
+   * Puts back the configurations that are in the log after {@code committed}, but that Ratis has
+   * forgotten. It forgets those of an append that truncates the log, and those that follow the
+   * entries of a repeated append. The node would count votes in an outdated configuration.
+   */
+  private static void restoreConfigurations(RaftServer.Division division, long committed)
+      throws IOException {
+    RaftLog log = division.getRaftLog();
+    long known = Math.max(committed, division.getRaftConf().getLogEntryIndex());
+    for (long index = Math.max(known + 1, log.getStartIndex());
+        index < log.getNextIndex();
+        index++) {
+      LogEntryProto entry = log.get(index);
+      if (entry != null && entry.hasConfigurationEntry()) {
+        RaftConfiguration lost = LogProtoUtils.toRaftConfiguration(entry);
+        RatisInternals.get().updateConfiguration(division, current -> Optional.of(lost));
       }
     }
   }
