@@ -90,7 +90,7 @@ final class FailedAddTest {
 
   @Tag("long")
   @Test
-  void itFailsByItselfUnderWritesAndRaisesAnAlarm() throws InterruptedException {
+  void stalledAddFailsUnderWritesAndRaisesAlarm() throws InterruptedException {
     CompletableFuture<Outcome> adding = change(add, PATIENCE);
 
     await()

@@ -11,7 +11,7 @@ final class MissedChangeTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
   @Test
-  void itVotesForANodeThatItDoesNotKnow() throws InterruptedException {
+  void staleVoterVotesForUnknownCandidate() throws InterruptedException {
     try (LocalCluster cluster = LocalCluster.start(3)) {
       int leader = cluster.awaitLeader(PATIENCE);
       int away = (leader + 1) % 3;

@@ -120,7 +120,7 @@ final class AnonymousCallersTest {
   }
 
   @Test
-  void aTokenThatIdentifiesNobodyDoesNotPass() {
+  void unknownTokenIsRejected() {
     for (String token : List.of("stele_" + "y".repeat(43), "a.b.c")) {
       try (EtcdCaller user = new EtcdCaller(cluster, 0, withoutCertificate).with("token", token)) {
         assertThat(EtcdStubs.refusal(() -> user.list("a"))).startsWith("UNAUTHENTICATED");

@@ -120,7 +120,7 @@ final class EtcdSnapshotFileTest {
   /** Each key fills a leaf, so these counts are the edges of one and two levels of branches. */
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 2, 100, 101, 102, 103, 201, 202})
-  void whatIsWrittenIsReadBackAndNoBranchHasOneChild(int count) throws IOException {
+  void keysRoundTripAndNoBranchPageHasOneChild(int count) throws IOException {
     List<KeyValue> keys = keys(count, i -> 17_000);
     byte[] file = write(keys);
 

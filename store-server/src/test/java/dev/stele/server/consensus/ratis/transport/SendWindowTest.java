@@ -27,7 +27,7 @@ final class SendWindowTest {
   }
 
   @Test
-  void itFollowsALinkThatChangesItsSpeed() {
+  void windowFollowsChangesOfLinkSpeed() {
     saturate(1_000 * TEN_MBIT, 1);
     assertThat(window.bytes()).isEqualTo(SendWindow.MAX_BYTES);
 
