@@ -42,7 +42,7 @@ import picocli.CommandLine.Parameters;
     footer = "  stele rehearse --config config/server.yaml")
 public final class RehearseCommand implements Callable<Integer> {
   private static final int NODES = 3;
-  private static final long COMMAND_SECONDS = 60;
+  private static final long COMMAND_SECONDS = 180;
   private static final Duration LEASE_TTL = Duration.ofSeconds(3);
 
   private final Terminal terminal;
@@ -66,9 +66,13 @@ public final class RehearseCommand implements Callable<Integer> {
     ServerLog.open(loaded.config().log(), "rehearsal");
     try (LocalCluster cluster = LocalCluster.start(NODES);
         StoreClient store = StoreClient.connect(String.join(",", cluster.endpoints()))) {
-      actAsAController(store);
-      if (!command.isEmpty()) {
-        runCommand(String.join(",", cluster.endpoints()));
+      try {
+        actAsAController(store);
+      } finally {
+        // A request that times out on a busy machine must not cost the CLI its archive.
+        if (!command.isEmpty()) {
+          runCommand(String.join(",", cluster.endpoints()));
+        }
       }
     }
     return ExitCode.OK;
