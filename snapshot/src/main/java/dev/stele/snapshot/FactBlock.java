@@ -9,7 +9,7 @@ import java.util.Optional;
 
 /** Collects the facts of a block. {@link FactBlock.FactReader} reads them. */
 final class FactBlock {
-  /** Whether the facts have the names of callers. */
+  /** Whether the block records each fact's author. */
   private final boolean named;
 
   private byte[] bytes = new byte[SnapshotWriter.BLOCK_BYTES * 2];
@@ -23,8 +23,8 @@ final class FactBlock {
   /**
    * Adds a fact.
    *
-   * @throws IllegalArgumentException if the key is not greater than the one before it, or the fact
-   *     fits into no block
+   * @throws IllegalArgumentException if the key is not greater than the previous key, or the fact
+   *     is too large for a block
    */
   void add(SnapshotFact fact) {
     byte[] key = fact.key().getBytes(StandardCharsets.UTF_8);
@@ -88,8 +88,8 @@ final class FactBlock {
   }
 
   /**
-   * Writes seven bits in each byte, the lowest first. The highest bit says that more follow
-   * (LEB128).
+   * Writes a LEB128 varint: seven bits per byte, lowest first. The high bit is set if more bytes
+   * follow.
    */
   private void put(long value) {
     long rest = value;
@@ -111,9 +111,9 @@ final class FactBlock {
     /**
      * Reads one block.
      *
-     * @param named whether the facts have the names of callers
-     * @param lastKey last key of the block before; empty if there is none
-     * @param offset of the block in the file, for messages
+     * @param named whether the block records each fact's author
+     * @param lastKey the last key of the previous block; empty if there is none
+     * @param offset the block's position in the file, for error messages
      */
     FactReader(byte[] bytes, boolean named, byte[] lastKey, long offset) {
       this.bytes = bytes;
@@ -180,7 +180,7 @@ final class FactBlock {
       throw broken();
     }
 
-    /** The checksum is right, so the program that wrote the block made a mistake. */
+    /** The checksum matched, so the program that wrote the block has a bug. */
     private SnapshotException broken() {
       return new SnapshotException(Problem.DAMAGED, offset, "a fact ends outside of its block");
     }

@@ -16,27 +16,31 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One checked part of a snapshot file: a head of fixed length and a payload.
+ * A checksummed part of a snapshot file: a fixed-length header and a payload.
  *
- * @param offset where it begins in the file
- * @param snapshot the same in all parts of one file, and hardly ever in two files
- * @param number from 0, without gaps
- * @param plainLength of the payload once it is unpacked
- * @param payload as it is stored
+ * @param offset the frame's position in the file
+ * @param snapshot the snapshot id: the same in all frames of a file, and very unlikely to match
+ *     another file's
+ * @param number the sequence number, from 0 and without gaps
+ * @param plainLength the payload's uncompressed length
+ * @param payload the payload as stored
  */
-// Passed on once and compared by nobody.
+// A frame is passed on once and never compared.
 @SuppressWarnings("ArrayRecordComponent")
 record Frame(long offset, long snapshot, Type type, int number, int plainLength, byte[] payload) {
   /** {@code snapshot, type, number, plain length, stored length, checksum}. */
   static final int HEAD_BYTES = 8 + 1 + 4 + 4 + 4 + 4;
 
-  /** Where {@code checksum} stands in the head: it covers what is before it, and the payload. */
+  /**
+   * The offset of {@code checksum} in the frame header. The checksum covers the preceding bytes and
+   * the payload.
+   */
   private static final int CHECKED_BYTES = HEAD_BYTES - 4;
 
-  /** The most that a payload may hold, stored or unpacked: readers set aside so much at once. */
+  /** The maximum payload size, stored or uncompressed. Readers allocate up to this much at once. */
   static final int MAX_PAYLOAD_BYTES = 8 << 20;
 
-  /** What a frame holds. */
+  /** The type of a frame's payload. */
   enum Type {
     HEADER('H'),
     FACTS('F'),
@@ -58,11 +62,11 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
     }
   }
 
-  /** What a head says. */
+  /** A parsed frame header. */
   record Head(
       long snapshot, Type type, int number, int plainLength, int storedLength, int checksum) {}
 
-  /** The head as it is stored, with its checksum. */
+  /** The encoded frame header, including its checksum. */
   byte[] head() {
     ByteBuffer head = ByteBuffer.allocate(HEAD_BYTES);
     head.putLong(snapshot).put(type.code).putInt(number).putInt(plainLength).putInt(payload.length);
@@ -113,9 +117,9 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
     return new SnapshotException(SnapshotException.Problem.DAMAGED, offset, message);
   }
 
-  /** Takes the frames of a file apart, and finds what is wrong with one by itself. */
+  /** Splits a file into frames, and validates each frame in isolation. */
   static final class FrameReader {
-    /** What stands before the first frame: a magic word and the format. */
+    /** The size of the preface before the first frame: the magic bytes and the format version. */
     static final int PREFACE_BYTES = SnapshotWriter.MAGIC.length + 4;
 
     private final InputStream in;
@@ -123,7 +127,7 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
     private long offset;
 
     /**
-     * @param offset of the stream's first byte in the file
+     * @param offset the position of the stream's first byte in the file
      */
     FrameReader(InputStream in, long offset) {
       this.in = in;
@@ -134,7 +138,7 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
       return offset;
     }
 
-    /** Of everything that was read. */
+    /** The SHA-256 of the bytes read so far, excluding the trailer. */
     String sha256() throws SnapshotException {
       try {
         return HexFormat.of().formatHex(((MessageDigest) sha256.clone()).digest());
@@ -175,7 +179,7 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
       return format;
     }
 
-    /** The next frame, whole and with the right checksum; what comes next is behind it. */
+    /** Reads the next complete frame, verifies its checksum, and advances past it. */
     Frame next() throws IOException {
       long from = offset;
       byte[] headBytes = in.readNBytes(Frame.HEAD_BYTES);
@@ -197,12 +201,12 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
       return frame;
     }
 
-    /** Whether nothing comes behind what was read. */
+    /** Whether the stream has no more bytes. */
     boolean isAtEnd() throws IOException {
       return in.read() < 0;
     }
 
-    /** What a frame holds, unpacked where it is packed. */
+    /** Returns a frame's payload, decompressed if necessary. */
     static byte[] plain(Frame frame) throws SnapshotException {
       if (frame.type() != Frame.Type.FACTS) {
         return frame.payload();

@@ -60,9 +60,9 @@ final class KeyValueText {
   }
 
   /**
-   * Reads a text.
+   * Parses a text.
    *
-   * @param offset of the frame in the file, for messages
+   * @param offset the frame's position in the file, for error messages
    */
   static KeyValueText parse(byte[] payload, long offset) throws SnapshotException {
     KeyValueText lines = new KeyValueText(offset);
@@ -80,7 +80,7 @@ final class KeyValueText {
   /**
    * The header in this text.
    *
-   * @param format of the file
+   * @param format the file's format version
    */
   SnapshotHeader header(int format) throws SnapshotException {
     String kinds = value("kinds");
@@ -121,7 +121,7 @@ final class KeyValueText {
     return new SnapshotException(Problem.DAMAGED, offset, "cannot parse its metadata: " + what);
   }
 
-  /** SHA-256, which every Java has. */
+  /** SHA-256, which every JDK provides. */
   static final class Digests {
     private Digests() {}
 

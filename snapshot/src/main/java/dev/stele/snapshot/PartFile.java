@@ -24,13 +24,18 @@ import java.util.regex.Pattern;
  * unlocked one was left by a crash, and the next writer deletes it.
  */
 record PartFile(Path path, FileChannel channel) implements AutoCloseable {
-  /** Of the file's name; file systems allow 255 bytes. */
+  /** How many characters of the target's name are kept. File systems limit a name to 255 bytes. */
   private static final int NAME_CHARACTERS = 56;
 
-  /** Those of this process. Opening and closing one again would release its lock. */
+  /**
+   * The part files that this process has open. Reopening and closing one would release its lock.
+   */
   private static final Set<Path> OPEN = ConcurrentHashMap.newKeySet();
 
-  /** Creates one. It has {@code access} before anything is written to it. */
+  /**
+   * Creates a part file next to {@code file}, and applies {@code access} before any data is
+   * written.
+   */
   static PartFile beside(Path file, Optional<FileAccess> access) throws IOException {
     int[] kept = file.getFileName().toString().codePoints().limit(NAME_CHARACTERS).toArray();
     String name = new String(kept, 0, kept.length);
@@ -77,7 +82,7 @@ record PartFile(Path path, FileChannel channel) implements AutoCloseable {
     }
   }
 
-  /** Returns false if another writer deleted it before it was locked. */
+  /** Returns false if another writer deleted the part file before it was locked. */
   private boolean prepare(Path file, Optional<FileAccess> access) throws IOException {
     try {
       if (access.isPresent()) {
@@ -92,7 +97,7 @@ record PartFile(Path path, FileChannel channel) implements AutoCloseable {
     try {
       channel.lock();
     } catch (IOException noLocks) {
-      // On such a file system, deleteAbandoned cannot lock it either.
+      // The file system has no locks, so deleteAbandoned cannot lock the file either.
     }
     return Files.exists(path);
   }
@@ -125,7 +130,7 @@ record PartFile(Path path, FileChannel channel) implements AutoCloseable {
     }
   }
 
-  /** Deletes it, unless it was renamed. */
+  /** Deletes the part file, unless it was renamed. */
   @Override
   public void close() throws IOException {
     try (channel) {

@@ -15,7 +15,8 @@ import java.util.Optional;
  * @param lease the lease that the fact is bound to, if any
  * @param by the author of the last put; empty if unknown, as in all files of format 1
  */
-// A snapshot may have millions of facts. Copying each body would buy an equality that nobody needs.
+// A snapshot may have millions of facts. Copying each body would only provide value equality, which
+// no caller needs.
 @SuppressWarnings("ArrayRecordComponent")
 public record SnapshotFact(
     String key,

@@ -16,8 +16,8 @@ import java.util.Optional;
 import java.util.function.LongConsumer;
 
 /**
- * Checks every byte of a file. It continues after damaged parts: each block has the number of its
- * snapshot, so the next good one can be found.
+ * Checks every byte of a file. It continues after damaged parts: each block contains the snapshot
+ * id, so the next intact block can be found.
  */
 public final class SnapshotVerifier {
   private static final int BUFFER_BYTES = 256 << 10;
@@ -63,7 +63,7 @@ public final class SnapshotVerifier {
       begin(in);
       from = blocks(in);
     } catch (SnapshotException e) {
-      // Without these first parts nobody can tell which snapshot the rest belongs to.
+      // Without the preface and header, the remaining blocks cannot be attributed to a snapshot.
       found(e);
       return;
     }
@@ -107,7 +107,7 @@ public final class SnapshotVerifier {
       } catch (SnapshotException e) {
         found(e);
         torn = true;
-        // A block that was read tells where the next one begins. A damaged one does not.
+        // Only a fully read block gives the offset of the next one.
         if (in.offset() == at || e.problem() == Problem.TRUNCATED) {
           return at + 1;
         }
@@ -147,7 +147,7 @@ public final class SnapshotVerifier {
     ended = true;
     KeyValueText lines = KeyValueText.parse(end.payload(), end.offset());
     sha256 = Optional.of(lines.value("sha256"));
-    // After damage the sums cannot be right, and would say nothing new.
+    // After damage the count and checksum cannot match, so reporting them would be redundant.
     if (damages.isEmpty()
         && (lines.number("facts") != facts || !lines.value("sha256").equals(in.sha256()))) {
       throw new SnapshotException(
@@ -179,7 +179,7 @@ public final class SnapshotVerifier {
   }
 
   /**
-   * Returns how many bytes there are before this snapshot's number; -1 if it does not occur again.
+   * Returns the number of bytes before the next occurrence of the snapshot id; -1 if there is none.
    */
   private long distance(InputStream in) throws IOException {
     long window = 0;

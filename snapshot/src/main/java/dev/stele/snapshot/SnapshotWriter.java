@@ -44,7 +44,7 @@ public final class SnapshotWriter implements AutoCloseable {
   /** The maximum size of a fact, in bytes, which is more than any store accepts. */
   static final int MAX_FACT_BYTES = 4 << 20;
 
-  /** The greatest size of a fact's lengths and numbers. */
+  /** The maximum encoded size of a fact's length and number fields. */
   static final int FACT_SLACK = 8 * 10;
 
   private static final int COMPRESSION_LEVEL = 3;
@@ -64,7 +64,7 @@ public final class SnapshotWriter implements AutoCloseable {
     this.out = out;
     block = new FactBlock(header.isNamed());
     byte[] text = KeyValueText.of(header);
-    // The number depends on revision and time, so that no block fits into another file.
+    // The snapshot id depends on the revision and time, so a block is not valid in another file.
     snapshot = ByteBuffer.wrap(Digests.sha256().digest(text)).getLong();
     write(MAGIC);
     write(ByteBuffer.allocate(4).putInt(header.format()).array());

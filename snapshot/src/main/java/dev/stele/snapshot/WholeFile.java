@@ -75,7 +75,8 @@ public final class WholeFile {
   /** Whether {@code path} is a pipe, a device, or an open descriptor such as /dev/stdout. */
   public static boolean isStream(Path path) throws IOException {
     try {
-      // Also lets the kernel refuse a link that another user has planted in a directory like /tmp.
+      // This also lets the kernel reject a symlink that another user planted in a directory like
+      // /tmp.
       if (Files.readAttributes(path, BasicFileAttributes.class).isOther()) {
         return true;
       }
@@ -145,13 +146,13 @@ public final class WholeFile {
   }
 
   /**
-   * Makes the names in a folder durable. Some file systems, mainly of shared folders, do not
-   * support that. There a rename is as durable as it can be once it is done.
+   * Makes a directory's entries durable. Some file systems, mainly shared ones, do not support
+   * that. On those, a completed rename is already as durable as possible.
    */
   static final class DirectorySync {
     /**
-     * The files in this folder are on no disk, so the system refuses to sync it. Its message shows
-     * how such a refusal reads on this machine.
+     * This directory is not backed by a disk, so syncing it fails. That failure provides this
+     * machine's error message for an unsupported sync.
      */
     private static final Path NEVER_SYNCED = Path.of("/proc");
 
@@ -167,10 +168,7 @@ public final class WholeFile {
       }
     }
 
-    /**
-     * Compares messages, because Java only passes on the text of the system, which is in the
-     * machine's language.
-     */
+    /** Compares messages, because Java exposes only the operating system's localized error text. */
     private static boolean isUnsupported(IOException failure) {
       try {
         force(NEVER_SYNCED);

@@ -49,7 +49,7 @@ public final class Calls {
     }
   }
 
-  /** Its stack trace is that of who waited. */
+  /** Carries the stack trace of the waiting thread. */
   private static final class AwaitedHere extends RuntimeException {
     private static final long serialVersionUID = 1;
 

@@ -39,7 +39,7 @@ public interface Cluster {
    */
   CompletableFuture<NodeChange> addNode(ClusterNode node);
 
-  /** Creates a learner a voter, once it has caught up. */
+  /** Promotes a learner to a voter, once it has caught up. */
   CompletableFuture<NodeChange> promoteNode(String id);
 
   /**

@@ -13,7 +13,7 @@ public sealed interface Selector {
 
   /** Only this key. */
   static Selector key(FactKey<?> key) {
-    // Nothing lies between a key and the same with the least character behind it.
+    // No key sorts between a key and that key followed by a NUL character.
     return new Range(key.text(), key.text() + '\0');
   }
 

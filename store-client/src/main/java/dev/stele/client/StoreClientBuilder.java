@@ -63,7 +63,7 @@ public final class StoreClientBuilder {
   public StoreClientBuilder endpoints(List<String> hostAndPort) {
     Set<String> checked = new LinkedHashSet<>();
     for (String endpoint : hostAndPort) {
-      // Generated lists may have a comma too many.
+      // Generated lists may contain an extra comma.
       if (!endpoint.isBlank()) {
         checked.add(HostPort.endpoint(endpoint));
       }

@@ -4,8 +4,8 @@ package dev.stele.client;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Encodes text for the wire. Text that UTF-8 cannot carry is refused, because its replacement could
- * name another key.
+ * Encodes text for the wire. Text that UTF-8 cannot represent is rejected, because a replacement
+ * character could turn it into another key.
  */
 final class Utf8 {
   private Utf8() {}

@@ -68,8 +68,8 @@ public final class DirectoryPlace implements SnapshotPlace {
   @Override
   public void publish(PublishedSnapshot snapshot, Path file) throws IOException {
     if (!Files.isDirectory(folder)) {
-      // Create only this folder, not its parents: if a disk is not mounted, nothing must be written
-      // to its mount point.
+      // Create only this directory, not its parents: if a disk is not mounted, nothing must be
+      // written to its mount point.
       disk.createFolder(folder);
     }
     appear(snapshot.name(), part -> disk.copy(file, part));
@@ -136,14 +136,14 @@ public final class DirectoryPlace implements SnapshotPlace {
   }
 
   /**
-   * Every single change to a folder. Tests use it to kill a publisher between two changes, or in
-   * the middle of one that writes.
+   * The individual operations that modify a directory. Tests use this to kill a publisher between
+   * two operations, or in the middle of a write.
    */
   interface FileOperations {
-    /** The file operations of this machine. */
+    /** The real file system operations. */
     FileOperations REAL = new FileOperations() {};
 
-    /** Creates a folder in an existing one. */
+    /** Creates a directory, whose parent must exist. */
     default void createFolder(Path folder) throws IOException {
       Files.createDirectory(folder);
     }
@@ -158,7 +158,7 @@ public final class DirectoryPlace implements SnapshotPlace {
       Files.write(to, bytes, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
     }
 
-    /** Waits until the content of a file, or the names in a folder, survive a loss of power. */
+    /** Blocks until a file's content, or a directory's entries, are durable across a power loss. */
     default void sync(Path path) throws IOException {
       if (Files.isDirectory(path)) {
         WholeFile.sync(path);
@@ -169,12 +169,12 @@ public final class DirectoryPlace implements SnapshotPlace {
       }
     }
 
-    /** Renames a file. It replaces a file that has this name already. */
+    /** Renames a file, replacing the target if it exists. */
     default void rename(Path from, Path to) throws IOException {
       Files.move(from, to, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
     }
 
-    /** Deletes a file if it is there. */
+    /** Deletes a file if it exists. */
     default void delete(Path file) throws IOException {
       Files.deleteIfExists(file);
     }

@@ -59,7 +59,7 @@ public record Retention(int count, Duration age) {
   public List<PublishedSnapshot> expired(
       List<PublishedSnapshot> published, Optional<PublishedSnapshot> latest, Instant now) {
     Map<PublishedSnapshot, Instant> taken = taken(published, now);
-    // By time, not by revision: a cluster that was created again starts with small revisions.
+    // Sort by time, not by revision: a recreated cluster starts with low revisions.
     Comparator<PublishedSnapshot> oldestFirst =
         Comparator.<PublishedSnapshot, Instant>comparing(taken::get)
             .thenComparing(PublishedSnapshot.NEWEST_FIRST.reversed());
@@ -73,9 +73,9 @@ public record Retention(int count, Duration age) {
   }
 
   /**
-   * Returns when each snapshot was taken, as far as that is known. A time in the future comes from
-   * a wrong clock. Then the snapshot counts as taken before the first one with a later state of the
-   * same epoch. Otherwise snapshots from an hour with a fast clock would be kept, and push out
+   * Returns the best estimate of when each snapshot was taken. A future timestamp comes from a
+   * wrong clock, so that snapshot counts as taken before the first one with a later state in the
+   * same epoch. Otherwise snapshots taken while a clock was fast would be retained, and would evict
    * later ones.
    */
   private static Map<PublishedSnapshot, Instant> taken(

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * own: call {@link #work} in a loop. Not thread-safe.
  */
 public final class SnapshotPublisher {
-  /** How often the store is asked for its revision, if revisions count. */
+  /** The interval for polling the store's revision, if the plan has a revision threshold. */
   static final Duration REVISION_LOOK = Duration.ofSeconds(1);
 
   /** How long a publisher without the lock waits for it in one call. */
@@ -52,7 +52,7 @@ public final class SnapshotPublisher {
   private final Publication publication;
   private final Pruner pruner;
 
-  /** A snapshot that was copied, but the pointer could not be set to it yet. */
+  /** A snapshot that was copied, but whose pointer update has not succeeded yet. */
   private @Nullable Done unnamed;
 
   private boolean working;
@@ -106,8 +106,7 @@ public final class SnapshotPublisher {
    */
   public Duration work() throws InterruptedException {
     try {
-      // Try without waiting first, so that the event that another publisher has the lock comes at
-      // once.
+      // Try without waiting first, so that the StandingBy event is reported immediately.
       if (!lock.isHeld() && !takeOver(standingBy ? TURN : Duration.ZERO)) {
         return Duration.ZERO;
       }
@@ -201,7 +200,7 @@ public final class SnapshotPublisher {
       return false;
     }
     long since = source.revision() - publishedRevision;
-    // The revision is lower than the published one, so the store was created again.
+    // A revision below the published one means that the store was recreated.
     return since < 0 || since >= plan.afterRevisions();
   }
 
@@ -214,7 +213,7 @@ public final class SnapshotPublisher {
       dueNanos = started + plan.every().toNanos();
       throw e;
     }
-    // Also if the pointer cannot be set: otherwise each attempt would add another snapshot.
+    // Advance even if the pointer update fails: otherwise each retry would add another snapshot.
     dueNanos = started + plan.every().toNanos();
     publishedRevision = done.snapshot().revision();
     unnamed = done;
@@ -292,7 +291,7 @@ public final class SnapshotPublisher {
     /** A snapshot that was copied. */
     record Done(PublishedSnapshot snapshot, SnapshotSummary summary) {}
 
-    /** A useless snapshot stays in the place because it cannot be deleted. */
+    /** An unusable snapshot remains in the place because it cannot be deleted. */
     static final class Stranded extends IOException {
       private static final long serialVersionUID = 1;
 
@@ -308,8 +307,8 @@ public final class SnapshotPublisher {
     /**
      * Takes a snapshot and copies it to the place.
      *
-     * @throws Stranded if each attempt would leave another useless snapshot there
-     * @throws IOException for other failures; nothing stays
+     * @throws Stranded if each retry would leave another unusable snapshot there
+     * @throws IOException for other failures, which leave nothing behind
      */
     Done copy() throws IOException {
       try {
@@ -393,14 +392,14 @@ public final class SnapshotPublisher {
     }
   }
 
-  /** Deletes old snapshots, for a limited time. The rest follows after the next publication. */
+  /** Deletes old snapshots, with a time limit. The rest are deleted after the next publication. */
   static final class Pruner {
-    /** The longest time for deleting, so that publishing does not wait. */
+    /** The time limit for pruning, so that it does not delay publishing. */
     static final Duration LONGEST = Duration.ofMinutes(1);
 
     /**
-     * After this many failures it stops. A few locked files do not matter, but if so many cannot be
-     * deleted, none can.
+     * Pruning stops after this many failures. A few locked files are tolerated, but this many
+     * suggest that no file can be deleted.
      */
     static final int MAX_FAILURES = 100;
 
@@ -414,7 +413,7 @@ public final class SnapshotPublisher {
       this.nanoTime = nanoTime;
     }
 
-    /** The deleted snapshots, and the failures, of which the first stands for all. */
+    /** The deleted snapshots and the failures. The first failure represents all of them. */
     record Outcome(List<PublishedSnapshot> gone, List<IOException> failures) {}
 
     Outcome run(Instant now) {

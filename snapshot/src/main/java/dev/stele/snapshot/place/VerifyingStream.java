@@ -45,8 +45,8 @@ final class VerifyingStream extends FilterInputStream {
   /**
    * Copies {@code snapshot} to {@code copy}.
    *
-   * @param wanted is asked after reading the header only
-   * @throws UnusableSnapshot if the snapshot does not exist, is damaged, or comes too slowly
+   * @param wanted evaluated after only the header is read
+   * @throws UnusableSnapshot if the snapshot does not exist, is damaged, or downloads too slowly
    * @throws IOException if {@code copy} cannot be written
    */
   static Content copy(

@@ -6,16 +6,16 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * A secret text by which the nodes recognise a caller that has no certificate: a token that an
- * operator made, or a JWT. It goes along with each call in the header {@link #HEADER}.
+ * A secret that authenticates a caller without a certificate: an operator-issued token or a JWT. It
+ * is sent with each call in the header {@link #HEADER}.
  *
- * <p>Whoever has the text is the caller, so it is never printed or logged.
+ * <p>Anyone who has the token can act as that caller, so it is never printed or logged.
  */
 public final class AccessToken {
-  /** The header of a call that has the token, behind {@code Bearer} and a space (RFC 6750). */
+  /** The request header that carries the token, after {@code Bearer} and a space (RFC 6750). */
   public static final String HEADER = "authorization";
 
-  /** The longest token. Nodes take 16 KiB of headers. */
+  /** The maximum token length. Nodes accept up to 16 KiB of headers. */
   public static final int MAX_CHARS = 8 << 10;
 
   private static final Pattern ALLOWED = Pattern.compile("[A-Za-z0-9._~+/-]+=*");
@@ -27,14 +27,14 @@ public final class AccessToken {
     this.text = text;
   }
 
-  /** The token {@code text}; empty if no token looks like this. */
+  /** Parses a token; empty if {@code text} is malformed. */
   public static Optional<AccessToken> of(String text) {
     return text.length() <= MAX_CHARS && ALLOWED.matcher(text).matches()
         ? Optional.of(new AccessToken(text))
         : Optional.empty();
   }
 
-  /** The token in {@code value} of the header; empty if it has none. */
+  /** Extracts the token from a header value; empty if it has none. */
   public static Optional<AccessToken> ofHeader(String value) {
     boolean isBearer = value.regionMatches(true, 0, SCHEME, 0, SCHEME.length());
     return isBearer ? of(value.substring(SCHEME.length()).strip()) : Optional.empty();
@@ -55,7 +55,7 @@ public final class AccessToken {
     return text.chars().filter(letter -> letter == '.').count() == 2;
   }
 
-  /** SHA-256 of the text in hexadecimal, by which the nodes know the token. */
+  /** The token's SHA-256 in hexadecimal, by which nodes identify it. */
   public String sha256() {
     return CertificateName.sha256(text.getBytes(StandardCharsets.UTF_8));
   }
@@ -70,7 +70,7 @@ public final class AccessToken {
     return text.hashCode();
   }
 
-  /** Not the text, which is a secret. */
+  /** Omits the token, which is a secret. */
   @Override
   public String toString() {
     return "token";

@@ -28,9 +28,9 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
 
 /**
- * The authorities that are trusted. The JDK decides; what is done here is to say why not.
+ * The trusted CAs. The JDK validates certificates; this class explains its rejections.
  *
- * @param source the files that they come from, for messages
+ * @param source the files that the CAs were loaded from, for error messages
  */
 record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustManager checks) {
   static Authorities of(List<Path> files, List<X509Certificate> all) {
@@ -59,12 +59,12 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
     check(chain, now, () -> checks.checkClientTrusted(chain, authType(chain)));
   }
 
-  /** Checks a server's certificate, but not for which host it is. */
+  /** Checks a server's certificate, without host name verification. */
   void checkServer(X509Certificate[] chain, Instant now) throws CertificateProblem {
     check(chain, now, () -> checks.checkServerTrusted(chain, "UNKNOWN"));
   }
 
-  /** Checks a server's certificate, and that it is for the host that was called. */
+  /** Checks a server's certificate, including host name verification. */
   void checkServer(X509Certificate[] chain, Called called, Instant now) throws CertificateProblem {
     checkServer(chain, now);
     try {
@@ -81,9 +81,9 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
   }
 
   /**
-   * A connection in its handshake.
+   * A connection during its handshake.
    *
-   * @param check that a certificate is for {@code host}
+   * @param check verifies that a certificate is valid for {@code host}
    */
   record Called(String host, HostCheck check) {
     static Called by(SSLEngine engine) {
@@ -98,7 +98,7 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
           (checks, chain) -> checks.checkServerTrusted(chain, "UNKNOWN", socket));
     }
 
-    /** The JDK's check, which needs the connection itself. */
+    /** The JDK's host name verification, which needs the connection itself. */
     interface HostCheck {
       void run(X509ExtendedTrustManager checks, X509Certificate[] chain)
           throws CertificateException;
@@ -118,12 +118,13 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
     try {
       check.run();
     } catch (CertificateException e) {
-      // Only now: a valid chain may have certificates that are expired, or beyond the trusted CA.
+      // Diagnose only after a rejection: a valid chain may include certificates that are expired,
+      // or beyond the trusted CA.
       throw diagnose(chain, now, e);
     }
   }
 
-  /** Why the JDK refused {@code chain}. Its own message is rarely of help. */
+  /** Explains why the JDK rejected {@code chain}. The JDK's own message is rarely helpful. */
   private CertificateProblem diagnose(
       X509Certificate[] chain, Instant now, CertificateException refusal)
       throws CertificateProblem {
@@ -153,8 +154,8 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
   }
 
   /**
-   * The certificates of {@code chain} that the JDK needs to get from the first one to a trusted CA.
-   * Only the first one if there is no such path.
+   * The certificates of {@code chain} that form the path from the leaf to a trusted CA; only the
+   * leaf if there is no such path.
    */
   List<X509Certificate> path(List<X509Certificate> chain) {
     X509CertSelector leaf = new X509CertSelector();
@@ -175,7 +176,7 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
     }
   }
 
-  /** The trusted certificates, without those for which there is a renewed one. */
+  /** The trusted certificates, except those superseded by a renewal. */
   Stream<X509Certificate> current() {
     return all.stream().filter(old -> all.stream().noneMatch(next -> renews(next, old)));
   }
@@ -200,7 +201,7 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
     }
   }
 
-  /** The first certificate and its issuers by name, up to one that a trusted CA has issued. */
+  /** The leaf certificate and its issuers, matched by name, up to one that a trusted CA issued. */
   private List<X509Certificate> issuers(X509Certificate[] chain) {
     List<X509Certificate> found = new ArrayList<>();
     Optional<X509Certificate> next = Optional.of(chain[0]);

@@ -18,8 +18,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The name of whoever has a certificate: its only URI, as in {@code spiffe://prod/client/alice}.
- * The subject's common name counts only for {@link EtcdTls}.
+ * The identity in a certificate: its only URI, such as {@code spiffe://prod/client/alice}. Only
+ * {@link EtcdTls} uses the subject's common name.
  */
 public record CertificateName(String uri) {
   private static final int URI_NAME = 6;
@@ -45,9 +45,9 @@ public record CertificateName(String uri) {
   }
 
   /**
-   * Checks the name of a cluster, node or client.
+   * Validates the name of a cluster, node or client.
    *
-   * @throws IllegalArgumentException when it does not fit into a certificate's URI
+   * @throws IllegalArgumentException if it cannot be used in a certificate's URI
    */
   public static void check(String part) {
     if (!PART.matcher(part).matches()) {
@@ -59,7 +59,7 @@ public record CertificateName(String uri) {
   /** The name in {@code certificate}; empty when it has none, or several. */
   public static Optional<CertificateName> of(X509Certificate certificate) {
     List<String> uris = alternatives(certificate, URI_NAME);
-    // With the slashes none can look like "anonymous", or like a name that something else gives.
+    // Requiring "://" prevents a collision with "anonymous", or with a name from another source.
     return uris.size() == 1 && uris.get(0).contains("://") && isAscii(uris.get(0))
         ? Optional.of(new CertificateName(uris.get(0)))
         : Optional.empty();
@@ -69,7 +69,7 @@ public record CertificateName(String uri) {
     return StandardCharsets.US_ASCII.newEncoder().canEncode(text);
   }
 
-  /** The id, when this is a node of {@code cluster}. */
+  /** The node id, if this names a node of {@code cluster}. */
   public Optional<String> nodeOf(String cluster) {
     Matcher node = NODE.matcher(uri);
     return node.matches() && node.group(1).equals(cluster)
@@ -77,7 +77,7 @@ public record CertificateName(String uri) {
         : Optional.empty();
   }
 
-  /** Whether this looks like a node of any cluster. */
+  /** Whether this has the form of a node's name, in any cluster. */
   public boolean isNode() {
     return NODE.matcher(uri).matches();
   }
@@ -104,7 +104,7 @@ public record CertificateName(String uri) {
     }
   }
 
-  /** What people call the owner of {@code certificate}. */
+  /** A human-readable name for the subject of {@code certificate}. */
   static String display(X509Certificate certificate) {
     return of(certificate)
         .map(CertificateName::uri)
@@ -121,8 +121,8 @@ public record CertificateName(String uri) {
   }
 
   /**
-   * SHA-256 of the public key (SubjectPublicKeyInfo) of {@code certificate} in hexadecimal. All
-   * certificates for one key have the same.
+   * SHA-256 of the public key (SubjectPublicKeyInfo) of {@code certificate} in hexadecimal. It is
+   * the same for all certificates with that key.
    */
   public static String keyFingerprint(X509Certificate certificate) {
     return sha256(certificate.getPublicKey().getEncoded());

@@ -9,19 +9,21 @@ import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
-/** What is wrong with a certificate or a key, in one sentence for the person who can mend it. */
+/**
+ * A problem with a certificate or a key, described in one sentence for the person who can fix it.
+ */
 public final class CertificateProblem extends CertificateException {
-  /** Java 23 and later put the alert's name in front, in parentheses. */
+  /** Java 23 and later prefix the message with the alert's name, in parentheses. */
   private static final Pattern ALERT = Pattern.compile("Received fatal alert: (\\w+)");
 
-  /** Alerts that only a handshake causes, so that the other side has read no request. */
+  /** Alerts that occur only during a handshake, so the peer has not read a request. */
   private static final Pattern HANDSHAKE_ALERT =
       Pattern.compile(
           ".*certificate.*|unknown_ca|access_denied|handshake_failure|decrypt_error"
               + "|protocol_version|insufficient_security|no_application_protocol"
               + "|unrecognized_name|missing_extension");
 
-  /** What Netty and the JDK say about a plaintext answer. */
+  /** The error messages of Netty and the JDK for a plaintext response. */
   private static final Pattern NO_RECORD =
       Pattern.compile("not an SSL/TLS record|(?i:unrecognized) (SSL message|record version)");
 
@@ -39,7 +41,7 @@ public final class CertificateProblem extends CertificateException {
     super(message, cause);
   }
 
-  /** Why a handshake failed, for people; empty when {@code failure} has nothing to do with TLS. */
+  /** Why a handshake failed, human-readable; empty if {@code failure} is unrelated to TLS. */
   public static Optional<String> explain(@Nullable Throwable failure) {
     Optional<CertificateProblem> problem = behind(failure);
     if (problem.isPresent()) {
@@ -69,7 +71,7 @@ public final class CertificateProblem extends CertificateException {
             .isPresent();
   }
 
-  /** The problem behind a failed connection, if there is one in the causes of {@code failure}. */
+  /** The certificate problem among the causes of {@code failure}, if any. */
   public static Optional<CertificateProblem> behind(@Nullable Throwable failure) {
     int depth = 0;
     for (Throwable at = failure; at != null && depth < CAUSES_MAX; at = at.getCause()) {

@@ -25,11 +25,12 @@ import javax.net.ssl.SSLSession;
 
 /**
  * The certificates of the etcd listener: the node's, and optionally those that an etcd cluster
- * used. A client certificate with a URI is checked as at any listener. One without must come from
- * the etcd CAs, and is the caller {@code cn:NAME}, which is never a node. Thread-safe.
+ * used. A client certificate with a URI is checked as on any other listener. One without a URI must
+ * be issued by the etcd CAs, and identifies the caller {@code cn:NAME}, which is never a node.
+ * Thread-safe.
  */
 public final class EtcdTls implements ServerTls {
-  /** How the names of callers begin that are named by their common name. */
+  /** The name prefix of callers that are identified by their common name. */
   public static final String SCHEME = "cn:";
 
   private static final Pattern COMMON_NAME = Pattern.compile("[!-~]([ -~]{0,126}[!-~])?");
@@ -94,7 +95,7 @@ public final class EtcdTls implements ServerTls {
   private static KeyManager keys(List<X509Certificate> chain, PrivateKey key, Path keyFile)
       throws CertificateProblem {
     try {
-      // The store stays in memory, so its password protects nothing.
+      // The key store exists only in memory, so its password protects nothing.
       char[] password = new char[0];
       KeyStore store = KeyStore.getInstance("PKCS12");
       store.load(null, null);
@@ -108,9 +109,9 @@ public final class EtcdTls implements ServerTls {
   }
 
   /**
-   * Reads the files again, and uses them if they changed and fit together.
+   * Reloads the files, and uses them if they have changed and are consistent.
    *
-   * @return whether there are new certificates in use
+   * @return whether new certificates are in use
    */
   public synchronized boolean refresh() {
     try {

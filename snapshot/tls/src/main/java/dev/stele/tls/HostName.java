@@ -9,7 +9,7 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Names and IP addresses of hosts, as certificates have them. Never asks a name server. */
+/** Host names and IP addresses as they appear in certificates. Never performs a DNS lookup. */
 final class HostName {
   private static final Pattern IPV4 = Pattern.compile("[0-9]+(\\.[0-9]+){3}");
   private static final Pattern NAME =
@@ -25,7 +25,7 @@ final class HostName {
     }
     if (host.indexOf(':') < 0) {
       for (String number : host.split("\\.", -1)) {
-        // The JDK would ask a name server for an address that is none.
+        // The JDK would perform a DNS lookup for an invalid address.
         if (number.length() > 3 || Integer.parseInt(number) > 255) {
           throw noAddress(host, null);
         }
@@ -43,8 +43,8 @@ final class HostName {
   }
 
   /**
-   * Whether {@code host} has an underscore or a final dot, and is one of a certificate's {@code
-   * names}. Such names resolve, and the JDK matches them with no certificate.
+   * Whether {@code host} has an underscore or a trailing dot, and matches one of a certificate's
+   * {@code names}. Such names resolve, but the JDK never matches them to a certificate.
    */
   static boolean isUnusualAndNamedBy(String host, List<String> names) {
     if (host.indexOf('_') < 0 && !host.endsWith(".")) {
@@ -52,7 +52,7 @@ final class HostName {
     }
     String wanted = canonical(host);
     int dot = wanted.indexOf('.');
-    // A wildcard stands for one label, below at least two others.
+    // A wildcard matches one label, and must be followed by at least two more.
     String wildcard =
         dot > 0 && dot < wanted.lastIndexOf('.') ? "*" + wanted.substring(dot) : wanted;
     return names.stream()
@@ -64,7 +64,7 @@ final class HostName {
     return name.substring(0, name.length() - (name.endsWith(".") ? 1 : 0)).toLowerCase(Locale.ROOT);
   }
 
-  /** Returns {@code host} when it may be the name of one. */
+  /** Returns {@code host} if it is a syntactically valid host name. */
   static String check(String host) {
     if (host.length() > MAX_LENGTH || !NAME.matcher(host).matches()) {
       throw new IllegalArgumentException(

@@ -30,7 +30,7 @@ import java.util.regex.Pattern;
 
 /** Certificates and keys as text files (PEM, RFC 7468). */
 public final class PemFiles {
-  /** Longer files are something else. */
+  /** The maximum file size. A larger file is not a certificate or key file. */
   static final int MAX_BYTES = 1 << 20;
 
   private static final Pattern BLOCK =
@@ -48,7 +48,7 @@ public final class PemFiles {
   private PemFiles() {}
 
   /**
-   * @param text in Base64
+   * @param text the Base64 content
    */
   private record Block(String type, String text) {
     byte[] content(Path file) throws CertificateProblem {
@@ -61,9 +61,9 @@ public final class PemFiles {
   }
 
   /**
-   * The certificates in {@code file}, at least one.
+   * Reads the certificates in {@code file}, at least one.
    *
-   * @throws CertificateProblem when it has none, or can't be read
+   * @throws CertificateProblem if the file has none, or cannot be read
    */
   public static List<X509Certificate> certificates(Path file) throws CertificateProblem {
     return certificates(file, read(file));
@@ -99,9 +99,9 @@ public final class PemFiles {
   }
 
   /**
-   * The private key in {@code file}.
+   * Reads the private key in {@code file}.
    *
-   * @throws CertificateProblem when it has none that can be used
+   * @throws CertificateProblem if the file has no usable key
    */
   public static PrivateKey key(Path file) throws CertificateProblem {
     return key(file, read(file));
@@ -181,7 +181,7 @@ public final class PemFiles {
     }
   }
 
-  /** Whether everybody on this machine may read {@code file}. */
+  /** Whether {@code file} is world-readable. */
   static boolean isOpenToAll(Path file) {
     try {
       return Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ);
@@ -191,10 +191,10 @@ public final class PemFiles {
   }
 
   /**
-   * Writes certificates into a file.
+   * Writes certificates to a file.
    *
-   * @param replace the file if there is one
-   * @throws IOException also when there is one that may not be replaced
+   * @param replace whether to overwrite an existing file
+   * @throws IOException also if the file exists and {@code replace} is false
    */
   public static void write(Path file, List<X509Certificate> certificates, boolean replace)
       throws IOException {
@@ -227,7 +227,7 @@ public final class PemFiles {
       Files.writeString(Files.createFile(file, attributes), text);
       return;
     }
-    // Whoever reads meanwhile gets the old file or the new one.
+    // Replace atomically: a concurrent reader sees either the old file or the new one.
     boolean exists = Files.exists(file);
     Path target = exists ? file.toRealPath() : file.toAbsolutePath();
     Path whole =

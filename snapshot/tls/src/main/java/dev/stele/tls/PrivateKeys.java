@@ -19,9 +19,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Decodes private keys with the JDK alone, because every client needs this. The JDK reads only PKCS
- * #8, which is the older PKCS #1 or SEC 1 structure behind an algorithm identifier (RFC 5208,
- * section 5), so those two get that envelope here.
+ * Decodes private keys with only the JDK, because every client needs this. The JDK reads only PKCS
+ * #8, which is the older PKCS #1 or SEC 1 structure preceded by an algorithm identifier (RFC 5208,
+ * section 5), so this class wraps those two formats in PKCS #8.
  */
 final class PrivateKeys {
   /** The key types that TLS can sign with. */
@@ -49,7 +49,7 @@ final class PrivateKeys {
         return Optional.of(
             KeyFactory.getInstance(algorithm).generatePrivate(new PKCS8EncodedKeySpec(der)));
       } catch (InvalidKeySpecException | NoSuchAlgorithmException anotherType) {
-        // The next algorithm may fit.
+        // Try the next algorithm.
       }
     }
     return Optional.empty();
@@ -116,7 +116,7 @@ final class PrivateKeys {
   }
 
   /**
-   * Whether the two keys belong together.
+   * Whether the two keys form a key pair.
    *
    * @throws GeneralSecurityException if the JDK cannot sign with {@code key}
    */

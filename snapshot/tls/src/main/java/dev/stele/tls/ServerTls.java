@@ -8,12 +8,12 @@ import javax.net.ssl.SSLSession;
 /** The certificates of a listener. Thread-safe. */
 public interface ServerTls {
   /**
-   * The end of a connection that a client has made, who may present a certificate.
+   * Creates the server-side engine for an incoming connection. A client certificate is optional.
    *
-   * @param application protocols that may be spoken inside (ALPN); any if there are none
+   * @param application the allowed application protocols (ALPN); empty: any
    */
   SSLEngine serverEngine(String... application);
 
-  /** Who is at the other end, which was checked; empty for one without a certificate. */
+  /** The peer's verified identity; empty if it presented no certificate. */
   Optional<TlsContext.Peer> peer(SSLSession session);
 }

@@ -41,15 +41,15 @@ import javax.net.ssl.X509ExtendedTrustManager;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One side of TLS connections, with certificates that may change while it runs: {@link #refresh}
- * takes new files once they fit together, and keeps the old ones otherwise. Connections that exist
- * are not touched. Thread-safe.
+ * The TLS context of a node or a client, with certificates that can be rotated at runtime: {@link
+ * #refresh} loads new files once they are consistent, and otherwise keeps the old ones. Existing
+ * connections are unaffected. Thread-safe.
  */
 public final class TlsContext implements ServerTls {
-  /** How often the files should be looked at. */
+  /** How often the files should be checked for changes. */
   public static final Duration REFRESH_EVERY = Duration.ofSeconds(10);
 
-  /** The earliest that a certificate raises an alarm before it expires. */
+  /** The maximum time before its expiry at which a certificate raises an alarm. */
   public static final Duration EXPIRES_SOON = Duration.ofDays(14);
 
   private static final SecureRandom RANDOM = new SecureRandom();
@@ -70,12 +70,12 @@ public final class TlsContext implements ServerTls {
 
   private final AtomicInteger generation = new AtomicInteger();
 
-  /** The certificates before the last change, for handshakes that had begun with them. */
+  /** The previous certificates, for handshakes that started before the last reload. */
   private volatile Loaded before;
 
   private volatile Optional<CertificateProblem> problem = Optional.empty();
 
-  /** Who this node must be. */
+  /** The identity that this node's certificate must have. */
   private record NodeName(String cluster, String id) {
     CertificateName name() {
       return CertificateName.node(cluster, id);
@@ -83,13 +83,13 @@ public final class TlsContext implements ServerTls {
   }
 
   /**
-   * What the files have.
+   * The contents of the files.
    *
-   * @param digest of the files
-   * @param chain own certificate first; empty without one
-   * @param path the part of a node's {@code chain} that leads to a trusted CA; empty at a client
-   * @param nodes whose certificates name nodes
-   * @param clients whose certificates name clients; those of nodes are among them
+   * @param digest a hash of the files
+   * @param chain this side's certificate chain, leaf first; empty if it has no certificate
+   * @param path the part of a node's {@code chain} that leads to a trusted CA; empty on a client
+   * @param nodes the CAs trusted for node certificates
+   * @param clients the CAs trusted for client certificates, including the node CAs
    */
   private record Loaded(
       String digest,
@@ -100,12 +100,12 @@ public final class TlsContext implements ServerTls {
       Authorities clients) {}
 
   /**
-   * Who is at the other end of a connection.
+   * The identity of a connection's peer.
    *
-   * @param node its id, when it is a node of the cluster
-   * @param fingerprint of its certificate
-   * @param keyFingerprint of its public key
-   * @param expires when its certificate does
+   * @param node its id, if it is a node of the cluster
+   * @param fingerprint its certificate's fingerprint
+   * @param keyFingerprint its public key's fingerprint
+   * @param expires when its certificate expires
    */
   public record Peer(
       CertificateName name,
@@ -125,9 +125,9 @@ public final class TlsContext implements ServerTls {
   }
 
   /**
-   * The certificates of the node {@code id} of {@code cluster}.
+   * Loads the certificates of the node {@code id} of {@code cluster}.
    *
-   * @throws CertificateProblem when the files don't fit together, or are another one's
+   * @throws CertificateProblem if the files are inconsistent, or are for another identity
    */
   public static TlsContext ofNode(TlsFiles files, String cluster, String id, Clock clock)
       throws CertificateProblem {
@@ -135,9 +135,10 @@ public final class TlsContext implements ServerTls {
   }
 
   /**
-   * The certificates of a client. It reads the files again by itself, at a handshake.
+   * Loads the certificates of a client. The context reloads the files automatically, during a
+   * handshake.
    *
-   * @throws CertificateProblem when the files don't fit together
+   * @throws CertificateProblem if the files are inconsistent
    */
   public static TlsContext ofClient(TlsFiles files) throws CertificateProblem {
     return new TlsContext(files, Optional.empty(), Clock.systemUTC());
@@ -162,9 +163,9 @@ public final class TlsContext implements ServerTls {
   }
 
   /**
-   * Reads the files again, and uses them if they changed and fit together.
+   * Reloads the files, and uses them if they have changed and are consistent.
    *
-   * @return whether there are new certificates in use
+   * @return whether new certificates are in use
    */
   public synchronized boolean refresh() {
     try {
@@ -188,16 +189,16 @@ public final class TlsContext implements ServerTls {
   }
 
   /**
-   * Counts the replacements of the own certificate. A connection keeps the certificate that it was
-   * made with, so its owner should reconnect when this number changes. At a client this reads the
-   * files again if that is due.
+   * The number of times that this side's certificate was replaced. A connection keeps the
+   * certificate that it was established with, so its owner should reconnect when this number
+   * changes. On a client, this also reloads the files if a reload is due.
    */
   public int generation() {
     Loaded unused = latest();
     return generation.get();
   }
 
-  /** What a handshake begins with. */
+  /** The certificates for a new handshake. */
   private Loaded latest() {
     if (self.isEmpty() && looked.plus(REFRESH_EVERY).isBefore(clock.instant())) {
       looked = clock.instant();
@@ -299,9 +300,7 @@ public final class TlsContext implements ServerTls {
     }
   }
 
-  /**
-   * What an operator should mend: new files that can't be used, or a certificate that expires soon.
-   */
+  /** What an operator should fix: unusable new files, or a certificate that expires soon. */
   public Optional<String> alarm() {
     if (problem.isPresent()) {
       return problem.map(why -> "the old certificates stay in use, because " + why.getMessage());
@@ -352,7 +351,7 @@ public final class TlsContext implements ServerTls {
         .orElseThrow();
   }
 
-  /** Why nobody can connect any more, if the own certificate has expired. */
+  /** Why connections now fail, if this node's certificate has expired. */
   public Optional<String> expired() {
     try {
       for (X509Certificate certificate : loaded.path()) {
@@ -364,7 +363,7 @@ public final class TlsContext implements ServerTls {
     }
   }
 
-  /** A warning for the start: the key's file may be read by everybody on this machine. */
+  /** A startup warning, if the key file is world-readable. */
   public Optional<String> warning() {
     return files
         .key()
@@ -373,10 +372,11 @@ public final class TlsContext implements ServerTls {
   }
 
   /**
-   * The end of a connection that a client has made, who may show a certificate. Each has a context
-   * of its own, so no session is resumed: that would skip the check of certificates.
+   * Creates the server-side engine for an incoming connection. A client certificate is optional.
+   * Each engine has its own SSL context, which prevents session resumption: that would skip
+   * certificate validation.
    *
-   * @param application protocols that may be spoken inside (ALPN); any if there are none
+   * @param application the allowed application protocols (ALPN); empty: any
    */
   @Override
   public SSLEngine serverEngine(String... application) {
@@ -393,7 +393,7 @@ public final class TlsContext implements ServerTls {
     return engine;
   }
 
-  /** The end of a connection that this node makes to the node {@code id}. */
+  /** Creates the client-side engine for a connection from this node to the node {@code id}. */
   public SSLEngine engineTo(String id) {
     SSLEngine engine = context(node(id)).createSSLEngine();
     engine.setUseClientMode(true);
@@ -402,10 +402,11 @@ public final class TlsContext implements ServerTls {
   }
 
   /**
-   * Connects to the node {@code id} to see whether it takes TLS, and has its certificate. Blocks.
+   * Connects to the node {@code id} to check that it accepts TLS and presents that node's
+   * certificate. Blocks.
    *
-   * @throws SSLException when it does not
-   * @throws IOException when it can't be reached
+   * @throws SSLException if the check fails
+   * @throws IOException if the node is unreachable
    */
   public void tryNode(String id, InetSocketAddress address, Duration timeout) throws IOException {
     int millis = Math.toIntExact(timeout.toMillis());
@@ -427,9 +428,7 @@ public final class TlsContext implements ServerTls {
         protocols);
   }
 
-  /**
-   * Whether a recorded connection stays secret when the key is stolen later, and is not altered.
-   */
+  /** Whether the cipher suite provides forward secrecy and authenticated encryption. */
   private static boolean isStrong(String suite) {
     boolean authenticated = suite.contains("_GCM_") || suite.contains("_CHACHA20_");
     boolean forward = suite.startsWith("TLS_ECDHE_") || !suite.contains("_WITH_");
@@ -452,7 +451,7 @@ public final class TlsContext implements ServerTls {
     }
   }
 
-  /** Who is at the other end, which was checked; empty for one without a certificate. */
+  /** The peer's verified identity; empty if it presented no certificate. */
   @Override
   public Optional<Peer> peer(SSLSession session) {
     try {
@@ -463,7 +462,7 @@ public final class TlsContext implements ServerTls {
     }
   }
 
-  /** Who this side is to others; empty without a certificate. */
+  /** This side's identity as peers see it; empty if it has no certificate. */
   public Optional<Peer> own() {
     return loaded.chain().stream().findFirst().flatMap(this::peer);
   }
@@ -480,12 +479,12 @@ public final class TlsContext implements ServerTls {
                     certificate.getNotAfter().toInstant()));
   }
 
-  /** The cluster's name, which the names of its nodes and clients begin with; empty at a client. */
+  /** The cluster name, which prefixes the names of its nodes and clients; empty on a client. */
   public Optional<String> cluster() {
     return self.map(NodeName::cluster);
   }
 
-  /** The name of the node {@code id} of this node's cluster; empty at a client. */
+  /** The name of the node {@code id} in this node's cluster; empty on a client. */
   public Optional<CertificateName> nameOfNode(String id) {
     return self.map(own -> CertificateName.node(own.cluster(), id));
   }
@@ -494,12 +493,12 @@ public final class TlsContext implements ServerTls {
     return self.flatMap(own -> name.nodeOf(own.cluster()));
   }
 
-  /** Shows the own certificate. */
+  /** A key manager that presents this side's certificate. */
   public X509ExtendedKeyManager keys() {
     return new OwnKey();
   }
 
-  /** Believes servers that are the host that was called. */
+  /** A trust manager for servers, with host name verification. */
   public X509ExtendedTrustManager servers() {
     return new Trust(
         NOBODY,
@@ -512,7 +511,7 @@ public final class TlsContext implements ServerTls {
                     clock.instant()));
   }
 
-  /** Believes the node {@code id} of this node's cluster, whatever its address is. */
+  /** A trust manager for the node {@code id} of this node's cluster, regardless of its address. */
   public X509ExtendedTrustManager node(String id) {
     CertificateName needed = CertificateName.node(self.orElseThrow().cluster(), id);
     return new Trust(
@@ -538,7 +537,7 @@ public final class TlsContext implements ServerTls {
     }
   }
 
-  /** Checks a certificate, which comes first in its chain. */
+  /** Checks the leaf certificate, which is the first in the chain. */
   interface Check {
     void run(X509Certificate[] chain, @Nullable Called called) throws CertificateProblem;
   }
@@ -588,14 +587,17 @@ public final class TlsContext implements ServerTls {
       throw new CertificateProblem("connections are made by engines");
     }
 
-    /** Names no authority: callers have one certificate, and show it. */
+    /** Advertises no CAs: a caller has only one certificate, and presents it. */
     @Override
     public X509Certificate[] getAcceptedIssuers() {
       return new X509Certificate[0];
     }
   }
 
-  /** The own key. Its alias tells which files it is from, since they may change in a handshake. */
+  /**
+   * This side's key. The alias identifies the version of the files, because they may be reloaded
+   * during a handshake.
+   */
   private final class OwnKey extends X509ExtendedKeyManager {
     private @Nullable String alias(String type) {
       Loaded now = latest();

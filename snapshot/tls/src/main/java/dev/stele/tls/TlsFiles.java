@@ -5,13 +5,13 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Where one side of TLS connections has its certificates.
+ * The TLS files of a node or a client.
  *
- * @param authorities certificates of the authorities that make nodes' certificates
- * @param certificate the own one, followed by those between it and its authority; empty for a
- *     client that has no name
- * @param key of the own certificate; there exactly when the certificate is
- * @param clientAuthorities further authorities, whose certificates only name clients
+ * @param authorities the certificates of the CAs that issue node certificates
+ * @param certificate this side's certificate, followed by any intermediate CAs; empty for a client
+ *     without a certificate
+ * @param key the private key; present if and only if {@code certificate} is
+ * @param clientAuthorities additional CAs, trusted only for client certificates
  */
 public record TlsFiles(
     Path authorities,

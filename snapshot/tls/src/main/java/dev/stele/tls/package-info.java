@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Certificates for servers, clients and the command line: made, read from files, read again when
- * the files change, and checked with messages that say what to do. Uses the JDK only.
+ * Certificates for servers, clients and the CLI: issues them, loads them from files, reloads them
+ * when the files change, and validates them with actionable error messages. Depends only on the
+ * JDK.
  */
 @NullMarked
 package dev.stele.tls;

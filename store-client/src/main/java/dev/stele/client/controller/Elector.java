@@ -43,7 +43,8 @@ public interface Elector extends AutoCloseable {
      */
     ENDING,
     /**
-     * Does not campaign, because it backs off or cannot work: see {@link ElectorStatus#trouble}.
+     * Not campaigning, because the elector is backing off or cannot work: see {@link
+     * ElectorStatus#trouble}.
      */
     PAUSING,
     /** No longer in the election. */

@@ -33,7 +33,7 @@ public final class ConfigDocument {
   }
 
   /**
-   * Creates a document with a checksum that you got with it.
+   * Creates a document with an existing checksum.
    *
    * @param sha256 32 bytes; empty: the document is not checked
    */

@@ -38,17 +38,19 @@ import java.util.stream.Stream;
  * block, so do not call them on a thread that completes futures of the client.
  */
 public final class SnapshotSaver {
-  /** How often {@link #saveTo} starts, if the store compacts its history meanwhile. */
+  /**
+   * The maximum number of attempts by {@link #saveTo}, if the store compacts its history meanwhile.
+   */
   private static final int ATTEMPTS = 3;
 
   private static final String PRODUCER = "stele";
 
-  /** Lists of everything leave them out. */
+  /** Listing all facts omits the permissions. */
   private static final Selector PERMISSIONS = Selector.prefix("stele-auth/");
 
   private static final byte[] PERMISSIONS_END = "stele-auth0".getBytes(StandardCharsets.UTF_8);
 
-  /** The format with permissions and the names of callers. */
+  /** The format that includes permissions and authors. */
   private static final int FORMAT_WITH_PERMISSIONS = 2;
 
   private final StoreClient store;
@@ -88,7 +90,7 @@ public final class SnapshotSaver {
 
   /** Saves only these kinds; none: all of them. */
   public SnapshotSaver kinds(String... names) {
-    // In the order of their keys, in which the slash counts too.
+    // Sort in key order, which includes the slash after the kind.
     List<String> sorted =
         Stream.of(names).distinct().sorted(Comparator.comparing(name -> name + "/")).toList();
     return new SnapshotSaver(store, mode, sorted, progress, wallClock);
@@ -116,7 +118,7 @@ public final class SnapshotSaver {
       try {
         return WholeFile.write(file, this::save);
       } catch (CompactedException e) {
-        // What a pipe has delivered cannot be taken back.
+        // Bytes written to a pipe cannot be taken back, so a stream is not retried.
         if (attempt == ATTEMPTS || WholeFile.isStream(file)) {
           throw e;
         }
@@ -151,7 +153,8 @@ public final class SnapshotSaver {
   private Saved copy(OutputStream out) throws IOException {
     List<Selector> parts = parts();
     Page<byte[]> first = await(page(parts.get(0), ListOptions.defaults().mode(mode)));
-    // Asked after the first page: there can be no permission at its revision that this misses.
+    // Read the status after the first page, so that it cannot miss a permission at that page's
+    // revision.
     ClusterStatus status = await(store.cluster().status());
     boolean withPermissions = kinds.isEmpty() && status.permissions();
     SnapshotHeader header = header(first, status.featureLevel(), withPermissions);
@@ -203,7 +206,7 @@ public final class SnapshotSaver {
       write(part, await(page(part, sameRevision)));
     }
 
-    /** Writes all pages of {@code part}, each while the next one is on its way. */
+    /** Writes all pages of {@code part}, prefetching the next page while it writes each one. */
     void write(Selector part, Page<byte[]> first) throws IOException {
       Page<byte[]> page = first;
       while (true) {
@@ -229,7 +232,7 @@ public final class SnapshotSaver {
       write(PERMISSIONS);
     }
 
-    /** Writes what no other fact came behind. */
+    /** Writes the permissions if they are still pending, because no fact sorted after them. */
     void finish() throws IOException {
       if (lacksPermissions) {
         writePermissions();

@@ -26,7 +26,7 @@ public enum Checksum {
     this.algorithm = algorithm;
   }
 
-  /** Computes the checksum of all bytes, as the header has it. */
+  /** Computes the checksum of all bytes, encoded for the HTTP header. */
   String of(InputStream in) throws IOException {
     MessageDigest digest;
     try {

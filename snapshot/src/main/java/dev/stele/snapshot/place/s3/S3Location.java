@@ -125,7 +125,7 @@ public record S3Location(
 
   private static boolean pathStyle(@Nullable String value, boolean own) {
     if (value == null) {
-      // Few stores except Amazon's have a host name for each bucket.
+      // Few object stores other than Amazon S3 have a host name for each bucket.
       return own;
     }
     if (!value.equals("true") && !value.equals("false")) {
@@ -145,7 +145,7 @@ public record S3Location(
     };
   }
 
-  /** Returns the same text for all ways to write an endpoint. */
+  /** Normalizes an endpoint, so that equivalent spellings give the same text. */
   static String normal(URI endpoint) {
     int usual = "https".equals(endpoint.getScheme()) ? 443 : 80;
     int port = endpoint.getPort() < 0 ? usual : endpoint.getPort();

@@ -79,7 +79,7 @@ public final class S3Place implements SnapshotPlace {
   /**
    * Opens a place.
    *
-   * @param start the time that a request may take in addition to that for its bytes
+   * @param start the base timeout of a request, to which its transfer time is added
    */
   static S3Place open(S3Location location, Duration start) {
     SdkHttpClient http = S3Clients.http(start.dividedBy(3));
@@ -170,7 +170,7 @@ public final class S3Place implements SnapshotPlace {
           snapshot.name(),
           () -> client.deleteObject(delete -> delete.bucket(location.bucket()).key(key)));
     } catch (NoSuchFileException gone) {
-      // Amazon's store ignores this, but others refuse it.
+      // Amazon S3 ignores the deletion of a missing object, but other stores return an error.
     }
   }
 
@@ -263,7 +263,7 @@ public final class S3Place implements SnapshotPlace {
       return read;
     }
 
-    /** Ends the download without waiting for the rest. */
+    /** Aborts the download without reading the remaining bytes. */
     @Override
     public void close() throws IOException {
       if (ended) {
@@ -274,7 +274,7 @@ public final class S3Place implements SnapshotPlace {
     }
   }
 
-  /** Makes clients of the AWS SDK. */
+  /** Creates AWS SDK clients. */
   static final class S3Clients {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
 
@@ -284,10 +284,10 @@ public final class S3Place implements SnapshotPlace {
     private S3Clients() {}
 
     /**
-     * Makes the client of a place.
+     * Creates the client for a place.
      *
-     * @param http is closed by the caller
-     * @param start the time that a request may take in addition to that for its bytes
+     * @param http closed by the caller
+     * @param start the base timeout of a request, to which its transfer time is added
      * @throws IllegalArgumentException if no region is given or found
      */
     static S3Client open(S3Location location, SdkHttpClient http, Duration start) {
@@ -297,7 +297,7 @@ public final class S3Place implements SnapshotPlace {
               .overrideConfiguration(timeouts -> timeouts.apiCallTimeout(start))
               .forcePathStyle(location.pathStyle());
       if (location.checksum() == Checksum.MD5) {
-        // Otherwise the SDK adds its own checksums, in headers or after the bytes.
+        // Otherwise the SDK adds its own checksums, in headers or trailers.
         builder
             .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
             .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
@@ -314,8 +314,8 @@ public final class S3Place implements SnapshotPlace {
     }
 
     /**
-     * Finds the region as the SDK does, except that it does not ask Amazon's metadata service:
-     * other stores are not there.
+     * Resolves the region as the SDK does, but skips Amazon's instance metadata service, which does
+     * not apply to other object stores.
      */
     private static Region regionOfOwn() {
       try {
@@ -328,7 +328,7 @@ public final class S3Place implements SnapshotPlace {
     }
 
     /**
-     * Makes an HTTP client from what is on the class path.
+     * Creates an HTTP client from an implementation on the class path.
      *
      * @throws IllegalStateException if there is none
      */
@@ -346,8 +346,8 @@ public final class S3Place implements SnapshotPlace {
     }
 
     /**
-     * Chooses an HTTP client. The JDK's own is the last choice, because it loses the message of a
-     * store that refuses a file.
+     * Chooses an HTTP client. The JDK's is the last choice, because it loses the error message when
+     * a store rejects an upload.
      */
     static SdkHttpService best(Stream<SdkHttpService> found) {
       return found
