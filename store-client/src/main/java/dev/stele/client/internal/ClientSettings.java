@@ -11,19 +11,19 @@ import java.util.Optional;
 import java.util.concurrent.Executor;
 
 /**
- * The checked settings of the builder.
+ * The validated settings of the builder.
  *
- * @param endpoints {@code host:port} each, at least one, all different
- * @param requestTimeout for a request with all its retries
+ * @param endpoints distinct {@code host:port} addresses, at least one
+ * @param requestTimeout for a request, including its retries
  * @param connectTimeout for one connection
- * @param retryBudget for all requests together
+ * @param retryBudget shared by all requests
  * @param sessions whether writes belong to a session
- * @param discovery whether the client looks for the leader and for further nodes
+ * @param discovery whether the client discovers the leader and additional nodes
  * @param callbackExecutor completes futures
- * @param watchExecutor runs listeners of watches; empty for the client's own threads
+ * @param watchExecutor runs watch listeners; empty for the client's own threads
  * @param observationRegistry records requests
- * @param tls certificates; empty for connections in plaintext
- * @param token by which the nodes recognise the client; only with {@code tls}
+ * @param tls certificates; empty for plaintext connections
+ * @param token the access token that authenticates the client; only with {@code tls}
  */
 public record ClientSettings(
     List<String> endpoints,

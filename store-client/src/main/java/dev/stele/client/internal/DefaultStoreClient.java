@@ -79,7 +79,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 
-/** The client: puts its parts together, and sends the requests of operators itself. */
+/** The client. It wires up its components and sends administrative requests itself. */
 public final class DefaultStoreClient implements StoreClient, Cluster {
   /** Prefix of the names of the threads that send requests and receive their answers. */
   public static final String CALL_THREAD = "stele-client-calls";
@@ -102,12 +102,12 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   }
 
   /**
-   * A client.
+   * Creates a client.
    *
    * @param streams for watches
-   * @param renewals for leases, on a thread that neither callers nor watches can hold up
-   * @param leaseScheduler the same clock, with a thread that no caller can hold up
-   * @param transports closes what all connections used
+   * @param renewals for leases, on a thread that neither callers nor watches can block
+   * @param leaseScheduler the same clock, with a thread that no caller can block
+   * @param transports closes the resources that the connections share
    */
   private DefaultStoreClient(
       ClientSettings settings,
@@ -240,7 +240,7 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   @Override
   public CompletableFuture<CallerName> whoAmI() {
     CompletableFuture<CallerName> hello = name(ClusterMethods.HELLO);
-    // Hello needs a role. Nodes of earlier releases lack the other method, so its refusal stays.
+    // Hello requires a role. Older nodes lack WhoAmI, so if that fails too, report Hello's error.
     return hello.exceptionallyCompose(
         refused ->
             refused instanceof ForbiddenException
@@ -390,8 +390,8 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
   }
 
   /**
-   * All that needs more than requests for facts. Many programs use none of it, so it is made, and
-   * its classes are loaded, when the first of these parts is asked for.
+   * The components that need more than fact requests. Many programs use none of them, so they are
+   * created, and their classes loaded, on first use.
    */
   private static final class Streaming {
     private final Watches watches;

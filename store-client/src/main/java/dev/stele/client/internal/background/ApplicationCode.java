@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * callback throws or returns is safe to log, to keep and to compute with.
  */
 public final class ApplicationCode {
-  /** The most characters that are kept of a text from the application. */
+  /** The maximum number of characters kept from application-supplied text. */
   public static final int MAX_TEXT = 1_000;
 
   /** Longer delays would overflow a nanosecond clock. */

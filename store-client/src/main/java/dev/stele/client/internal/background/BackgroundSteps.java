@@ -126,7 +126,7 @@ public final class BackgroundSteps {
     }
   }
 
-  /** Exponential backoff with jitter, after so many consecutive failures. */
+  /** Exponential backoff with jitter, given the number of consecutive failures. */
   public long backoffNanos(int failures, long firstNanos, long maxNanos) {
     long doubled = firstNanos << Math.min(MAX_DOUBLINGS, Math.max(0, failures - 1));
     return (long) (Math.min(maxNanos, doubled) * (1 - JITTER * time.random()));

@@ -11,7 +11,7 @@ import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import org.jspecify.annotations.Nullable;
 
-/** One attempt of a request at one endpoint. It tells its request exactly once what came of it. */
+/** One attempt of a request at one endpoint. It reports its outcome to the request exactly once. */
 final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
   private final Request<Q, A, R> request;
   private final EndpointConnection endpoint;
@@ -35,10 +35,10 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
   }
 
   /**
-   * An attempt that has not been sent yet.
+   * Creates an unsent attempt.
    *
-   * @param sentUnder what is known of the store now
-   * @param place the session and number of a write; null without a session
+   * @param sentUnder the client's current knowledge of the store
+   * @param place the session and sequence number of a write; null without a session
    */
   static <Q, A, R> Attempt<Q, A, R> of(
       Request<Q, A, R> request,
@@ -51,7 +51,7 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
   }
 
   /**
-   * @param shared whether it goes in a pipeline: then its own header holds only what is not in
+   * @param shared whether the attempt is pipelined; its own header then holds only what is not in
    *     {@link #sharedHeader}
    */
   private static <Q> Q message(
@@ -85,8 +85,8 @@ final class Attempt<Q, A, R> extends OutgoingCall<Q, A> {
   }
 
   /**
-   * Nobody waits for the outcome any more. Does nothing before the attempt is sent; {@link Request}
-   * calls it again then.
+   * Cancels the attempt. Does nothing before the attempt is sent; {@link Request} calls it again
+   * after sending.
    */
   void cancel() {
     endpoint.cancel(this);

@@ -9,9 +9,9 @@ public final class CallerInterest {
   private CallerInterest() {}
 
   /**
-   * Returns a future with the result of {@code request}. If the caller ends that future first, by
-   * cancelling it or by a timeout, the request continues, since otherwise nobody would know what
-   * became of it. If something is granted after that, it is given back at once.
+   * Returns a future with the result of {@code request}. If the caller cancels that future or it
+   * times out, the request continues, because its outcome would otherwise be unknown. Anything
+   * granted after that is released immediately.
    */
   @SuppressWarnings("FutureReturnValueIgnored") // what comes of it goes into what is given
   public static <T> CompletableFuture<T> orGivenBack(

@@ -71,7 +71,7 @@ public class ClientFuture<T> extends CompletableFuture<T> {
     }
   }
 
-  /** Makes the same exception again, on this thread. */
+  /** Recreates the exception on this thread. */
   private RuntimeException here(RuntimeException thrown) {
     if (thrown instanceof CancellationException) {
       // JDK 25 throws a new exception whose message is only "join" or "get". A dependent stage

@@ -10,9 +10,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Asks for the addresses of the nodes when an answer shows that they have changed. It asks one
- * question at a time, and with a delay: a client that makes a single request does not need the
- * answer.
+ * Fetches the node addresses when a response shows that they have changed. At most one lookup is in
+ * flight, and it is delayed because a client that makes a single request does not need the result.
  */
 public final class NodeDiscovery {
   private static final long ASK_AFTER_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -51,7 +50,7 @@ public final class NodeDiscovery {
                     nodes.learn(hello.getEndpointsList());
                     rpcClient.epochs().nodesAre(hello.getHeader().getNodesHash());
                   }
-                  // After a failure, the next answer of any request starts this again.
+                  // After a failure, the next response to any request triggers another lookup.
                   asking.set(false);
                   return null;
                 });

@@ -29,17 +29,16 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One request with all its attempts. They follow one another: there is never more than one at a
- * time.
+ * One request with all its attempts. At most one attempt is in flight at a time.
  *
- * <p>A write under a session is tried again whatever happened to the last attempt, always with the
- * same place in the session, until its outcome is known or its time is over. A write without a
- * session is tried again only if it is certain that the last attempt changed nothing.
+ * <p>A write in a session is retried regardless of how the last attempt failed, always with the
+ * same sequence number, until its outcome is known or it times out. A write without a session is
+ * retried only if the last attempt certainly changed nothing.
  */
 final class Request<Q, A, R> extends ClientFuture<R> {
   /**
-   * The least time for another attempt: this, or a tenth of the request's time. With less time
-   * left, another attempt could only replace the reason of the last failure by "out of time".
+   * The minimum time needed for a retry: this, or a tenth of the request timeout. With less time
+   * left, a retry could only replace the cause of the last failure with a timeout.
    */
   private static final long MIN_RETRY_MAX_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -77,10 +76,10 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   private volatile @Nullable Attempt<Q, A, R> underWay;
 
   /**
-   * A request that has not been sent yet.
+   * Creates an unsent request.
    *
-   * @param attemptNanos the longest time for one attempt, if there may be another
-   * @param writeQueue gives a write its place in a session; null for reads and without sessions
+   * @param attemptNanos the timeout of one attempt, if a retry is possible
+   * @param writeQueue assigns a write its session slot; null for reads and without sessions
    */
   Request(
       RpcClient rpcClient,
@@ -112,7 +111,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     return deadlineNanos;
   }
 
-  /** Makes the first attempt. Exceptions that wrong arguments cause are thrown to the caller. */
+  /** Makes the first attempt. Exceptions caused by invalid arguments are thrown to the caller. */
   void begin() {
     try {
       tryNext();
@@ -131,7 +130,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     }
   }
 
-  /** Ends the request because of an unexpected exception, which nobody else would report. */
+  /** Fails the request with an unexpected exception that would otherwise go unreported. */
   void broke(Throwable fault) {
     broken = true;
     fail(fault);
@@ -168,12 +167,12 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     if (writeQueue != null && place == null) {
       SessionSequence entered = writeQueue.enter(this);
       if (entered == null) {
-        // Another thread may have let the write in already: do not touch this request any more.
+        // Another thread may already have admitted the write: do not touch this request again.
         return;
       }
       place = entered;
     }
-    // Two thirds of a request's time stay for its attempts.
+    // Two thirds of the request timeout are reserved for attempts.
     if (attempts == 0 && !rpcCall.ready().getAsBoolean() && now - readyByNanos < 0) {
       rpcClient.later(this, READY_POLL_NANOS);
       return;
@@ -195,13 +194,13 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     }
   }
 
-  /** The write got its place in a session. */
+  /** Called when the write gets a session slot. */
   void admitted(SessionSequence entered) {
     place = entered;
     attempt();
   }
 
-  /** The write did not get a place in a session, and was not sent. */
+  /** Called when the write gets no session slot. It was not sent. */
   void refused(Throwable reason) {
     fail(reason);
   }
@@ -231,7 +230,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     callbacks.execute(() -> read(endpoint, header, message));
   }
 
-  /** Reads the answer. Runs where callbacks run, because the codec may be the user's. */
+  /** Decodes the response. Runs on the callback executor, because the codec may be user code. */
   private void read(EndpointConnection endpoint, ResponseHeader header, A message) {
     R answer;
     try {
@@ -247,8 +246,8 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   }
 
   /**
-   * The reason why the answer to a read must not be trusted; null if there is none. A write that
-   * succeeded is never refused here.
+   * Returns why a read response must not be trusted, or null. A successful write is never rejected
+   * here.
    */
   private @Nullable SteleException brokenPromise(
       EndpointConnection endpoint, ResponseHeader header, boolean sameHistory) {
@@ -362,8 +361,8 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   }
 
   /**
-   * Tries a write again in a new session if its session has expired. The store did not execute this
-   * attempt, and this method makes sure that no earlier one can have been executed. It does so only
+   * Retries a write in a new session if its session has expired. The store did not execute this
+   * attempt, and this method checks that no earlier one can have been executed. It retries only
    * once: the new session starts at the current store time, so it cannot be expired.
    */
   private boolean reopens(CallFailure failure) {
@@ -409,7 +408,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     callbacks.execute(() -> completeExceptionally(failure));
   }
 
-  /** Also stops the current attempt. A write that was sent may have happened all the same. */
+  /** Also stops the current attempt. A write that was already sent may still have taken effect. */
   @Override
   public boolean cancel(boolean mayInterruptIfRunning) {
     boolean cancelled = super.cancel(mayInterruptIfRunning);
@@ -421,9 +420,9 @@ final class Request<Q, A, R> extends ClientFuture<R> {
   }
 
   /**
-   * Whether the outcome of a write is unknown after all its attempts so far. The last failure alone
-   * does not tell: if a node refuses to forward a write, an earlier attempt without an answer may
-   * still have taken effect.
+   * Tracks whether the outcome of a write is unknown across all its attempts. The last failure
+   * alone is not enough: if a node refuses to forward a write, an earlier attempt without a
+   * response may still have taken effect.
    */
   static final class UnknownOutcome {
     private @Nullable OutcomeUnknownException first;
@@ -434,11 +433,10 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     }
 
     /**
-     * Considers a failed attempt together with the earlier ones.
+     * Combines a failed attempt with the earlier ones.
      *
-     * @return the failure as it counts for the whole write. It is retriable also if only the
-     *     session makes another attempt safe. Its exception is what the caller gets if the write
-     *     ends here
+     * @return the failure for the write as a whole. It is also retriable if only the session makes
+     *     a retry safe. The caller gets its exception if the write ends here
      */
     CallFailure weigh(CallFailure failure) {
       SteleException exception = failure.exception();
@@ -469,9 +467,9 @@ final class Request<Q, A, R> extends ClientFuture<R> {
     }
 
     /**
-     * Whether this refusal is the final answer, whatever happened to earlier attempts. That holds
-     * for refusals that come from the log: the session keeps them and repeats them to each attempt.
-     * A node can send the other ones by itself, without having looked into the log.
+     * Whether this rejection is final, regardless of earlier attempts. That holds for rejections
+     * that come from the log: the session stores them and returns them to every attempt. A node can
+     * send the others without consulting the log.
      */
     private static boolean isConclusive(SteleException exception) {
       return exception instanceof CompareFailedException

@@ -9,15 +9,15 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /**
- * One call of a method: the message, and what the caller gets from the answer.
+ * One RPC: how to build the request and convert the response.
  *
- * @param method of the protocol
+ * @param method the protocol method
  * @param route which endpoint is preferred
- * @param monotonic whether an answer must not be older than what this client has seen before
- * @param message makes the message for a header; called for each attempt
- * @param answer makes the result from the header and the answer. The header may have been sent
- *     apart from the answer. Throws IllegalArgumentException if the answer cannot be read
- * @param ready polled before the first attempt, which waits for it for a part of the timeout
+ * @param monotonic whether the response must not be older than what this client has already seen
+ * @param message builds the request for a header; called for each attempt
+ * @param answer builds the result from the header and the response. The header may have been sent
+ *     separately. Throws IllegalArgumentException if the response cannot be decoded
+ * @param ready polled before the first attempt, which waits for it for part of the timeout
  */
 public record RpcCall<Q, A, R>(
     RpcMethod<Q, A> method,

@@ -81,9 +81,9 @@ public final class RpcClient implements AutoCloseable {
   }
 
   /**
-   * Sends a write that the node may keep waiting until its time is over. Such writes have their own
-   * sessions: in a shared one, a waiting write would soon block the quick ones behind it, because a
-   * session has only so many numbers in use at a time.
+   * Sends a write that the node may hold until its timeout. Such writes use separate sessions: in a
+   * shared one, a waiting write would soon block the fast writes behind it, because a session has a
+   * limited window of sequence numbers.
    */
   public <Q, A, R> CompletableFuture<R> callPatiently(RpcCall<Q, A, R> rpcCall, long givenNanos) {
     return call(rpcCall, givenNanos, givenNanos, waitingWriteQueue);
@@ -91,7 +91,7 @@ public final class RpcClient implements AutoCloseable {
 
   private <Q, A, R> CompletableFuture<R> call(
       RpcCall<Q, A, R> rpcCall, long givenNanos, long attemptNanos, Part<WriteQueue> queue) {
-    // Loading Netty is no time that the cluster had for the request.
+    // The time spent loading Netty does not count against the request timeout.
     endpoints.prepare();
     long deadlineNanos = scheduler.nanoTime() + givenNanos;
     WriteQueue entered = sessions && rpcCall.method().write() ? queue.get() : null;
@@ -103,8 +103,8 @@ public final class RpcClient implements AutoCloseable {
   }
 
   /**
-   * Sends a waiting write again at once, as the same write. Its message may say now that it does
-   * not wait any more.
+   * Resends a waiting write immediately, as the same write. Its message may now ask the node not to
+   * wait.
    */
   public static void hurry(CompletableFuture<?> request) {
     if (request instanceof Request<?, ?, ?> asked) {
@@ -134,7 +134,7 @@ public final class RpcClient implements AutoCloseable {
     return retryBudget;
   }
 
-  /** The time of a request that names no timeout. */
+  /** The default request timeout. */
   public long timeoutNanos() {
     return timeoutNanos;
   }
@@ -144,8 +144,8 @@ public final class RpcClient implements AutoCloseable {
   }
 
   /**
-   * The longest time for one attempt of a request that can be tried again. It leaves time for other
-   * endpoints if one is silent.
+   * The timeout of one attempt of a retriable request. It leaves time for other endpoints if one is
+   * unresponsive.
    */
   long attemptNanos() {
     return timeoutNanos / ATTEMPTS_IN_TIME + 1;

@@ -78,14 +78,14 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A method of the protocol. The constants are grouped by topic in nested classes, because each one
- * loads the classes of its messages and most programs need only a few.
+ * A protocol method. The constants are grouped by topic in nested classes, because each one loads
+ * its message classes and most programs need only a few.
  *
- * @param descriptor of gRPC
- * @param header reads the header of an answer
- * @param write whether it may change something and must not be sent twice without a session
- * @param repeatable whether it may change something, but no more if it is sent again
- * @param codec how calls of this method are sent together with others; null if they are sent alone
+ * @param descriptor the gRPC descriptor
+ * @param header extracts the header of a response
+ * @param write whether it may change state and must not be sent twice without a session
+ * @param repeatable whether it may change state but is idempotent
+ * @param codec how calls of this method are pipelined; null if they are sent individually
  */
 public record RpcMethod<Q, A>(
     MethodDescriptor<Q, A> descriptor,
@@ -126,7 +126,7 @@ public record RpcMethod<Q, A>(
     return write || repeatable;
   }
 
-  /** The name for people and metrics, for instance {@code Put}. */
+  /** The name for display and metrics, for example {@code Put}. */
   public String name() {
     return String.valueOf(descriptor.getBareMethodName());
   }
@@ -207,7 +207,7 @@ public record RpcMethod<Q, A>(
             new RpcMethod<>(
                 MembersGrpc.getDeregisterMethod(), DeregisterMemberResponse::getHeader, true);
 
-    /** A report that is sent twice has the same effect as one that is sent once. */
+    /** Reports are idempotent. */
     public static final RpcMethod<ReportMembersRequest, ReportMembersResponse> REPORT_MEMBERS =
         RpcMethod.repeatable(MembersGrpc.getReportMethod(), ReportMembersResponse::getHeader);
 
@@ -245,7 +245,9 @@ public record RpcMethod<Q, A>(
     public static final RpcMethod<HashRequest, HashResponse> HASH =
         new RpcMethod<>(ClusterGrpc.getHashMethod(), HashResponse::getHeader, false);
 
-    /** The next four change the cluster and may be sent again: the change continues where it is. */
+    /**
+     * The next four change the cluster and are safe to retry: the change resumes where it stopped.
+     */
     public static final RpcMethod<AddNodeRequest, ChangeResponse> ADD_NODE =
         RpcMethod.repeatable(ClusterGrpc.getAddNodeMethod(), ChangeResponse::getHeader);
 

@@ -17,9 +17,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sessions of a client. A write gets a place in the first session that has room, so a client
- * opens only as many as it needs. All sessions belong to one epoch of the store. Thread-safe; it
- * takes a lock only when it opens or drops a session.
+ * The sessions of a client. A write gets a slot in the first session that has a free one, so a
+ * client opens only as many sessions as it needs. All sessions belong to one cluster epoch.
+ * Thread-safe; it takes a lock only to open or drop a session.
  */
 public final class SessionPool {
   /** How many writes one session can have in progress. */
@@ -46,7 +46,7 @@ public final class SessionPool {
   }
 
   /**
-   * Returns a place for a write; null if all sessions are full.
+   * Returns a slot for a write; null if all sessions are full.
    *
    * @param known an epoch whose store time is fresh
    */
@@ -96,7 +96,7 @@ public final class SessionPool {
     return take(next, nowNanos);
   }
 
-  /** A write will not be sent again, whatever its outcome. A second call changes nothing. */
+  /** Releases the slot of a write that will not be resent, whatever its outcome. Idempotent. */
   public void leave(SessionSequence place) {
     if (place.leaves()) {
       place.session().leave(place.sequence());
@@ -124,13 +124,12 @@ public final class SessionPool {
   }
 
   /**
-   * One session: it numbers writes, of which {@link #WINDOW} may be in progress. Thread-safe,
-   * without locks.
+   * One session. It assigns sequence numbers to writes, of which {@link #WINDOW} may be in flight.
+   * Thread-safe and lock-free.
    *
-   * <p>The mark is the lowest number whose write is still in progress. When write n has ended, it
-   * stores n in slot {@code n mod WINDOW}. Only the write itself does that, and the mark passes n
-   * only if it finds n there. So the mark never passes a write in progress or a number that was not
-   * given out yet.
+   * <p>The mark (low watermark) is the lowest number whose write is still in flight. When write n
+   * ends, it stores n in slot {@code n mod WINDOW}. Only that write does so, and the mark passes n
+   * only if it finds n there. So the mark never passes a write in flight or an unassigned number.
    */
   static final class Session {
     /** How many numbers, from the mark on, the store accepts. Fixed by the protocol. */
@@ -198,10 +197,7 @@ public final class SessionPool {
     }
   }
 
-  /**
-   * Makes ids of sessions that no other client has: 128 bits from the system's source of
-   * randomness.
-   */
+  /** Generates unique session ids: 128 bits from the system's random source. */
   public static final class SessionIds implements Supplier<ByteString> {
     /** The length of an id, fixed by the protocol. */
     static final int BYTES = 16;
@@ -217,9 +213,9 @@ public final class SessionPool {
   }
 
   /**
-   * The place of one write in a session: the session and a number. All attempts of the write have
-   * the same place, which is how the store recognises them. They all go to the same epoch of the
-   * store: a restored store would not know the earlier attempts.
+   * The slot of one write: a session and a sequence number. All attempts of the write use the same
+   * slot, which is how the store deduplicates them. They all go to the same cluster epoch, because
+   * a restored store would not know the earlier attempts.
    */
   public static final class SessionSequence {
     private final Session session;
@@ -252,7 +248,7 @@ public final class SessionPool {
       return RequestHeader.newBuilder().setSession(tag()).build();
     }
 
-    /** Made anew for each attempt, because the mark may have grown. */
+    /** Rebuilt for each attempt, because the low watermark may have advanced. */
     private SessionTag tag() {
       return SessionTag.newBuilder()
           .setId(session.id())

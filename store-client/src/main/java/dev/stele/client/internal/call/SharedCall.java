@@ -7,9 +7,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A request that is made only once, by whoever asks first; everybody who asks gets its answer.
- * Thread-safe. It holds no lock while it makes the request, because that may run callbacks of
- * users.
+ * A request that only the first caller sends; all callers get its response. Thread-safe. It holds
+ * no lock while sending, because that may run user callbacks.
  */
 public final class SharedCall<T> {
   private final AtomicReference<@Nullable CompletableFuture<T>> made = new AtomicReference<>();

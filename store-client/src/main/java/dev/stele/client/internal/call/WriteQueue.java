@@ -20,22 +20,21 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives each write its place in a session. A write waits here, in order of arrival, if all sessions
- * are full, or if the client does not know a fresh store time yet, which a new session begins with.
- * The client then asks a node for it ("hello"). Thread-safe, without locks; one thread at a time
- * lets waiting writes in.
+ * Assigns each write a session slot. Writes are queued in FIFO order if all sessions are full, or
+ * if the client has no fresh store time, which a new session needs. The client then fetches the
+ * time from a node ("hello"). Thread-safe and lock-free; one thread at a time admits queued writes.
  *
- * <p>Each write waits at most until its own time is over. An exception that one write causes ends
- * only that write.
+ * <p>A write waits at most until its own timeout. An exception caused by one write fails only that
+ * write.
  */
 public final class WriteQueue {
-  /** How many writes may wait for a place in a session. Further ones are refused. */
+  /** The maximum number of writes queued for a session slot. Further ones are rejected. */
   public static final int MAX_WAITING_WRITES = 8_192;
 
   /** The time between two hellos if the answer does not help. */
   private static final long HELLO_AGAIN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-  /** How often the queue looks for writes whose time is over. They end up to this late. */
+  /** How often the queue checks for timed-out writes. They fail up to this late. */
   private static final long SWEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   private static final String NO_HELLO =
@@ -51,7 +50,7 @@ public final class WriteQueue {
   private final AtomicInteger rounds = new AtomicInteger();
   private volatile boolean helloUnderWay;
   private volatile @Nullable Throwable helloFailure;
-  // Used only by the thread that lets writes in.
+  // Used only by the thread that admits writes.
   private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
   private long lastNumber;
   private long helloCovers;
@@ -72,7 +71,7 @@ public final class WriteQueue {
     this.sessions = sessions;
   }
 
-  /** Returns a place for the write. If it returns null, the write is told later, or was refused. */
+  /** Returns a slot for the write, or null if the write was rejected or will be notified later. */
   @Nullable SessionSequence enter(Request<?, ?, ?> write) {
     if (waitingCount.get() == 0) {
       SessionSequence place = take(rpcClient.scheduler().nanoTime());
@@ -91,7 +90,7 @@ public final class WriteQueue {
     return null;
   }
 
-  /** A write will not be sent again, whatever its outcome. */
+  /** Releases the slot of a write that will not be resent, whatever its outcome. */
   void leave(SessionSequence place) {
     sessions.leave(place);
     if (waitingCount.get() > 0) {
@@ -116,8 +115,8 @@ public final class WriteQueue {
   }
 
   /**
-   * Lets in writes that can go on. If another thread does so already, this only asks it for another
-   * round: there is no recursion and no lock.
+   * Admits the writes that can proceed. If another thread is already doing so, this only asks it
+   * for another round, without recursion or a lock.
    */
   private void letIn() {
     int asked = rounds.incrementAndGet();
@@ -185,7 +184,7 @@ public final class WriteQueue {
     return waiting.remove().write;
   }
 
-  /** The first write has to wait: makes sure that something ends its wait. */
+  /** Ensures a wakeup when the first write has to wait. */
   private void hold(long now) {
     if (soonestNanos - now <= 0) {
       sweep(now);
@@ -204,7 +203,7 @@ public final class WriteQueue {
     }
   }
 
-  /** Ends all writes whose time is over, wherever they are in the queue. */
+  /** Fails all timed-out writes, wherever they are in the queue. */
   private void sweep(long now) {
     List<Waiting> all = List.copyOf(waiting);
     List<Waiting> over = new ArrayList<>();
@@ -233,7 +232,7 @@ public final class WriteQueue {
     lookNanos = soonestNanos;
   }
 
-  /** Asks a node for the store time, for as long as any of the waiting writes has time. */
+  /** Asks a node for the store time, until the last queued write times out. */
   @SuppressWarnings("FutureReturnValueIgnored") // what comes of it goes to those who wait
   private void sayHello(long now) {
     long longestNanos = 0;
@@ -271,7 +270,8 @@ public final class WriteQueue {
   }
 
   /**
-   * Ends the writes that waited when the failed hello was sent. Later ones wait for the next hello.
+   * Fails the writes that were queued when the failed hello was sent. Later ones wait for the next
+   * hello.
    */
   private void refuseAfterHello() {
     Throwable failure = helloFailure;

@@ -15,9 +15,9 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 
 /**
- * A claim as its owner sees it. Its state only goes from OWNED to DRAINING to LOST. News comes from
- * a watch and from reads, in any order; news that is older than what is known is dropped. No
- * callback runs while the lock is held.
+ * A claim as its owner sees it. Its state only moves from OWNED to DRAINING to LOST. Updates come
+ * from a watch and from reads, in any order; stale updates are dropped. No callback runs while the
+ * lock is held.
  */
 final class DefaultClaimHandle implements ClaimHandle {
   private final ClaimGrant grant;
@@ -32,11 +32,11 @@ final class DefaultClaimHandle implements ClaimHandle {
   private long seenRevision;
 
   /**
-   * A claim that was just taken.
+   * A newly acquired claim.
    *
-   * @param callbacks completes the futures, so that a callback that blocks does not delay the news
-   *     for other claims
-   * @param onLost called when the claim is lost, at least once
+   * @param callbacks completes the futures, so that a blocking callback does not delay updates for
+   *     other claims
+   * @param onLost called at least once when the claim is lost
    */
   DefaultClaimHandle(
       ClaimGrant grant,
@@ -67,7 +67,7 @@ final class DefaultClaimHandle implements ClaimHandle {
     synchronized (this) {
       known = state;
     }
-    // The lease's clock decides, whoever tells of the loss.
+    // The lease's clock decides, regardless of what reports the loss.
     return lease.state() == LeaseState.LOST ? State.LOST : known;
   }
 
@@ -87,10 +87,10 @@ final class DefaultClaimHandle implements ClaimHandle {
   }
 
   /**
-   * The store has the claim in this state since {@code revision}. Revisions before the grant are
-   * ignored.
+   * Applies the state that the claim has had in the store since {@code revision}. Revisions before
+   * the grant are ignored.
    *
-   * @param passed how much of a drain's time may be over already
+   * @param passed how much of the drain time may already have elapsed
    */
   void stands(Claim claim, long revision, Duration passed) {
     synchronized (this) {
@@ -111,8 +111,8 @@ final class DefaultClaimHandle implements ClaimHandle {
   }
 
   /**
-   * Whether this grant is being drained. A claim that is OWNED at a later revision has another
-   * grant, even if somebody deleted it and its epochs began again.
+   * Whether this grant is being drained. A claim that is OWNED at a later revision has a different
+   * grant, even if it was deleted and its claim epochs restarted.
    */
   private boolean drainsHere(Claim claim) {
     return claim.state() == Claim.State.DRAINING

@@ -94,7 +94,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
     calls.release(grant.key(), grant.epoch(), lease, false);
   }
 
-  /** If the caller cancels the future, a claim that is granted all the same is given back. */
+  /** If the caller cancels the future, a claim that is still granted is released. */
   @SuppressWarnings("FutureReturnValueIgnored") // what comes of it goes into what is given
   private CompletableFuture<ClaimHandle> hold(
       LeaseHandle lease, Supplier<CompletableFuture<ClaimGrant>> request) {
@@ -154,7 +154,7 @@ public final class DefaultClaims implements Claims, AutoCloseable {
         .thenApply(walked -> List.copyOf(claims));
   }
 
-  /** Ends all claims here. */
+  /** Ends all claims locally. */
   @Override
   public void close() {
     ownership.close();

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class OwnedClaims {
   /**
-   * How long the watch of a pool is kept when no claim of the pool is owned. Whoever takes one
-   * claim after another must not start a watch for each.
+   * How long a pool's watch is kept after its last owned claim, so that a caller that acquires
+   * claims one after another does not start a watch for each.
    */
   static final long LINGER_NANOS = TimeUnit.SECONDS.toNanos(10);
 
@@ -168,7 +168,7 @@ final class OwnedClaims {
     pool.watch.close();
   }
 
-  /** Ends all claims here. None is added any more. */
+  /** Ends all claims locally and accepts no new ones. */
   void close() {
     List<Followed> all;
     synchronized (this) {

@@ -30,14 +30,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Watches one pool for all claims of it that this process owns, and tells each claim what happens
- * to it.
+ * Watches one pool and notifies each of its claims that this process owns.
  *
- * <p><b>Why nothing is missed.</b> The watch begins after the grant of the first claim. A claim
- * that is added later may have changed between its grant and now, and the watch may be past that
- * change. So the latest change of each of the last {@link #MAX_REMEMBERED} changed claims is
- * remembered. A claim that was granted before the oldest of those has to be read. If changes that
- * the watch needs are compacted, it begins again with all claims.
+ * <p><b>Why no change is missed.</b> The watch starts after the grant of the first claim. A claim
+ * added later may have changed since its grant, and the watch may be past that change. So the
+ * latest change of each of the last {@link #MAX_REMEMBERED} changed claims is remembered. A claim
+ * granted before the oldest of those must be read. If changes that the watch needs are compacted,
+ * it relists all claims.
  */
 final class PoolWatch implements WatchListener {
   /** How many claims' latest changes are remembered, for claims that are added later. */
@@ -75,7 +74,7 @@ final class PoolWatch implements WatchListener {
     this.scheduler = scheduler;
   }
 
-  /** Adds a claim. It is told what happens from {@link #begin} on. */
+  /** Adds a claim. It is notified of changes from {@link #begin} on. */
   synchronized void add(DefaultClaimHandle owned) {
     handles.computeIfAbsent(owned.grant().key().text(), unknown -> new ArrayList<>(1)).add(owned);
     if (rememberedFrom == 0) {
@@ -108,9 +107,10 @@ final class PoolWatch implements WatchListener {
   }
 
   /**
-   * Tells a claim that was just added what has happened to it before.
+   * Replays earlier changes to a newly added claim.
    *
-   * @return false if that is not remembered: then the claim must be read at {@link #seenThrough}
+   * @return false if they are no longer remembered; the claim must then be read at {@link
+   *     #seenThrough}
    */
   boolean catchUp(DefaultClaimHandle owned) {
     Change missed;
@@ -131,7 +131,7 @@ final class PoolWatch implements WatchListener {
         .latestOnly();
   }
 
-  /** Removes a claim: it is told nothing more. */
+  /** Removes a claim. It gets no further notifications. */
   synchronized void remove(DefaultClaimHandle owned) {
     String key = owned.grant().key().text();
     List<DefaultClaimHandle> same = handles.get(key);
@@ -147,7 +147,7 @@ final class PoolWatch implements WatchListener {
     return handles.isEmpty();
   }
 
-  /** Claims that are added from now on are not told of changes up to this revision. */
+  /** Claims added from now on are not notified of changes up to this revision. */
   synchronized long seenThrough() {
     Watch present = watch;
     return present == null ? rememberedFrom : Math.max(rememberedFrom, present.position());
@@ -238,7 +238,7 @@ final class PoolWatch implements WatchListener {
       case RECONNECTING, COMPACTED -> isBlind();
       case FAILED -> failed(status.cause());
       case CONNECTING, CATCHING_UP, CLOSED -> {
-        // Nothing to do: this was asked for, or the next call says more.
+        // Nothing to do: the state is expected, or a later callback has the details.
       }
     }
   }
@@ -255,8 +255,8 @@ final class PoolWatch implements WatchListener {
   }
 
   /**
-   * Begins the watch again. It must not end while claims are owned: an owner that does not hear of
-   * a drain would not give way.
+   * Restarts the watch. It must not end while claims are owned: an owner that misses a drain would
+   * not release its claim.
    */
   private void failed(Optional<Throwable> cause) {
     if (cause.isPresent() && cause.get() instanceof WrongEpochException) {
@@ -296,7 +296,7 @@ final class PoolWatch implements WatchListener {
     keep(draft().fromInitialState().start(this));
   }
 
-  /** Ends all claims of the pool here. */
+  /** Ends all claims of the pool locally. */
   void loseAll() {
     List<DefaultClaimHandle> all = new ArrayList<>();
     synchronized (this) {

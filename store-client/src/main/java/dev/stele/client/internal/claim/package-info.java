@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Claims: requests take them and give them back, and one watch for each pool follows them. */
+/** Claims: requests acquire and release them, and one watch per pool tracks them. */
 @NullMarked
 package dev.stele.client.internal.claim;
 

@@ -127,8 +127,8 @@ public final class Requests {
   }
 
   /**
-   * The prefix that a selector stands for. For all keys it is empty, which the server refuses where
-   * that is too much.
+   * The prefix of a selector. It is empty for all keys, which the server rejects where that is too
+   * broad.
    */
   public static ByteString prefix(Selector selector) {
     return selector instanceof Selector.Prefix prefix

@@ -41,8 +41,8 @@ import java.util.OptionalLong;
 import java.util.function.Function;
 
 /**
- * Reads the messages of answers. If a body cannot be decoded, the methods throw an
- * IllegalArgumentException.
+ * Decodes response messages. The methods throw IllegalArgumentException if a body cannot be
+ * decoded.
  */
 public final class Responses {
   private Responses() {}
@@ -134,7 +134,7 @@ public final class Responses {
     };
   }
 
-  /** How a cluster stands. */
+  /** Decodes the cluster status. */
   public static ClusterStatus status(ResponseHeader header, StatusResponse message) {
     List<NodeStatus> nodes = new ArrayList<>(message.getNodesCount());
     for (dev.stele.proto.v1.NodeStatus node : message.getNodesList()) {
@@ -249,7 +249,7 @@ public final class Responses {
     return more ? Optional.of(PageToken.of(token.toByteArray(), revision)) : Optional.empty();
   }
 
-  /** Who answered. */
+  /** Identifies the node that responded. */
   public static ResponseInfo info(ResponseHeader header) {
     return new ResponseInfo(
         header.getClusterId(),

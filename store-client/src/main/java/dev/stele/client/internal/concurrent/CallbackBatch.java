@@ -8,16 +8,16 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Callbacks that follow from one received message. They are handed over as one task and run one
- * after another, and the requests that they make leave together when the last one is done. To wake
- * a thread for each callback, and the transport's for each request, costs most of the throughput of
- * a busy client.
+ * The callbacks triggered by one received message. They are submitted as one task and run
+ * sequentially, and the requests that they make are flushed together after the last one. Waking a
+ * thread for each callback, and the transport thread for each request, would cost a busy client
+ * most of its throughput.
  *
- * <p>A callback may block all the same: its {@link ListenerExecutor} notices, and {@link #handOn}
- * gives those behind it to other threads.
+ * <p>A callback may still block: its {@link ListenerExecutor} detects that, and {@link #handOn}
+ * moves the remaining callbacks to other threads.
  */
 public final class CallbackBatch implements Runnable {
-  /** What the message that this thread is reading leads to. */
+  /** The batch for the message that this thread is reading. */
   private static final ThreadLocal<@Nullable CallbackBatch> GATHERING = new ThreadLocal<>();
 
   /** The batch whose callbacks run on this thread. */
@@ -31,14 +31,14 @@ public final class CallbackBatch implements Runnable {
 
   private CallbackBatch() {}
 
-  /** Reads a message: the callbacks that it leads to on this thread are handed over together. */
+  /** Reads a message and submits the callbacks that it triggers on this thread as one batch. */
   public static void gather(Runnable reader) {
     gather(null, reader);
   }
 
   /**
-   * The same for the tasks of {@code listeners} alone. If that is the user's executor, nothing is
-   * gathered: a listener may run on this very thread, and wait there for another callback.
+   * The same, but only for the tasks of {@code listeners}. If that is the user's executor, nothing
+   * is batched: a listener may run on this thread and wait there for another callback.
    */
   public static void gatherFor(Executor listeners, Runnable reader) {
     if (listeners instanceof CallbackExecutor own) {
@@ -64,9 +64,9 @@ public final class CallbackBatch implements Runnable {
   }
 
   /**
-   * Whether {@code callback} goes along with others that are being gathered for this executor.
+   * Whether {@code callback} joins the batch being collected for this executor.
    *
-   * @param threads that it runs callbacks on
+   * @param threads the threads on which the executor runs callbacks
    */
   static boolean takes(CallbackExecutor executor, ListenerExecutor threads, Runnable callback) {
     CallbackBatch batch = GATHERING.get();
@@ -111,7 +111,7 @@ public final class CallbackBatch implements Runnable {
     } finally {
       RUNNING.remove();
       here.ended(this);
-      // There are some left only if a callback threw an exception.
+      // Callbacks remain only if one threw an exception.
       handOn(here);
       atEnd.forEach(Runnable::run);
     }

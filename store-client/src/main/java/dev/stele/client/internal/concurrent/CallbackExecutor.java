@@ -9,8 +9,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs everything that may lead to the user's own code: on the executor that the user named, or on
- * threads of the client's own. It never refuses a task.
+ * Runs everything that may call user code, on the user's executor or on the client's own threads.
+ * It never rejects a task.
  */
 public final class CallbackExecutor implements Executor {
   private static final Log LOG = Log.of(CallbackExecutor.class);

@@ -15,14 +15,14 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs listeners and callbacks unless the user names an executor. It has one thread for each
- * processor while they are quick, and starts more when all threads block. So a change that a
- * thousand watches get does not wake a thousand threads, and a listener that blocks delays others
- * only by a few checks, which are {@link #LOOK_MILLIS} apart.
+ * The default executor for listeners and callbacks. It uses one thread per CPU while tasks are
+ * fast, and starts more when all threads block. So a change delivered to a thousand watches does
+ * not wake a thousand threads, and a blocking listener delays others only by a few checks, which
+ * are {@link #LOOK_MILLIS} apart.
  *
- * <p>The threads are daemons and end when there is nothing to do. There are at most {@link
- * #MAX_THREADS}. The callers limit how many tasks wait: a {@link SerialExecutor}, for instance,
- * hands over one at a time. Thread-safe.
+ * <p>The threads are daemons and exit when idle. There are at most {@link #MAX_THREADS}. Callers
+ * bound the number of queued tasks: a {@link SerialExecutor}, for example, submits one at a time.
+ * Thread-safe.
  */
 public final class ListenerExecutor implements Executor {
   /** How many watches a client can have. A node carries as many on one stream. */
@@ -112,7 +112,7 @@ public final class ListenerExecutor implements Executor {
     return pool.getPoolSize();
   }
 
-  /** A batch of callbacks runs on one of the threads from now on. */
+  /** Called when a batch of callbacks starts on one of the threads. */
   void began(CallbackBatch batch) {
     batches.put(batch, false);
     keepLooking(null);

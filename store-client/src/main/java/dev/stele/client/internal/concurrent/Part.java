@@ -6,8 +6,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A part of a client that is made when it is used for the first time: most programs use few parts,
- * and each loads its classes. Thread-safe.
+ * A lazily created client component: most programs use few components, and each loads its own
+ * classes. Thread-safe.
  */
 public final class Part<T> implements AutoCloseable {
   private final Supplier<T> maker;
@@ -21,7 +21,7 @@ public final class Part<T> implements AutoCloseable {
     this.closer = closer;
   }
 
-  /** The part. After {@link #close} it is one that is closed. */
+  /** Returns the component. After {@link #close} it returns a closed one. */
   public T get() {
     T there = made;
     return there != null ? there : make();
@@ -39,7 +39,7 @@ public final class Part<T> implements AutoCloseable {
     return there;
   }
 
-  /** Does this with the part, if there is one. */
+  /** Applies {@code action} to the component, if it has been created. */
   public void ifMade(Consumer<T> action) {
     T there = made;
     if (there != null) {

@@ -35,12 +35,12 @@ public interface Scheduler extends AutoCloseable {
   void close();
 
   /**
-   * The monotonic clock, plus the time that the machine has slept. On Linux {@link System#nanoTime}
-   * does not count that time, so after a sleep old information would look fresh.
+   * The monotonic clock, plus the time that the machine was suspended. On Linux {@link
+   * System#nanoTime} excludes that time, so stale information would look fresh after a suspend.
    *
-   * <p>The system's uptime counts it, but reading it means to read a file. So this reads it only
-   * when the wall clock has jumped, as it does over a sleep. If somebody has just set the wall
-   * clock, the uptime shows that the machine did not sleep. Thread-safe.
+   * <p>The system uptime includes it, but requires a file read. So this class reads the uptime only
+   * when the wall clock has jumped, as it does across a suspend. If the wall clock was merely set,
+   * the uptime shows that there was no suspend. Thread-safe.
    */
   final class SleepAwareClock {
     /** Shorter differences come from reading the clocks one after the other. */

@@ -10,9 +10,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs tasks one at a time and in order, on another executor. The callers limit how many tasks
- * wait. Tasks that only report a state replace each other, so any number of those may come.
- * Thread-safe.
+ * Runs tasks one at a time and in order, on another executor. Callers bound the number of queued
+ * tasks. Tasks that only report a state are coalesced, so they need no bound. Thread-safe.
  */
 public final class SerialExecutor {
   /** After this many tasks in a row, others get their turn on the executor. */
@@ -84,8 +83,8 @@ public final class SerialExecutor {
     try {
       executor.execute(this::turn);
     } catch (RejectedExecutionException e) {
-      // The executor is shut down, but its owner may still wait for this: better on this thread
-      // than never.
+      // The executor is shut down, but its owner may still wait for this task, so run it on this
+      // thread.
       LOG.atWarn()
           .setCause(e)
           .log("the watch executor rejected a listener call, so it runs on this thread");

@@ -11,7 +11,7 @@ import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
-/** A {@link KeyQueue} for threads that wait. */
+/** A blocking wrapper around a {@link KeyQueue}. */
 public final class BlockingWorkQueue<K> implements WorkQueue<K> {
   private final KeyQueue<K> keys = new KeyQueue<>();
   private final Scheduler time;

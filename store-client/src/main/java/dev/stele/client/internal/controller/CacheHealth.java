@@ -13,7 +13,7 @@ import java.util.Optional;
  * @param maxAge the oldest state that is acceptable
  */
 record CacheHealth(Informer informer, Duration maxAge) {
-  /** A watch leaves a silent node after 31 s, so a working cache never gets this old. */
+  /** A watch leaves an unresponsive node after 31 s, so a healthy cache never gets this old. */
   static final Duration MAX_AGE = Duration.ofSeconds(45);
 
   private static final String STEP = "keep its cache up to date";
@@ -45,7 +45,7 @@ record CacheHealth(Informer informer, Duration maxAge) {
         .isPresent();
   }
 
-  /** Why nothing may be decided from the cache now; empty if it is loaded and up to date. */
+  /** Why the cache must not be used for decisions now; empty if it is loaded and up to date. */
   Optional<String> obstacle() {
     ReplicaStatus status = informer.status();
     return problem(status)

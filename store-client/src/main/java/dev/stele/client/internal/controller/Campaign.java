@@ -30,24 +30,26 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acquires a lease, lets an {@link Office} use it, and starts again when the term is over.
+ * Acquires a lease, lets an {@link Office} use it, and starts again when the term ends.
  *
- * <p>A process leads only while it can work. It does not campaign while its office has an obstacle,
- * steps down when an obstacle lasts for a TTL, and stops renewing the lease when the work of an
- * ending term does not return.
+ * <p>A process leads only while it can work. It does not campaign while its office reports an
+ * obstacle, steps down when an obstacle lasts for a TTL, and stops renewing the lease when the work
+ * of an ending term does not return.
  *
  * <p>All work of a term returns first, then the lease is released, and only then is the next one
- * requested. So this process never starts a term beside work that continues. Thread-safe; no lock
- * is held while others are called.
+ * requested. So a new term never overlaps with this process's earlier work. Thread-safe; no lock is
+ * held during calls to other components.
  */
 final class Campaign {
-  /** After a term that its leader ended, so that another process may have its turn. */
+  /** The delay after a leader ends its own term, so that another process can take over. */
   static final long TURN_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** The backoff after a first failure. */
   static final long FIRST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** The longest backoff between acquisitions: the store may be back, and nobody lead. */
+  /**
+   * The maximum backoff between acquisitions: the store may have recovered while no process leads.
+   */
   static final long CAMPAIGN_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   /** The longest backoff after terms whose work threw. */
@@ -90,13 +92,13 @@ final class Campaign {
   private boolean blocked;
   private boolean closing;
 
-  /** What is done with the lease. */
+  /** The work that runs under the lease. */
   interface Office {
     /**
-     * A term begins.
+     * Starts a term.
      *
-     * @return ends when all work of the term has returned, and not before: normally, or with what
-     *     ended it
+     * @return completes only after all work of the term has returned: normally, or with the failure
+     *     that ended it
      */
     CompletableFuture<?> begin(Term term);
 
@@ -133,9 +135,9 @@ final class Campaign {
   }
 
   /**
-   * Whether a lease may live so long.
+   * Validates a lease TTL.
    *
-   * @throws IllegalArgumentException when it may not
+   * @throws IllegalArgumentException if it is out of range
    */
   static Duration checkTtl(Duration ttl) {
     if (ttl.compareTo(SHORTEST_TTL) < 0 || ttl.compareTo(LONGEST_TTL) > 0) {
@@ -159,7 +161,7 @@ final class Campaign {
         || failure instanceof WrongEpochException;
   }
 
-  /** Starts to take part. */
+  /** Joins the election. */
   void begin() {
     campaign();
     checkRegularly();
@@ -288,7 +290,7 @@ final class Campaign {
     boolean ended;
     boolean drains;
     synchronized (this) {
-      // It may have been told to end before there was anything to end.
+      // The term may have been ended before its work started.
       ended = state != ElectorState.LEADING;
       drains = closing;
     }
@@ -426,7 +428,7 @@ final class Campaign {
   }
 
   /**
-   * Stops taking part.
+   * Leaves the election.
    *
    * @return completes once all work has returned and the lease is released
    */

@@ -12,7 +12,10 @@ import dev.stele.client.kind.KindPolicy;
 import dev.stele.client.kind.Kinds;
 import java.util.concurrent.CompletableFuture;
 
-/** The kind of what controllers remember in the store: JSON, as people may have to read it. */
+/**
+ * The kind in which controllers store their state. Bodies are JSON, so that operators can read
+ * them.
+ */
 public final class ControlKind {
   /** The kind, with bodies as they are stored. */
   public static final FactKind<String> KIND = Kinds.json("control");
@@ -20,12 +23,15 @@ public final class ControlKind {
   /** The background step that creates it. */
   static final String STEP = "create the kind control";
 
-  /** Bodies of rollouts are kept here, so this is the most that a kind can allow. */
+  /** Rollout bodies are stored here, so this is the maximum that a kind allows. */
   private static final int MAX_BODY_BYTES = 256 * 1024;
 
   private ControlKind() {}
 
-  /** Tries once to create the kind. Never fails: who needs the kind notices that it is missing. */
+  /**
+   * Tries once to create the kind. Never fails: code that needs the kind detects that it is
+   * missing.
+   */
   public static CompletableFuture<?> make(Facts facts) {
     return ensure(facts).exceptionally(failure -> false);
   }

@@ -14,12 +14,12 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * What all terms of a controller share.
+ * The state shared by all terms of a controller.
  *
  * @param facts without a guard
- * @param queues makes the queue of a term
- * @param lastRevision the highest that any answer to this client has told
- * @param watcher makes the named watch that reports what is reconciled; empty without a name
+ * @param queues creates the queue of a term
+ * @param lastRevision the highest revision in any response to this client
+ * @param watcher creates the named watch that reports reconciliation progress; empty without a name
  */
 record ControllerContext<T>(
     Spec<T> spec,
@@ -33,13 +33,13 @@ record ControllerContext<T>(
     Optional<ReconcileReports.Watches> watcher,
     ObservationRegistry observations) {
   /**
-   * What the application has said.
+   * The application's configuration.
    *
-   * @param sources what wakes which key
-   * @param workers passes at a time
-   * @param pause between two passes of one key
-   * @param sweep what exists outside; empty when nobody looks for that
-   * @param effects where they are recorded; empty when there are none
+   * @param sources which facts trigger which keys
+   * @param workers the number of concurrent reconciliations
+   * @param pause the delay between two reconciliations of one key
+   * @param sweep lists external resources; empty if there is no sweep
+   * @param effects where effects are recorded; empty if there are none
    */
   record Spec<T>(
       String name,
@@ -55,6 +55,6 @@ record ControllerContext<T>(
     return "controller " + spec.name();
   }
 
-  /** Names of what exists outside, looked for now and then. */
+  /** Periodically lists the names of external resources. */
   record Sweep(Duration every, Supplier<Set<String>> names) {}
 }

@@ -39,22 +39,26 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A controller while it has a mandate: which key is next, what its pass may see, and what comes of
- * it. Everything that is known of keys ends with the term; the next one begins with all keys.
+ * A controller during one mandate. It picks the next key, decides which state its reconciliation
+ * may see, and handles the result. All per-key state is dropped when the term ends; the next term
+ * starts with all keys.
  *
- * <p>Thread-safe. No lock is held while the application's code runs, or while others are called.
+ * <p>Thread-safe. No lock is held while application code runs or during calls to other components.
  */
 final class ControllerTerm<T> {
-  /** So many hung passes give their places to other keys. With more, the term cannot work. */
+  /**
+   * Up to this many hung reconciliations yield their worker slots to other keys. With more, the
+   * term cannot work.
+   */
   static final int MAX_HUNG = 1_000;
 
-  /** How often the term looks for hung code, and forgets what it no longer needs. */
+  /** How often the term checks for hung code and drops state that it no longer needs. */
   private static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /** How often it is looked whether passes may begin again. */
+  /** How often the term checks whether reconciliations may resume. */
   private static final long ALLOWED_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-  /** So many facts are looked through before the first of their keys are reconciled. */
+  /** How many facts are scanned before the first of their keys are reconciled. */
   private static final int FIRST_KEYS = 1_000;
 
   private static final long NEVER = Long.MAX_VALUE;
@@ -73,8 +77,8 @@ final class ControllerTerm<T> {
   private final Set<Run> runs = new LinkedHashSet<>();
 
   /**
-   * Keys whose pass saw a fact before the informer's listener did, with its create revision. If the
-   * fact is deleted quickly, the listener never hears of it.
+   * Keys whose reconciliation saw a fact before the informer's listener did, with the fact's create
+   * revision. If the fact is deleted quickly, the listener never sees it.
    */
   private final Map<String, Long> unheard = new HashMap<>();
 
@@ -90,7 +94,7 @@ final class ControllerTerm<T> {
   private long wakeNanos = NEVER;
   private volatile @Nullable ReconcileReports reports;
 
-  /** A pass that runs, or is about to. */
+  /** A reconciliation that is running or about to start. */
   private static final class Run {
     private final String name;
     private final Start start;
@@ -138,9 +142,9 @@ final class ControllerTerm<T> {
   }
 
   /**
-   * Begins once the informer shows what earlier terms have written.
+   * Starts once the informer has caught up with the writes of earlier terms.
    *
-   * @return ends when the term is over and all of its passes have returned
+   * @return completes when the term is over and all its reconciliations have returned
    */
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   CompletableFuture<@Nullable Void> begin() {
@@ -170,7 +174,7 @@ final class ControllerTerm<T> {
     synchronized (this) {
       open = true;
     }
-    // Changes are heeded from now on. Those that were told before are in the newest state.
+    // Changes are handled from now on. Earlier ones are included in the newest state.
     addAll(context.informer().view());
     sweeper.ifPresent(Sweeper::sweep);
   }
@@ -190,7 +194,10 @@ final class ControllerTerm<T> {
     }
   }
 
-  /** Adds each key once, some at a time: the first passes need not wait for the last key. */
+  /**
+   * Adds each key once, in batches, so that the first reconciliations need not wait for the last
+   * key.
+   */
   private void addAll(InformerView view) {
     Set<String> added = ConcurrentHashMap.newKeySet();
     BiConsumer<Set<String>, String> once =
@@ -206,7 +213,7 @@ final class ControllerTerm<T> {
     }
   }
 
-  /** The informer shows these changes. */
+  /** Handles changes from the informer. */
   void changed(List<Change> changes) {
     synchronized (this) {
       if (!open || ending) {
@@ -241,7 +248,7 @@ final class ControllerTerm<T> {
     wakes.add(changes, wake);
   }
 
-  /** Has a key reconciled with a state of this revision or a later one. */
+  /** Queues a key for reconciliation at this revision or a later one. */
   void wake(String name, long atLeast) {
     synchronized (this) {
       if (ending) {
@@ -263,7 +270,7 @@ final class ControllerTerm<T> {
     work();
   }
 
-  /** Begins as many passes as there are keys and places for. */
+  /** Starts reconciliations while there are ready keys and free worker slots. */
   private void work() {
     work(context.threads()::start);
   }
@@ -294,7 +301,10 @@ final class ControllerTerm<T> {
     return run;
   }
 
-  /** Under the lock. A later time gets its timer from {@link #lookAround}, so none pile up. */
+  /**
+   * Call with the lock held. {@link #lookAround} sets the timer for a more distant time, so that
+   * timers do not accumulate.
+   */
   private void wakeAt(long nanos) {
     long delay = Math.max(0, nanos - now());
     if (nanos < wakeNanos && delay <= LOOK_NANOS) {
@@ -345,8 +355,8 @@ final class ControllerTerm<T> {
   }
 
   /**
-   * The next pass sees a state from after now. If a write of unknown outcome is still in flight,
-   * either it or the next pass's write fails on its condition.
+   * The next reconciliation sees a state newer than now. If a write with unknown outcome is still
+   * in flight, either it or the next reconciliation's write fails its condition.
    */
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void readRevision(String name) {
@@ -370,7 +380,7 @@ final class ControllerTerm<T> {
     return FactKey.of(context.spec().kind(), name);
   }
 
-  /** The key was kept from others until something was known. */
+  /** Requeues a key that was held back while waiting for a result. */
   private void again(String name, @Nullable Throwable failure) {
     if (failure != null && ApplicationCode.unwrap(failure) instanceof WrongEpochException) {
       end(failure, false);
@@ -392,7 +402,7 @@ final class ControllerTerm<T> {
     Outcome<Optional<Fact<T>>> read = ApplicationCode.call(() -> view.get(key(run.name)));
     Optional<Fact<T>> fact = read.value();
     if (read.failure() != null) {
-      // Neither absent nor deleted: nothing is done about it before it changes.
+      // The fact is neither absent nor deleted: skip it until it changes.
       Next stuck = Next.stuck("cannot decode the fact: " + read.failure());
       return new Result(PassEnd.DONE, view.revision(), 0, stuck, null);
     }
@@ -461,7 +471,7 @@ final class ControllerTerm<T> {
     free(run.name);
   }
 
-  /** A pass has returned, or did not begin: its place is free. */
+  /** Frees the worker slot of a reconciliation that returned or never started. */
   private void leave(Run run) {
     boolean last;
     synchronized (this) {
@@ -481,7 +491,7 @@ final class ControllerTerm<T> {
     }
   }
 
-  /** The next pass of a key may begin, after the pause that the application wants. */
+  /** Allows the next reconciliation of a key, after the configured delay. */
   private void free(String name) {
     long pause = ApplicationCode.nanos(context.spec().pause());
     if (pause > 0) {
@@ -496,7 +506,7 @@ final class ControllerTerm<T> {
     synchronized (this) {
       queue.done(name, now());
     }
-    // Nothing follows on this thread.
+    // This thread has no further work, so it can be reused.
     work(context.threads()::startNext);
   }
 
@@ -504,7 +514,10 @@ final class ControllerTerm<T> {
     return ending;
   }
 
-  /** A pass may have used a lease of somebody else, so only the store can tell. */
+  /**
+   * The reconciliation may have used a different lease, so only the store knows whether this term
+   * is over.
+   */
   @SuppressWarnings("FutureReturnValueIgnored") // if there is no answer, the lease tells by itself
   private void lookWhoLeads(@Nullable Throwable fenced) {
     mandate
@@ -574,10 +587,10 @@ final class ControllerTerm<T> {
   }
 
   /**
-   * Begins no more passes.
+   * Starts no more reconciliations.
    *
-   * @param why what the term ends with; null when it was to end
-   * @param interrupt whether those that run are to stop
+   * @param why the failure that ends the term; null for a requested stop
+   * @param interrupt whether to interrupt running reconciliations
    */
   void end(@Nullable Throwable why, boolean interrupt) {
     List<Run> left;
@@ -640,7 +653,7 @@ final class ControllerTerm<T> {
     return runs.size();
   }
 
-  /** Entries for keys, of any sort. */
+  /** The total number of per-key entries. */
   synchronized int remembered() {
     return states.size() + queue.size() + unheard.size() + traces.size();
   }

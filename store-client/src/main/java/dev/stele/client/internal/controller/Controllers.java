@@ -42,7 +42,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Makes electors and controllers of a client. They need nothing of it but its public API. */
+/** Creates the electors and controllers of a client. They use only its public API. */
 public final class Controllers implements AutoCloseable {
   private static final Duration SHORTEST_SWEEP = Duration.ofSeconds(1);
 
@@ -64,49 +64,49 @@ public final class Controllers implements AutoCloseable {
     this.parts = parts;
   }
 
-  /** What controllers are put together from. A simulation has others, broken ones too. */
+  /** The dependencies of controllers. A simulation substitutes its own, including faulty ones. */
   interface Parts {
     /**
-     * Where the application's code runs.
+     * The threads that run application code.
      *
-     * @param name what the names of threads begin with
+     * @param name prefix of the thread names
      */
     default WorkThreads threads(String name) {
       return SystemThreads.named(name);
     }
 
-    /** For one term. */
+    /** Creates the queue for one term. */
     default KeyQueue<String> queue() {
       return new KeyQueue<>();
     }
 
-    /** What a controller sees. */
+    /** The informer that a controller reads from. */
     default Informer informer(InformerBuilder draft) {
       return draft.start();
     }
 
-    /** What it writes by. */
+    /** The API that a controller writes through. */
     default Facts facts(StoreClient client) {
       return client.facts();
     }
 
-    /** What it is elected by. */
+    /** The leases used for leader election. */
     default Leases leases(StoreClient client) {
       return client.leases();
     }
 
-    /** What workers take items by. */
+    /** The claims that workers use to acquire items. */
     default Claims claims(StoreClient client) {
       return client.claims();
     }
 
-    /** What its terms are spent with. */
+    /** The work that a controller runs during its terms. */
     default Campaign.Office office(Campaign.Office controller) {
       return controller;
     }
   }
 
-  /** Begins a controller. */
+  /** Returns a builder for a controller. */
   public ControllerBuilder.Named controller(String name) {
     Objects.requireNonNull(name, "name");
     return new ControllerBuilder.Named() {
@@ -117,12 +117,12 @@ public final class Controllers implements AutoCloseable {
     };
   }
 
-  /** Begins an elector for a lease. */
+  /** Returns a builder for an elector on a lease. */
   public ElectorBuilder elector(String lease) {
     return new DefaultElectorBuilder(this, Objects.requireNonNull(lease, "lease"));
   }
 
-  /** Begins workers of a pool. */
+  /** Returns a builder for the workers of a pool. */
   public WorkersBuilder workers(String pool) {
     return new DefaultWorkersBuilder(this, Objects.requireNonNull(pool, "pool"));
   }
@@ -183,7 +183,7 @@ public final class Controllers implements AutoCloseable {
       Parts parts = controllers.parts;
       Scheduler time = controllers.time;
       String owner = "the worker of pool " + pool;
-      // Without a name the store makes one up: each process has a lease of its own.
+      // Without a name the store generates one, so each process has its own lease.
       Campaign.Seat seat = new Campaign.Seat(owner, "", ttl);
       PoolWorkers workers =
           new PoolWorkers(
@@ -205,14 +205,14 @@ public final class Controllers implements AutoCloseable {
     }
   }
 
-  /** Writes that wait for the store. */
+  /** Returns an outbox, which queues writes until the store is available. */
   public Outbox outbox() {
     DefaultOutbox outbox = new DefaultOutbox(client.facts(), time, outboxes::remove);
     outboxes.add(outbox);
     return outbox;
   }
 
-  /** Ends what would wait for ever without the client. */
+  /** Stops everything that would wait forever once the client is closed. */
   @Override
   public void close() {
     outboxes.forEach(DefaultOutbox::close);

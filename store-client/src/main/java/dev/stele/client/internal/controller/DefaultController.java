@@ -26,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A controller: an informer that always follows, so that a standby is ready, and a term whenever
+ * A controller. Its informer always runs, so that a standby is ready, and it runs a term whenever
  * this process may act. Thread-safe.
  */
 final class DefaultController<T> implements Controller {
@@ -55,7 +55,7 @@ final class DefaultController<T> implements Controller {
     CompletableFuture<?> stop();
   }
 
-  /** How the terms of {@code controller} come about. */
+  /** Creates the strategy that starts the terms of {@code controller}. */
   interface RunsFactory {
     Runs of(DefaultController<?> controller);
   }
@@ -74,7 +74,10 @@ final class DefaultController<T> implements Controller {
     }
   }
 
-  /** The cache cannot load without the kind, which an outage at the start or a restore may cost. */
+  /**
+   * The cache cannot load without the kind, which may be missing after an outage at startup or a
+   * restore.
+   */
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void keepControlKind() {
     if (closed) {
@@ -197,7 +200,7 @@ final class DefaultController<T> implements Controller {
     return stopped;
   }
 
-  /** One process at a time: a term is as long as a lease. */
+  /** Leader-elected mode: one process at a time, and a term lasts as long as its lease. */
   static final class Elected implements Runs, Campaign.Office {
     private final DefaultController<?> controller;
     private final Leases leases;
@@ -263,7 +266,7 @@ final class DefaultController<T> implements Controller {
     }
   }
 
-  /** Each process for itself: one term, or another after a restore of the store. */
+  /** Every process runs independently: one term, and a new one after each restore of the store. */
   static final class Everywhere implements Runs {
     private static final String STEP = "reconcile";
 

@@ -12,9 +12,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** A {@link Campaign} whose terms are one call of a leader each. */
+/** A {@link Campaign} that calls the leader callback once per term. */
 final class DefaultElector implements Elector {
-  /** The longest that closing waits: for work to drain, and then to heed its interrupt. */
+  /** The maximum time that closing waits: for work to drain, and then to react to the interrupt. */
   static final long CLOSE_NANOS = Campaign.DRAIN_NANOS + 2 * Campaign.HEED_NANOS;
 
   private final Campaign campaign;

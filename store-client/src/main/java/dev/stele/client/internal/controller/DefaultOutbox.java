@@ -21,8 +21,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends one write after the other. One that nobody could serve is sent again, since nothing
- * happened; one of unknown outcome is not. Thread-safe; futures end without a lock.
+ * Sends writes sequentially. A write that failed because the store was unavailable is retried,
+ * since it had no effect; a write with unknown outcome is not. Thread-safe; futures complete
+ * outside the lock.
  */
 final class DefaultOutbox implements Outbox {
   private final Facts facts;
@@ -34,7 +35,7 @@ final class DefaultOutbox implements Outbox {
   private boolean busy;
   private boolean closed;
 
-  /** A write that was not sent, or came to nothing. */
+  /** A write that has not been sent, or had no effect. */
   private static final class Waiting<T> {
     private final FactKey<T> key;
     private final T body;
@@ -100,7 +101,7 @@ final class DefaultOutbox implements Outbox {
     return new UnavailableException(Reason.NO_QUORUM, "the outbox is closed", null, null);
   }
 
-  /** Sends the first that waits, unless one is under way or a pause goes on. */
+  /** Sends the first queued write, unless one is in flight or a backoff is pending. */
   private void send() {
     Waiting<?> next;
     synchronized (this) {
@@ -114,7 +115,7 @@ final class DefaultOutbox implements Outbox {
     send(next);
   }
 
-  /** Under the lock. */
+  /** Call with the lock held. */
   private void remove(Waiting<?> write) {
     waiting.remove(write.key.text());
     bytes -= write.bytes;
@@ -160,7 +161,7 @@ final class DefaultOutbox implements Outbox {
     goOn();
   }
 
-  /** Puts a write back to where it was, unless a later one has taken its place meanwhile. */
+  /** Requeues a write at its old position, unless a later write has superseded it. */
   private boolean isKept(Waiting<?> write) {
     boolean replaced;
     synchronized (this) {

@@ -24,9 +24,9 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A pass. Each write is made on what the pass has seen, or has written itself: what is decided on
- * an old state comes to nothing, whoever changed it. What a write says never gets into the cache,
- * which only the watch fills.
+ * One reconciliation. Each write is conditional on the state that it has read or written itself, so
+ * a decision based on stale state has no effect, regardless of which writer changed it. Write
+ * responses never enter the cache; only the watch fills it.
  */
 final class DefaultPass<T> implements Pass<T> {
   private final FactKey<T> key;
@@ -42,14 +42,14 @@ final class DefaultPass<T> implements Pass<T> {
   private boolean usedFacts;
   private volatile boolean over;
 
-  /** How a fact stands. */
+  /** The last known revision and body of a fact. */
   private static final class Standing {
     private static final Standing ABSENT = new Standing(0, null);
 
-    /** 0 when there is none. */
+    /** 0 if the fact does not exist. */
     private final long revision;
 
-    /** Null when there is none, or when an equal one would not be the same fact. */
+    /** Null if the fact does not exist, or if putting an equal body would still change it. */
     private final byte @Nullable [] body;
 
     private Standing(long revision, byte @Nullable [] body) {
@@ -177,7 +177,7 @@ final class DefaultPass<T> implements Pass<T> {
       unknown |= e.mayHaveHappened();
       throw e;
     } catch (InterruptedException e) {
-      // Nobody waits for the answer any more.
+      // The response is no longer awaited.
       unknown = true;
       throw e;
     }
@@ -214,7 +214,7 @@ final class DefaultPass<T> implements Pass<T> {
     put(record, open.as(State.DONE).body());
   }
 
-  /** What is known of the last try, whichever revision it was for. */
+  /** The record of the last attempt, for any revision. */
   private Optional<Entry> lastTry(FactKey<String> record, String action, Effect effect)
       throws Exception {
     byte[] body = standing(record).body;
@@ -236,7 +236,7 @@ final class DefaultPass<T> implements Pass<T> {
     return Optional.of(known);
   }
 
-  /** The fact is gone: so are the records of what was done for it. What is open has to be told. */
+  /** Deletes the effect records of a deleted fact. An OPEN record parks the key instead. */
   void forgetEffects() throws InterruptedException {
     if (effects.isEmpty() || fact.isPresent()) {
       return;
@@ -268,7 +268,7 @@ final class DefaultPass<T> implements Pass<T> {
     return written;
   }
 
-  /** Whether a write may have taken effect, also where the reconciler made light of it. */
+  /** Whether a write has an unknown outcome, even if the reconciler ignored the failure. */
   boolean isUnknown() {
     return unknown;
   }

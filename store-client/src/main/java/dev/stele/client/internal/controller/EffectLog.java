@@ -32,18 +32,18 @@ final class EffectLog {
     this.prefix = "effects/" + controller + "/";
   }
 
-  /** How a record stands. */
+  /** The state of an effect record. */
   enum State {
     OPEN,
     DONE,
-    /** A person, or a look, has said so. */
+    /** An operator or a check has confirmed that the effect did not happen. */
     NOT_DONE
   }
 
   /**
-   * One record.
+   * One effect record.
    *
-   * @param revision of the fact that wanted it
+   * @param revision of the fact that required the effect
    */
   record Entry(State state, long revision, String id) {
     static Entry parse(String body) {
@@ -55,7 +55,7 @@ final class EffectLog {
           State.valueOf(parts.group(1)), Long.parseLong(parts.group(2)), parts.group(3));
     }
 
-    /** One that is about to begin. Its id is the same whoever makes it. */
+    /** The record of an effect that is about to start. Every process computes the same id. */
     static Entry open(InformerView view, Fact<?> wanted, String action) {
       String what =
           String.join(
@@ -78,7 +78,7 @@ final class EffectLog {
     }
   }
 
-  /** What it selects of the kind {@link ControlKind}. */
+  /** The prefix of this log's records within {@link ControlKind}. */
   String prefix() {
     return prefix;
   }
@@ -104,7 +104,7 @@ final class EffectLog {
         .toList();
   }
 
-  /** Writes a person's word on an effect of which nobody knew. */
+  /** Records an operator's decision on an effect with unknown outcome. */
   CompletableFuture<Boolean> settle(Facts facts, String name, String action, Seen seen) {
     FactKey<String> key = key(name, action);
     return facts
@@ -122,7 +122,7 @@ final class EffectLog {
             });
   }
 
-  /** Nothing can be done about a key before somebody finds out what became of an effect. */
+  /** Signals that a key cannot be reconciled until the outcome of an effect is determined. */
   static final class ParkedException extends RuntimeException {
     private static final long serialVersionUID = 1;
 

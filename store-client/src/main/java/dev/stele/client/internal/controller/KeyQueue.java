@@ -14,20 +14,20 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which key is next. It holds each once, and none that is being worked on. It knows no clock and no
- * thread: whoever has it says what time it is. Not thread-safe.
+ * A deduplicating queue of keys. It never hands out a key that is being processed. It has no clock
+ * or thread: the caller passes in the time. Not thread-safe.
  */
 class KeyQueue<K> {
-  /** One key in so many that are taken is of the bulk, if there is any. */
+  /** One in this many keys comes from the bulk lane, if that has any. */
   static final int BULK_TURN = 8;
 
-  /** The pause after a first failure. */
+  /** The backoff after the first failure. */
   static final long FIRST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-  /** The longest pause. */
+  /** The maximum backoff. */
   static final long LAST_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(5);
 
-  /** Of a pause, so much is left to the lot. */
+  /** The fraction of the backoff that is random jitter. */
   static final double LOT = 0.2;
 
   private static final int MAX_DOUBLINGS = 13;
@@ -41,7 +41,10 @@ class KeyQueue<K> {
   private long numbers;
   private int takenOfChanges;
 
-  /** A key that waits, is worked on, or has failed. Times count from an origin of the owner's. */
+  /**
+   * A key that is queued, being processed, or has failed. Times are relative to an origin that the
+   * caller chooses.
+   */
   private static final class Entry<K> {
     private final K key;
     private final long number;
@@ -57,22 +60,21 @@ class KeyQueue<K> {
     }
   }
 
-  /** An empty queue. */
   KeyQueue() {
     for (Lane lane : Lane.values()) {
       ready.put(lane, new LinkedHashSet<>());
     }
   }
 
-  /** What a pause after so many failures in a row is, the last one included. */
+  /** The backoff after this many consecutive failures, including the latest. */
   static long pauseNanos(int failures, double random) {
     long pause = FIRST_PAUSE_NANOS << Math.min(MAX_DOUBLINGS, Math.max(0, failures - 1));
     return (long) (Math.min(LAST_PAUSE_NANOS, pause) * (1 - LOT * random));
   }
 
   /**
-   * Adds a key, not before {@code dueNanos}. One that waits keeps the earlier time and the better
-   * lane; one that is being worked on comes again afterwards.
+   * Adds a key that becomes ready at {@code dueNanos}. A queued key keeps the earlier time and the
+   * higher-priority lane; a key that is being processed is requeued afterwards.
    */
   void add(K key, Lane lane, long dueNanos, long nowNanos) {
     numbers++;
@@ -121,7 +123,8 @@ class KeyQueue<K> {
   }
 
   /**
-   * Takes the next key, which nobody else gets before it is {@link #done}; null when none is due.
+   * Takes the next key, which is not handed out again until it is {@link #done}; null if none is
+   * due.
    */
   @Nullable K poll(long nowNanos) {
     while (!later.isEmpty() && later.first().dueNanos <= nowNanos) {
@@ -156,19 +159,19 @@ class KeyQueue<K> {
     return entry;
   }
 
-  /** The work on a key has succeeded: its failures are forgotten. */
+  /** Resets the failure count of a key. */
   void succeeded(K key) {
     entry(key).failures = 0;
   }
 
-  /** The work on a key has failed; gives how often it did in a row. */
+  /** Records a failure of a key and returns its consecutive failures. */
   int failed(K key) {
     Entry<K> entry = entry(key);
     entry.failures++;
     return entry.failures;
   }
 
-  /** The work on a key has ended. It is free for the next who takes it. */
+  /** Ends the processing of a key, so that it can be handed out again. */
   void done(K key, long nowNanos) {
     Entry<K> entry = entry(key);
     entry.taken = false;
@@ -179,12 +182,12 @@ class KeyQueue<K> {
     }
   }
 
-  /** When the next key is due that is not yet; empty when there is none. */
+  /** When the next delayed key becomes due; empty if there is none. */
   OptionalLong nextNanos() {
     return later.isEmpty() ? OptionalLong.empty() : OptionalLong.of(later.first().dueNanos);
   }
 
-  /** Keys that are here for any reason. */
+  /** The number of keys in any state. */
   int size() {
     return entries.size();
   }
@@ -194,7 +197,7 @@ class KeyQueue<K> {
     return lane(lane).size();
   }
 
-  /** Since when the first key of a lane could have been taken; empty when none can. */
+  /** When the first key of a lane became ready; empty if none is ready. */
   OptionalLong oldestNanos(Lane lane) {
     Set<K> keys = lane(lane);
     return keys.isEmpty()
@@ -202,7 +205,7 @@ class KeyQueue<K> {
         : OptionalLong.of(entry(keys.iterator().next()).readyNanos);
   }
 
-  /** Forgets all keys but those that are being worked on, which don't come again either. */
+  /** Drops all keys except those being processed, which are not requeued either. */
   void clear() {
     later.clear();
     ready.values().forEach(Set::clear);

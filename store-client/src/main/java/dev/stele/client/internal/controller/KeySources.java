@@ -18,7 +18,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a controller selects, and which of its keys each fact belongs to. Filled, then only read.
+ * The facts that a controller selects, and which of its keys each fact maps to. Read-only once
+ * populated.
  */
 final class KeySources {
   private final FactKind<?> kind;
@@ -26,10 +27,10 @@ final class KeySources {
   private final List<Source> sources = new ArrayList<>();
 
   /**
-   * Sources of one.
+   * Creates the sources of one controller.
    *
-   * @param kind the controller's own
-   * @param namePrefix what the names of all its keys begin with
+   * @param kind the controller's own kind
+   * @param namePrefix the common prefix of its key names
    */
   KeySources(FactKind<?> kind, String namePrefix) {
     this.kind = kind;
@@ -49,9 +50,9 @@ final class KeySources {
   }
 
   /**
-   * Some facts.
+   * A selection of facts.
    *
-   * @param mapping application code; null if a fact belongs to the key of the same name
+   * @param mapping application code; null if a fact maps to the key of the same name
    */
   private record Source(
       FactKind<?> kind, String prefix, @Nullable Function<Fact<byte[]>, Set<String>> mapping) {
@@ -112,7 +113,10 @@ final class KeySources {
     return new Names(all, failure);
   }
 
-  /** Calls application code for names. Null means none, and a bad name costs only itself. */
+  /**
+   * Gets names from application code. Null means none, and an invalid name does not affect the
+   * others.
+   */
   Names ours(Callable<@Nullable Set<String>> code) {
     Set<String> valid = new LinkedHashSet<>();
     Throwable failure =
@@ -135,7 +139,7 @@ final class KeySources {
     return new Names(valid, failure);
   }
 
-  /** The facts that the controller's keys are of. */
+  /** Selects the facts that are the controller's keys. */
   Selector own() {
     return Selector.prefix(kind.name() + "/" + namePrefix);
   }

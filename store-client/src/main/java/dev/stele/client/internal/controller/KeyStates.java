@@ -17,11 +17,11 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a term remembers about keys beyond their places in the queue, and when each is reconciled
- * again. A key without anything to remember has no entry. Not thread-safe.
+ * A term's per-key state outside the queue. It also decides when each key is reconciled again. A
+ * key without state has no entry. Not thread-safe.
  */
 final class KeyStates {
-  /** So many conflicts in a row are retried without backoff. */
+  /** Up to this many consecutive conflicts are retried without backoff. */
   static final int QUICK_CONFLICTS = 10;
 
   /** A retry-after below the backoff is followed until the backoff has reached this. */
@@ -101,7 +101,7 @@ final class KeyStates {
   /**
    * Records a result.
    *
-   * @param known the highest revision that this client has heard of
+   * @param known the highest revision that this client has seen
    */
   Optional<Again> ended(String name, Result result, long known) {
     KeyState state = states.computeIfAbsent(name, first -> new KeyState());
@@ -132,7 +132,7 @@ final class KeyStates {
 
   /**
    * An exception may come from another client or another store, so only the store is trusted about
-   * a restore, and about a revision that this client has not heard of.
+   * a restore, and about a revision that this client has not seen.
    */
   private Again retry(String name, KeyState state, Result result, long known) {
     Throwable thrown = result.thrown();

@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 
 /** What allows a controller to act. */
 interface Mandate {
-  /** No pass sees an older state; 0 for any. */
+  /** The oldest revision that a reconciliation may see; 0 for any. */
   long token();
 
   /** Writes that take effect under this mandate only. */
@@ -19,10 +19,10 @@ interface Mandate {
   /** Whether a pass may begin now. */
   boolean allows();
 
-  /** Asks the store whether somebody else acts by now. */
+  /** Asks the store whether another process has taken over. */
   CompletableFuture<Boolean> isOver();
 
-  /** One process at a time. */
+  /** A mandate held by one process at a time. */
   record OfLease(Term term, Leases leases, CacheHealth cache) implements Mandate {
     @Override
     public long token() {
@@ -47,7 +47,7 @@ interface Mandate {
     }
   }
 
-  /** Each process for itself, as long as what it sees is not too old. */
+  /** A mandate that every process holds independently, as long as its cache is not too stale. */
   record OfEachProcess(Facts facts, CacheHealth cache) implements Mandate {
     @Override
     public long token() {

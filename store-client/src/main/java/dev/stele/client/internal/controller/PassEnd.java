@@ -14,11 +14,11 @@ import org.jspecify.annotations.Nullable;
 
 /** What the end of a pass means for its key. */
 enum PassEnd {
-  /** It returned. */
+  /** The reconciler returned normally. */
   DONE,
-  /** Somebody else has changed what it saw. */
+  /** Another writer changed a fact that the reconciler had read. */
   CONFLICT,
-  /** The store could not do it now. Nothing happened. */
+  /** The store temporarily rejected the request, which had no effect. */
   REFUSED,
   /** A write may have taken effect. */
   UNKNOWN,
@@ -56,7 +56,7 @@ enum PassEnd {
     return conflict instanceof AlreadyExistsException exists ? exists.revision() : 0;
   }
 
-  /** How long the store wants to be left alone. */
+  /** The retry delay that the store requested. */
   static Optional<Duration> retryAfter(@Nullable Throwable refusal) {
     return refusal instanceof LimitExceededException limit ? limit.retryAfter() : Optional.empty();
   }

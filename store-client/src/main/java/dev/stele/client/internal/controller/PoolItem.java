@@ -27,9 +27,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An item that this process owns, from its first attempt until the store knows what became of it. A
- * failed item is kept through its backoff: if it were given back, it would be the first that is
- * handed out again. Thread-safe.
+ * An item that this process owns, from its first attempt until the store has recorded its outcome.
+ * A failed item is kept during its backoff: if it were released, it would be the first to be handed
+ * out again. Thread-safe.
  */
 final class PoolItem implements Job {
   private static final Log LOG = Log.of(PoolItem.class);
@@ -47,10 +47,12 @@ final class PoolItem implements Job {
   interface Owner {
     boolean isEnding();
 
-    /** The item only waits for its failure record: another one may have its place. */
+    /**
+     * The item only waits for its failure record to be written, so another item may take its slot.
+     */
     void park(PoolItem item);
 
-    /** The item is no longer this process's. */
+    /** This process no longer owns the item. */
     void settled(PoolItem item);
   }
 
@@ -139,7 +141,10 @@ final class PoolItem implements Job {
     endBackoff();
   }
 
-  /** Records why, and then retires the item. If the term ends first, the next owner has it. */
+  /**
+   * Records the reason, then retires the item. If the term ends first, the item passes to the next
+   * owner.
+   */
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void giveUp(String reason) {
     FactKey<String> key = FactKey.of(ControlKind.KIND, "failed/" + setting.pool() + "/" + item());
@@ -189,8 +194,9 @@ final class PoolItem implements Job {
   }
 
   /**
-   * Retires the item or gives it back. A retirement is retried even if the lease is lost by this
-   * process's clock: after an outage the store may still hold it, and the item is not done twice.
+   * Retires or releases the item. A retirement is retried even if the lease has expired by this
+   * process's clock: after an outage the store may still hold the lease, and the item is then not
+   * processed twice.
    */
   @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
   private void end(boolean retire) {
@@ -205,7 +211,7 @@ final class PoolItem implements Job {
               }
               return setting.claims().release(key(), epoch(), term.lease().ref(), retire);
             },
-            // The end of the lease gives back an item, but does not retire it.
+            // The end of the lease releases an item, but does not retire it.
             failure ->
                 Campaign.isGone(failure)
                     || failure instanceof CompareFailedException
@@ -265,7 +271,7 @@ final class PoolItem implements Job {
   }
 
   /**
-   * What the application has said, and what the workers are put together from.
+   * The application's configuration and the workers' dependencies.
    *
    * @param facts without a guard
    * @param givenUp counts the items that were given up

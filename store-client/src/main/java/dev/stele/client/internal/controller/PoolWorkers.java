@@ -30,15 +30,15 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes items of a pool for as long as it has a lease, and asks for more when one becomes idle. The
- * cache only says when to ask, so workers continue without it, by polling. Thread-safe; no lock is
- * held while others are called.
+ * Acquires items of a pool while it holds a lease, and requests more when a worker becomes idle.
+ * The cache only signals when to ask, so without it the workers continue by polling. Thread-safe;
+ * no lock is held during calls to other components.
  */
 final class PoolWorkers implements Workers, Campaign.Office {
-  /** What the informer misses is found after this long. */
+  /** The polling interval for items that the informer misses. */
   static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  /** So many items may wait for their failure record without occupying a place. */
+  /** Up to this many items may wait for their failure record without occupying a worker slot. */
   static final int MAX_PARKED = 1_000;
 
   private static final String TAKE = "take an item";
@@ -148,7 +148,7 @@ final class PoolWorkers implements Workers, Campaign.Office {
 
     private boolean orphansDue;
 
-    /** The pool's rules allowed no further claim, so any change may make room. */
+    /** The pool's rules allowed no further claim, so any change may free capacity. */
     private volatile boolean limited;
 
     Shift(Term term) {
@@ -175,7 +175,7 @@ final class PoolWorkers implements Workers, Campaign.Office {
       fill();
     }
 
-    /** Asks for one more item, if there is a place for it. */
+    /** Requests one more item if a worker slot is free. */
     @SuppressWarnings("FutureReturnValueIgnored") // its result leads to the next step
     private void fill() {
       synchronized (this) {
@@ -206,7 +206,7 @@ final class PoolWorkers implements Workers, Campaign.Office {
       PoolItem item = claim == null ? null : new PoolItem(setting, term, claim, this);
       boolean late;
       synchronized (this) {
-        // In one step, so that no other thread sees a free place in between.
+        // Atomically, so that no other thread sees a free slot in between.
         asking = false;
         late = ending;
         if (item != null && !late) {
@@ -223,7 +223,7 @@ final class PoolWorkers implements Workers, Campaign.Office {
       fill();
     }
 
-    /** Gives back claims that the store granted without this process hearing of it. */
+    /** Releases claims that the store granted but whose responses this process never received. */
     @SuppressWarnings("FutureReturnValueIgnored") // the next poll finds what this misses
     private void releaseOrphans() {
       synchronized (this) {
@@ -235,7 +235,7 @@ final class PoolWorkers implements Workers, Campaign.Office {
       Set<FactKey<Claim>> known = new HashSet<>();
       synchronized (this) {
         if (asking) {
-          // One of them may be the answer that is in flight.
+          // One of them may belong to the request in flight.
           return;
         }
         orphansDue = false;

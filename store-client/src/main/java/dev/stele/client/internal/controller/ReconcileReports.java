@@ -23,9 +23,9 @@ import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells the store what a controller has reconciled: everything below the first change of a key that
- * is still open. A key that is stuck counts as refused. Lasts for one term. Thread-safe; nothing of
- * others is called under a lock.
+ * Reports a controller's progress to the store: every revision below the oldest unreconciled
+ * change. A stuck key counts as refused. Lasts for one term. Thread-safe; no lock is held during
+ * calls to other components.
  */
 final class ReconcileReports implements WatchListener {
   private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -69,10 +69,10 @@ final class ReconcileReports implements WatchListener {
   private record Refusal(long revision, String reason) {}
 
   /**
-   * Reports that have not begun.
+   * Creates the reporter without starting it.
    *
-   * @param keys those that the term begins with
-   * @param wake has a key reconciled at a revision or a later one
+   * @param keys the initial keys of the term
+   * @param wake queues a key for reconciliation at a revision or a later one
    */
   ReconcileReports(
       Watches watches,
@@ -176,10 +176,11 @@ final class ReconcileReports implements WatchListener {
   }
 
   /**
-   * A pass has ended well.
+   * Records a successful reconciliation.
    *
    * @param revision of the state that it saw
-   * @param stuck why nothing can be done before something changes; null when all is done
+   * @param stuck why the key cannot progress until something changes; null if it is fully
+   *     reconciled
    */
   void reconciled(String name, long revision, @Nullable String stuck) {
     synchronized (this) {
@@ -254,7 +255,7 @@ final class ReconcileReports implements WatchListener {
     }
   }
 
-  /** Under the lock. What was reported as applied cannot be refused any more. */
+  /** Call with the lock held. A revision that was reported as applied can no longer be refused. */
   private @Nullable Refusal earliestRefusal() {
     OpenKey earliest = null;
     for (OpenKey key : open.values()) {

@@ -14,27 +14,27 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** The machine's threads. */
+/** Work threads backed by JVM threads. */
 public final class SystemThreads implements WorkThreads {
   private static final Log LOG = Log.of(SystemThreads.class);
   private static final long IDLE_SECONDS = 10;
   private static final int MAX_FRAMES = 40;
 
-  /** Then others of the executor have their turn. */
+  /** After this many consecutive tasks, the thread yields to other tasks of the executor. */
   private static final int MAX_IN_ROW = 100;
 
   private final Executor executor;
 
-  /** Threads of this executor, one for each that runs at a time. */
+  /** Uses threads of this executor, one per concurrent task. */
   SystemThreads(Executor executor) {
     this.executor = executor;
   }
 
   /**
-   * Virtual threads where the JVM has them, daemons that end when there is nothing to do otherwise.
-   * How many there are is up to who starts work.
+   * Uses virtual threads if the JVM has them, otherwise daemon threads that exit when idle. The
+   * caller bounds their number.
    *
-   * @param name what their names begin with
+   * @param name prefix of the thread names
    */
   public static SystemThreads named(String name) {
     ThreadFactory virtual = virtual(name);
@@ -56,7 +56,10 @@ public final class SystemThreads implements WorkThreads {
             }));
   }
 
-  /** {@code Thread.ofVirtual().name(name, 1).factory()}, which this release of Java can't name. */
+  /**
+   * {@code Thread.ofVirtual().name(name, 1).factory()}, which the targeted Java release cannot call
+   * directly.
+   */
   private static @Nullable ThreadFactory virtual(String name) {
     try {
       Object builder = Thread.class.getMethod("ofVirtual").invoke(null);
@@ -91,7 +94,7 @@ public final class SystemThreads implements WorkThreads {
     return Calls.await(future);
   }
 
-  /** Knows whose thread it is, so that an interrupt never meets what runs there next. */
+  /** Tracks the thread of a task, so that an interrupt never hits the next task on that thread. */
   private static final class OnThread implements Runnable, Running {
     private static final ThreadLocal<@Nullable OnThread> CURRENT = new ThreadLocal<>();
 
@@ -113,7 +116,7 @@ public final class SystemThreads implements WorkThreads {
           try {
             now.runAlone();
           } catch (RuntimeException | Error e) {
-            // Work tells of its failures itself. Whatever this is, the next one has to run.
+            // Tasks report their own failures. Whatever this is, the next task must still run.
             LOG.atError().setCause(e).log("a work thread of the controller kit failed: " + e);
           }
         }

@@ -60,7 +60,7 @@ public final class Task {
     return becomes;
   }
 
-  /** Interrupts the work, and returns for how long it has run and where it is. */
+  /** Interrupts the work, and returns its running time and stack trace. */
   public synchronized String interruptAsHung(long nowNanos) {
     String stack = thread == null ? "" : thread.stack();
     interrupt();

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Calls the {@code wakes} functions of a controller during one term. They are application code, so
  * they run on a work thread: if one call blocks, another thread continues with the other facts.
- * Thread-safe; no lock is held while others are called.
+ * Thread-safe; no lock is held during calls to other components.
  */
 final class WakeFunctions {
   /** A call that takes longer no longer delays other facts. */

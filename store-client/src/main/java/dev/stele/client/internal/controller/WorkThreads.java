@@ -3,7 +3,7 @@ package dev.stele.client.internal.controller;
 
 import java.util.concurrent.CompletableFuture;
 
-/** Where code of the application's runs that may take long, and be told to stop. Thread-safe. */
+/** Runs application code that may take long and may be interrupted. Thread-safe. */
 public interface WorkThreads {
   /**
    * Runs {@code work} on a thread of its own.
@@ -13,22 +13,22 @@ public interface WorkThreads {
   Running start(Runnable work);
 
   /**
-   * The same for work that ends with this call: {@code next} may have its thread, which is cheaper
-   * than to wake another one.
+   * The same, called as the last action of a task: {@code next} may reuse its thread, which is
+   * cheaper than waking another.
    */
   default Running startNext(Runnable next) {
     return start(next);
   }
 
-  /** Waits for an answer on such a thread; throws what the request failed with. */
+  /** Waits for a response on a work thread; throws the request's failure. */
   <T> T await(CompletableFuture<T> future) throws InterruptedException;
 
   /** Work that was started. */
   interface Running {
-    /** Interrupts it, if it still runs; what its thread does afterwards is left alone. */
+    /** Interrupts the work if it is still running. Later tasks on its thread are not affected. */
     void interrupt();
 
-    /** Where it is now, for people; empty when it has ended. */
+    /** The current stack trace, for diagnostics; empty once the work has ended. */
     String stack();
   }
 }

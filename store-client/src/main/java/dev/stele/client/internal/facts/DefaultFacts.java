@@ -223,7 +223,7 @@ public final class DefaultFacts implements Facts {
     }
   }
 
-  /** A transaction that is being put together. */
+  /** A transaction under construction. */
   static final class DefaultTxn implements Txn {
     private final RpcClient rpcClient;
     private final TxnRequest.Builder draft = TxnRequest.newBuilder();

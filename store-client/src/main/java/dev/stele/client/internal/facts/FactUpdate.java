@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Reads, changes and writes a fact until nobody else comes in between. */
+/** A read-modify-write of a fact, retried until there is no conflict. */
 public final class FactUpdate<T> {
   private final Facts facts;
   private final FactKey<T> key;

@@ -47,9 +47,10 @@ public record LeaseGuards(List<LeaseRef> refs, List<LeaseHandle> handles) {
   }
 
   /**
-   * Returns the refusal of a write if its lease is lost here; the store would say the same.
+   * Returns the error for a write whose lease is locally known to be lost; the store would return
+   * the same.
    *
-   * @param field of the request that names the lease
+   * @param field the request field that names the lease
    */
   public static Optional<FencedException> refusal(LeaseHandle handle, String field) {
     LeaseStatus status = handle.status();

@@ -97,7 +97,7 @@ public final class PrefixCache<T> implements WatchListener {
   }
 
   /**
-   * Is told the facts, one call at a time, on the threads that run listeners.
+   * Receives the facts, one call at a time, on the listener threads.
    *
    * @param <T> the type of the bodies
    */
@@ -110,7 +110,7 @@ public final class PrefixCache<T> implements WatchListener {
      */
     void onFacts(SortedMap<FactKey<T>, Fact<T>> facts, long revision);
 
-    /** The store is away for now. The watch reconnects by itself. */
+    /** The store is temporarily unavailable. The watch reconnects automatically. */
     void onTrouble(Throwable cause);
 
     /**

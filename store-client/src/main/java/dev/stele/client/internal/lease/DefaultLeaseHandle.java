@@ -31,9 +31,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A lease as its holder sees it. {@link LeaseDeadline} answers what the owner asks. Listeners are
- * told from the renewer's context. Methods that {@link LeaseHandle} does not have are called in
- * that context only, unless they say otherwise.
+ * A lease as its holder sees it. The owner's queries delegate to {@link LeaseDeadline}. Listeners
+ * are notified from the renewer's context. Unless noted otherwise, methods that are not in {@link
+ * LeaseHandle} are called only in that context.
  */
 final class DefaultLeaseHandle implements LeaseHandle {
   private static final Log LOG = Log.of(DefaultLeaseHandle.class);
@@ -63,7 +63,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
   private EpochTracker.@Nullable Known epoch;
 
   /**
-   * @param queued renewals that the listener has not heard of yet
+   * @param queued renewals not yet delivered to the listener
    */
   private record Told(
       LeaseListener listener, SerialExecutor serialExecutor, AtomicInteger queued) {}
@@ -128,8 +128,8 @@ final class DefaultLeaseHandle implements LeaseHandle {
   }
 
   /**
-   * Calls a listener. If it throws an exception, that is logged and the listener stays: it must
-   * hear of the loss of the lease.
+   * Calls a listener. If it throws, the exception is logged and the listener stays registered,
+   * because it must be notified when the lease is lost.
    */
   private void guarded(Runnable call) {
     try {
@@ -151,8 +151,8 @@ final class DefaultLeaseHandle implements LeaseHandle {
   }
 
   /**
-   * Completes the future of {@link #lost}. It is made only if somebody asks, since most leases are
-   * never asked and should cost no thread.
+   * Completes the future of {@link #lost}. That future is created on demand, since most leases
+   * never need it and should not cost a thread.
    */
   private void tellOfTheLoss(CompletableFuture<LeaseStatus> future) {
     LeaseStatus now = announced;
@@ -219,8 +219,8 @@ final class DefaultLeaseHandle implements LeaseHandle {
   }
 
   /**
-   * Ends the lease here at once, and makes the request that ends it in the store. Only the first
-   * such request is made.
+   * Ends the lease locally at once, and sends the request that ends it in the store. Only the first
+   * such request is sent.
    */
   CompletableFuture<LeaseChange> end(
       LeaseLoss how, Supplier<CompletableFuture<LeaseChange>> request) {
@@ -289,7 +289,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
     return refusals++;
   }
 
-  /** Tells listeners of an acknowledged renewal. */
+  /** Notifies listeners of an acknowledged renewal. */
   void announceRenewed(long roundTripNanos) {
     for (Told told : listeners) {
       Duration roundTrip = Duration.ofNanos(roundTripNanos);
@@ -304,7 +304,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
     }
   }
 
-  /** Tells listeners the status, if it has changed. */
+  /** Notifies listeners of the status, if it has changed. */
   void announce(LeaseStatus status) {
     if (announced.state() == status.state()) {
       return;
@@ -349,9 +349,9 @@ final class DefaultLeaseHandle implements LeaseHandle {
    * A task that runs only while a lease is held. Thread-safe.
    *
    * <p>When the lease is lost, the task is interrupted, but its future completes only when the task
-   * has ended. So whoever waits for the future can start the next holder's work without overlapping
-   * with this task. If the caller ends the future, by cancelling it or by a timeout, nobody waits;
-   * the task is still interrupted when the lease is lost.
+   * has ended. So a caller that waits for the future can start the next holder's work without
+   * overlapping with this task. If the caller cancels the future or it times out, nothing waits for
+   * the task, but it is still interrupted when the lease is lost.
    */
   static final class LeaseTask<T> extends ClientFuture<T> implements Runnable {
     private final Callable<T> work;
@@ -398,7 +398,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
     }
 
     /**
-     * Whether the task may start. False if the lease was lost, or nobody wants the result any more.
+     * Whether the task may start. False if the lease was lost or the result is no longer wanted.
      */
     private synchronized boolean begins() {
       if (stopped != null || isDone()) {

@@ -79,11 +79,11 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   }
 
   /**
-   * Keeps a lease that another request than an acquisition creates, for instance the registration
-   * of a member. Its time is counted in the same way.
+   * Keeps alive a lease created by a request other than an acquisition, for example a member
+   * registration. Its TTL is counted in the same way.
    *
-   * @param request made once; it notes each time that it is sent
-   * @param giveBack gives the lease back if nobody waits for it any more
+   * @param request called once; it records each send time
+   * @param giveBack releases the lease if the caller no longer waits for it
    */
   public CompletableFuture<LeaseHandle> keep(
       Function<SendTimes, CompletableFuture<Grant>> request,
@@ -97,10 +97,10 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   }
 
   /**
-   * Ends a lease by another request than a release. The handle is LOST at once. If several calls
-   * end the same lease, the first one decides, and all get its answer.
+   * Ends a lease with a request other than a release. The handle is LOST immediately. If several
+   * calls end the same lease, the first one wins, and all get its response.
    *
-   * @param lease made by {@link #keep}
+   * @param lease created by {@link #keep}
    */
   public static CompletableFuture<LeaseChange> end(
       LeaseHandle lease, Supplier<CompletableFuture<LeaseChange>> request) {
@@ -121,8 +121,8 @@ public final class DefaultLeases implements Leases, AutoCloseable {
   }
 
   /**
-   * Does nothing: the lease belonged to somebody before, who may still want it. Otherwise it ends
-   * after its TTL.
+   * Does nothing: the lease's previous holder may still want it. Otherwise it expires after its
+   * TTL.
    */
   private static CompletableFuture<LeaseChange> leave(LeaseRef lease) {
     return ClientFuture.completed(new LeaseChange(lease, 0, false));
@@ -241,7 +241,7 @@ public final class DefaultLeases implements Leases, AutoCloseable {
     }
   }
 
-  /** The name of the holder if the user gives none. It tells people where to look. */
+  /** The default holder name. It helps operators find the process. */
   static final class HolderName {
     private static final int RANDOM_BYTES = 4;
     private static final int MAX_HOST = 200;
@@ -273,8 +273,8 @@ public final class DefaultLeases implements Leases, AutoCloseable {
     }
 
     /**
-     * Asks the variable first, because the system may ask a resolver, which can take long if it is
-     * broken.
+     * Tries the environment variable first, because the system may query a resolver, which can be
+     * slow if it is broken.
      */
     private static String host() {
       String variable = System.getenv("HOSTNAME");

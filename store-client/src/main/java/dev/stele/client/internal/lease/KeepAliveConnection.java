@@ -25,12 +25,12 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The stream of lease renewals to the leader. When it ends, is refused, or falls silent, the leader
- * is looked for again. All of it runs in the renewer's context. It has connections of its own, so
- * that no large answer, and no callback that blocks, delays a renewal.
+ * The stream of lease renewals to the leader. When it ends, is rejected, or times out, the client
+ * looks for the leader again. Runs entirely in the renewer's context. It has dedicated connections,
+ * so that neither a large response nor a blocking callback delays a renewal.
  */
 final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.KeepAliveStream> {
-  /** A node counts as silent after this part of the shortest TTL, within the two limits below. */
+  /** The response timeout is the shortest TTL divided by this, within the two limits below. */
   private static final int TIMEOUT_PART = 6;
 
   private static final long MIN_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -66,7 +66,7 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
     return current() != null;
   }
 
-  /** Whether a batch would leave at once; opens a stream when there is none. */
+  /** Whether a batch can be sent immediately; opens a stream if there is none. */
   boolean isReady() {
     openIfNone();
     KeepAliveStream open = current();
@@ -92,7 +92,7 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
     }
   }
 
-  /** A node decided renewals that were sent at {@code sentNanos}. */
+  /** Called when a node responds to renewals that were sent at {@code sentNanos}. */
   void answered(KeepAliveStream stream, long sentNanos, long now) {
     retries().succeeded(stream.endpoint());
     stream.endpoint().served(now);
@@ -101,7 +101,7 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
   }
 
   /**
-   * How long a node may take. It grows with the round trip and after each timeout, so that a slow
+   * The response timeout. It grows with the round-trip time and after each timeout, so that a slow
    * link or a short lease does not make every renewal time out.
    */
   private long timeoutNanos() {
@@ -134,8 +134,8 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
   }
 
   /**
-   * Always true: a lease ends only when the store says so or its time is over, so this keeps
-   * trying.
+   * Always true: a lease ends only when the store says so or it expires, so the stream keeps
+   * retrying.
    */
   @Override
   protected boolean isWorthRetrying(CallFailure failure) {
@@ -171,10 +171,10 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
   }
 
   /**
-   * One call to one node. All of it runs in the renewer's context.
+   * One call to one node. Runs entirely in the renewer's context.
    *
-   * <p>A batch is remembered, with a moment before it was sent, until all its leases are answered.
-   * An answer counts from that moment. An answer that belongs to no remembered batch is ignored.
+   * <p>Each batch is remembered, with a timestamp taken before sending, until all its leases have a
+   * response. The TTL counts from that timestamp. A response for an unknown batch is ignored.
    */
   static final class KeepAliveStream
       extends ReconnectingStream.Call<KeepAliveRequest, KeepAliveResponse> {
@@ -235,7 +235,7 @@ final class KeepAliveConnection extends ReconnectingStream<KeepAliveConnection.K
       }
     }
 
-    /** Returns when the node counts as silent; {@code otherwise} if no answer is expected. */
+    /** Returns when the node times out; {@code otherwise} if no response is expected. */
     long silentAtNanos(long otherwise) {
       if (!lastRefusal.isEmpty()) {
         // A node that confirms nothing is as useless as a silent one.

@@ -23,21 +23,20 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns a granted lease, or a token from elsewhere, into a {@link LeaseHandle}.
+ * Turns a granted lease, or a fencing token from elsewhere, into a {@link LeaseHandle}.
  *
- * <p><b>When the TTL begins.</b> The leader counts the TTL of a grant from the moment when it was
- * decided. The answer does not say how long ago that was: perhaps right after the request was sent,
- * and only the answer was late. So this client counts from before it sent the attempt that led to
- * the grant. If that attempt waited at the leader, this may be longer ago than the TTL. If a
- * renewal is already due by that count, the client renews the lease once before it tells anybody
- * that the lease is held. Then the TTL counts from before that renewal was sent, as for every
- * renewal.
+ * <p><b>When the TTL starts.</b> The leader counts the TTL from the moment it decided the grant.
+ * The response does not say when that was: perhaps right after the request was sent, with only the
+ * response delayed. So this client counts from before it sent the attempt that led to the grant. If
+ * that attempt was queued at the leader, this may be more than a TTL ago. If a renewal is already
+ * due by that count, the client renews once before it reports the lease as held. The TTL then
+ * counts from before that renewal was sent, as for every renewal.
  */
 public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   /** How many renewals are tried until one leaves enough of the TTL. */
   static final int MAX_RENEWALS = 3;
 
-  /** This part of the TTL is enough. */
+  /** The remaining time is enough if it reaches the TTL divided by this. */
   private static final int ENOUGH_PART = 3;
 
   private final DefaultLeases leases;
@@ -48,9 +47,9 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   private int renewals;
 
   /**
-   * A future without a lease yet.
+   * Creates a pending acquisition.
    *
-   * @param giveBack gives a lease back if nobody waits for it any more
+   * @param giveBack releases a lease that the caller no longer waits for
    */
   @SuppressWarnings("FutureReturnValueIgnored") // it is this one's own end
   LeaseAcquisition(
@@ -62,7 +61,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     this.calls = calls;
     this.scheduler = scheduler;
     this.giveBack = giveBack;
-    // However it ends: a timeout does not cancel the future.
+    // Stop on any completion, because a timeout does not cancel the future.
     whenComplete((lease, failure) -> stop());
   }
 
@@ -73,7 +72,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     }
   }
 
-  /** Waits for this call to get the lease. The call is cancelled if nobody waits any more. */
+  /** Waits for this call to get the lease. The call is cancelled if the caller stops waiting. */
   LeaseAcquisition fromQueue(WaitingAcquire call) {
     underWay = call;
     return from(call);
@@ -118,7 +117,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   /**
    * Renews the lease until enough of its TTL is left.
    *
-   * @param ours whether this client acquired it, so that it has to be given back after a failure
+   * @param ours whether this client acquired it, and so must release it after a failure
    */
   @SuppressWarnings("FutureReturnValueIgnored") // what comes of it goes into this
   private void renew(LeaseRef lease, boolean ours) {
@@ -144,7 +143,7 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   }
 
   /**
-   * Gives the lease back because nobody waits for it any more. If that fails, the lease ends after
+   * Releases a lease that the caller no longer waits for. If that fails, the lease expires after
    * its TTL.
    */
   private void end(LeaseRef lease) {
@@ -175,14 +174,14 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
   }
 
   /**
-   * One acquisition that waits, in as many requests as that takes. Each request is a separate write
-   * that waits at the leader for a part of the time. It tells how long this caller has waited
-   * before, which keeps its place in the queue. So a wait can be longer than the longest request,
-   * and survives leaders that change or die.
+   * A blocking acquisition, split into as many requests as needed. Each request is a separate write
+   * that waits at the leader for part of the time. It carries how long the caller has already
+   * waited, which preserves the caller's queue position. So a wait can exceed the maximum request
+   * timeout, and survives leader changes and crashes.
    *
-   * <p>There is never more than one request at a time. The next one follows only if the last one
-   * had no effect: somebody else had the lease, or nobody could serve the request. If the outcome
-   * of a request is unknown, the acquisition ends with that.
+   * <p>At most one request is in flight. The next one is sent only if the last had no effect:
+   * another holder had the lease, or no node could serve the request. If the outcome of a request
+   * is unknown, the acquisition fails with that error.
    */
   static final class WaitingAcquire extends ClientFuture<Grant> {
     /** How long one request waits at a node at most. */
@@ -301,7 +300,8 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     private boolean goesOn(@Nullable Throwable failure) {
       boolean nothingHappened =
           failure instanceof LeaseHeldException || failure instanceof UnavailableException;
-      // Wrong certificates are reported at once. A wait that has begun outlasts their rotation.
+      // Certificate errors fail immediately, but a wait that has already started survives a
+      // certificate rotation.
       boolean misconfigured = failure instanceof TlsException && !waited;
       return nothingHappened
           && !misconfigured
@@ -311,8 +311,8 @@ public final class LeaseAcquisition extends ClientFuture<LeaseHandle> {
     }
 
     /**
-     * Also leaves the queue. The current request continues until its outcome is known. If it gets
-     * the lease all the same, the lease is released at once.
+     * Also leaves the queue. The current request continues until its outcome is known. If it still
+     * gets the lease, the lease is released immediately.
      */
     @Override
     public boolean cancel(boolean mayInterruptIfRunning) {

@@ -11,20 +11,19 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Knows how long a lease is safely held, by this machine's monotonic clock. Thread-safe.
+ * Tracks how long a lease is safely held, by this machine's monotonic clock. Thread-safe.
  *
- * <p><b>Why nobody else holds the lease while this says HELD or IN_DOUBT.</b> The leader ends a
- * lease no earlier than one TTL after it was acquired, or after the last renewal that it
- * acknowledged arrived. (A new leader waits one TTL after it took over, which is later.) Both
- * moments lie after the moment when this client sent the request that was answered. Here the TTL
- * counts from before that sending, less a margin. So this deadline comes first, as long as the two
- * clocks drift apart by less than {@link #DRIFT_PPM}, and reading them takes less than {@link
- * #SLACK_NANOS}.
+ * <p><b>Why no other client holds the lease while the state is HELD or IN_DOUBT.</b> The leader
+ * expires a lease no earlier than one TTL after it was acquired, or after the last acknowledged
+ * renewal arrived. (A new leader waits one TTL after taking over, which is later.) Both moments
+ * come after this client sent the acknowledged request. This class counts the TTL from before that
+ * send, minus a margin. So this deadline comes first, as long as the two clocks drift apart by less
+ * than {@link #DRIFT_PPM}, and reading them takes less than {@link #SLACK_NANOS}.
  *
- * <p><b>Why LOST is final.</b> Every method reads the clock under the same lock. So once somebody
- * was told LOST, no acknowledgement changes that, and an acknowledgement after the deadline is
- * ignored even if no timer has fired yet. Answers may arrive in any order: the deadline never moves
- * back.
+ * <p><b>Why LOST is final.</b> Every method reads the clock under the same lock. So once any caller
+ * has seen LOST, no acknowledgement changes that, and an acknowledgement after the deadline is
+ * ignored even if no timer has fired yet. Responses may arrive in any order: the deadline never
+ * moves back.
  */
 final class LeaseDeadline {
   /** How far the clocks of holder and leader may drift apart, in parts per million. */
@@ -86,12 +85,12 @@ final class LeaseDeadline {
     return true;
   }
 
-  /** Notes why renewals fail, for whoever is told that the lease is in doubt or lost. */
+  /** Records why renewals fail, to be reported when the lease is in doubt or lost. */
   synchronized void troubled(String why) {
     trouble = why;
   }
 
-  /** Ends the lease here. The first reason counts. Returns whether this was the first. */
+  /** Ends the lease locally. The first reason wins. Returns whether this call was the first. */
   synchronized boolean lose(LeaseLoss reason, String why) {
     if (status().state() == LeaseState.LOST) {
       return false;
@@ -100,7 +99,6 @@ final class LeaseDeadline {
     return true;
   }
 
-  /** The status now. */
   synchronized LeaseStatus status() {
     LeaseStatus known = lost;
     if (known != null) {

@@ -27,19 +27,19 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongFunction;
 
 /**
- * Renews all leases of a client over one stream, and announces when one is in doubt or lost.
+ * Renews all leases of a client over one stream, and reports when one is in doubt or lost.
  *
- * <p>All of it runs in one context: one task at a time, in order. Nothing in it blocks or runs code
- * of users. Only {@link #execute} and {@link #hold} may be called from any thread.
+ * <p>Runs entirely in one context: one task at a time, in order. Nothing in it blocks or runs user
+ * code. Only {@link #execute} and {@link #hold} may be called from any thread.
  *
- * <p>Each lease has one entry in the {@link LeaseRenewer.TimerQueue}, for its next renewal or
- * change of state. Renewals that are due within {@link #TOGETHER_NANOS} leave together.
+ * <p>Each lease has one entry in the {@link LeaseRenewer.TimerQueue}, for its next renewal or state
+ * change. Renewals that are due within {@link #TOGETHER_NANOS} are batched.
  */
 final class LeaseRenewer {
   /** How many renewals fit into one message. Fixed by the protocol. */
   static final int MAX_BATCH = 1_000;
 
-  /** Renewals that are due within this time leave together with those that are due now. */
+  /** Renewals that are due within this time are batched with those that are due now. */
   static final long TOGETHER_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   /** A stream without leases ends after this time. */
@@ -71,9 +71,9 @@ final class LeaseRenewer {
   private boolean closed;
 
   /**
-   * A renewer without leases.
+   * Creates a renewer without leases.
    *
-   * @param maxLeases how many it takes
+   * @param maxLeases the maximum number of leases
    */
   LeaseRenewer(Endpoints endpoints, EpochTracker epochs, Scheduler scheduler, int maxLeases) {
     this.maxLeases = maxLeases;
@@ -83,7 +83,10 @@ final class LeaseRenewer {
     this.connection = new KeepAliveConnection(this, endpoints, epochs, scheduler);
   }
 
-  /** Runs {@code task} in the context: at once, or after what runs there. Any thread. */
+  /**
+   * Runs {@code task} in the context: immediately, or after the tasks already there. Callable from
+   * any thread.
+   */
   void execute(Runnable task) {
     context.execute(task);
   }
@@ -129,8 +132,8 @@ final class LeaseRenewer {
       held.beginsIn(connection.epochs().known().last());
       byTtl.add(held);
       connection.granted(passed);
-      // Open the stream long before the first renewal is due: when the store goes away, the broken
-      // stream tells.
+      // Open the stream long before the first renewal is due, so that a broken stream reveals a
+      // store outage.
       connection.openIfNone();
     }
     look(held);
@@ -138,8 +141,8 @@ final class LeaseRenewer {
   }
 
   /**
-   * Whether there is room for one more lease. Any thread. If many ask at the same time, a few too
-   * many may get in.
+   * Whether there is capacity for one more lease. Callable from any thread. Concurrent callers may
+   * slightly exceed the limit.
    */
   boolean hasRoom() {
     return kept.get() < maxLeases;
@@ -160,7 +163,7 @@ final class LeaseRenewer {
     return (long) (held.deadline().ttlNanos() * part / RENEWALS_A_TTL);
   }
 
-  /** Announces the state of a lease, and plans the next look. */
+  /** Publishes the state of a lease and schedules its next check. */
   void look(DefaultLeaseHandle held) {
     LeaseStatus status = held.status();
     if (status.state() == LeaseState.LOST) {
@@ -238,7 +241,7 @@ final class LeaseRenewer {
     if (timers.isEmpty() && !connection.isOpen()) {
       return;
     }
-    // An overdue timer may have stood still while the machine was suspended.
+    // An overdue timer may have been paused while the machine was suspended.
     if (timerSet && timerNanos - next <= 0 && now - timerNanos <= TOGETHER_NANOS) {
       return;
     }
@@ -271,8 +274,8 @@ final class LeaseRenewer {
         due.add(held);
       }
     }
-    // A long lease is rarely renewed, and the store may be restored before that. A single renewal
-    // finds out for all leases: that of the lease which lives longest.
+    // A lease with a long TTL is rarely renewed, and the store may be restored before then.
+    // Renewing only the longest-lived lease detects that for all leases.
     leases.values().stream()
         .max(Comparator.comparing(DefaultLeaseHandle::remaining))
         .ifPresent(due::add);
@@ -325,7 +328,7 @@ final class LeaseRenewer {
     }
   }
 
-  /** Ends all leases here, for one reason. */
+  /** Ends all leases locally, with the same reason. */
   void loseAll(LeaseLoss reason, String why) {
     for (DefaultLeaseHandle held : List.copyOf(leases.values())) {
       held.deadline().lose(reason, why);
@@ -344,7 +347,10 @@ final class LeaseRenewer {
     connection.closeEndpoints();
   }
 
-  /** A bug in this client: leases that are lost are better than leases that nobody renews. */
+  /**
+   * Handles a bug in this client: it is safer to mark leases as lost than to silently stop renewing
+   * them.
+   */
   private void fault(Thread thread, Throwable failure) {
     LOG.atError().setCause(failure).log("leases are lost because of a bug in this client");
     loseAll(LeaseLoss.CLIENT_CLOSED, "a bug in this client: " + failure);

@@ -54,10 +54,10 @@ final class LeaseRpc {
   /**
    * Requests a lease and waits for it.
    *
-   * @param beganNanos when this caller began to wait
-   * @param untilNanos until when the node may keep the request waiting; called for each attempt
-   * @param givenNanos the timeout of the request. It is longer than the wait, to find out what
-   *     became of an attempt without an answer
+   * @param beganNanos when the caller started waiting
+   * @param untilNanos until when the node may hold the request; called for each attempt
+   * @param givenNanos the request timeout. It is longer than the wait, to leave time to resolve an
+   *     attempt that got no response
    */
   CompletableFuture<Grant> acquire(
       String name,

@@ -21,9 +21,9 @@ public final class SendTimes {
   }
 
   /**
-   * Nothing was sent yet.
+   * Creates an empty record.
    *
-   * @param unwanted whether nobody waits for the result of the request any more
+   * @param unwanted whether the caller has stopped waiting for the result
    * @param renewable see {@link #isRenewable}
    */
   SendTimes(Scheduler scheduler, BooleanSupplier unwanted, BooleanSupplier renewable) {
@@ -38,10 +38,10 @@ public final class SendTimes {
   }
 
   /**
-   * Notes that an attempt is about to be sent.
+   * Records that an attempt is about to be sent.
    *
-   * @throws CancellationException if it is the first attempt and nobody wants the result any more.
-   *     Later attempts are sent all the same, to find out what became of the first
+   * @throws CancellationException if it is the first attempt and the result is no longer wanted.
+   *     Retries are still sent, to learn the outcome of the first attempt
    */
   public synchronized long note() {
     if (!any && unwanted.getAsBoolean()) {
@@ -54,8 +54,8 @@ public final class SendTimes {
   }
 
   /**
-   * Returns a moment before the lease was acquired. If the answer is a stored one, any attempt may
-   * have acquired it, so the first one counts. Otherwise it was the last one.
+   * Returns a time before the lease was acquired. For a duplicate response, any attempt may have
+   * acquired it, so this is the send time of the first. Otherwise it is that of the last.
    */
   public synchronized long sinceNanos(boolean duplicate) {
     return duplicate ? firstNanos : lastNanos;

@@ -41,7 +41,7 @@ public final class Log {
     return known;
   }
 
-  /** For somebody who looks for a fault. */
+  /** For troubleshooting. */
   public Entry atDebug() {
     return new Entry(Level.DEBUG, target().logger.isDebugEnabled());
   }
@@ -62,7 +62,7 @@ public final class Log {
         Stream.of(Logger.class.getMethods()).anyMatch(method -> method.getName().equals("atLevel"));
   }
 
-  /** A message that is being put together. Not thread-safe. */
+  /** A log message under construction. Not thread-safe. */
   public final class Entry {
     private final Level level;
     private final boolean wanted;

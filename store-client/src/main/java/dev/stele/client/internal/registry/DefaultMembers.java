@@ -231,7 +231,7 @@ public final class DefaultMembers implements Members {
   }
 
   /**
-   * Watches members until they are as the caller wants them.
+   * Watches members until they satisfy the caller's condition.
    *
    * @param <R> the type of the result
    */
@@ -241,11 +241,11 @@ public final class DefaultMembers implements Members {
     private volatile String trouble = "";
 
     /**
-     * A wait that has not begun.
+     * Creates the wait without starting it.
      *
-     * @param matching selects members among those with the right prefix
-     * @param enough returns the result once the matching members are as the caller wants them;
-     *     empty before
+     * @param matching filters the members that have the prefix
+     * @param enough returns the result once the matching members satisfy the condition; empty until
+     *     then
      */
     MemberWait(Predicate<MemberInfo> matching, Function<List<MemberInfo>, Optional<R>> enough) {
       this.matching = matching;

@@ -28,9 +28,9 @@ final class SharedClients {
   }
 
   /**
-   * Returns the client for these endpoints. Give it back when you do not need it any more.
+   * Returns the shared client for these endpoints. The caller must release it after use.
    *
-   * @throws IllegalArgumentException if one of them is not an endpoint
+   * @throws IllegalArgumentException if an endpoint is invalid
    */
   synchronized StoreClient take(String endpoints) {
     Shared shared = stores.computeIfAbsent(endpoints, list -> new Shared(connect.apply(list)));
@@ -38,7 +38,7 @@ final class SharedClients {
     return shared.store;
   }
 
-  /** Gives a client back. The last user closes it, without waiting. */
+  /** Releases a client. The last release closes it asynchronously. */
   synchronized void giveBack(String endpoints) {
     Shared shared = stores.get(endpoints);
     if (shared == null) {

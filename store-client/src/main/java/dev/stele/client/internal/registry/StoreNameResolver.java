@@ -49,7 +49,7 @@ import org.jspecify.annotations.Nullable;
  * client's jar.
  */
 final class StoreNameResolver extends NameResolver {
-  /** A watch that was refused begins again after this time. */
+  /** The delay before a rejected watch is retried. */
   static final long AGAIN_SECONDS = 2;
 
   /** How often hosts are looked up again while one of them is unknown. */

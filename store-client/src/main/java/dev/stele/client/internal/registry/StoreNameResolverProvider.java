@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lets gRPC channels use targets like {@code stele:///host:port,host:port/service}: the endpoints
- * of the store, then the service. The endpoints are the first part of the path, because the
- * authority of a URI can name only one host (RFC 3986, 3.2). A single one may stand there too:
+ * of the store, then the service. The endpoints are the first path segment, because the authority
+ * of a URI can name only one host (RFC 3986, 3.2). A single endpoint may also be the authority:
  * {@code stele://host:port/service}. gRPC finds this class through {@code META-INF/services}.
  */
 public final class StoreNameResolverProvider extends NameResolverProvider {

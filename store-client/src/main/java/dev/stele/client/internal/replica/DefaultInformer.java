@@ -24,7 +24,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** An informer: a replica, and those who wait for what it gets to see. */
+/** An informer: a replica, plus the listeners and callers that wait for its states. */
 final class DefaultInformer implements Informer {
   private final Informers informers;
   private final ViewIndexer indexer;
@@ -38,10 +38,10 @@ final class DefaultInformer implements Informer {
   private volatile @Nullable DefaultInformerView view;
 
   /**
-   * An informer that has not begun.
+   * Creates an informer without starting it.
    *
-   * @param looks gives a replica that tells of its states
-   * @param client the history that the client's requests are of
+   * @param looks subscribes a consumer to the states of a replica
+   * @param client tracks the cluster and epoch of the client's requests
    */
   DefaultInformer(
       Informers informers,
@@ -62,7 +62,7 @@ final class DefaultInformer implements Informer {
     look.begin();
   }
 
-  /** The replica tells of one state at a time. */
+  /** The replica delivers one state at a time. */
   private void show(DefaultReplicaView state) {
     DefaultInformerView before = view;
     DefaultInformerView now = indexer.show(before, state);
@@ -98,7 +98,7 @@ final class DefaultInformer implements Informer {
   @Override
   public ReplicaStatus status() {
     ReplicaStatus below = replica.status();
-    // Its own view, which falls behind the replica's if a codec or an index blocks.
+    // The informer's own view, which lags behind the replica's if a codec or an index blocks.
     Optional<ReplicaStatus.State> state = Optional.ofNullable(view).map(DefaultReplica::state);
     Optional<String> trouble =
         below.trouble().or(() -> steps.problems().stream().findFirst().map(Problem::toString));

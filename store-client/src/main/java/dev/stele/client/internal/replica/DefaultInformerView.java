@@ -19,7 +19,7 @@ import java.util.Optional;
 
 /** A state of a replica with what a {@link ViewIndexer} has found in it. Thread-safe. */
 final class DefaultInformerView implements InformerView {
-  /** Between a value and the key that it leads to. */
+  /** Separates the indexed value from the fact key in an index entry. */
   static final char SEPARATOR = '\0';
 
   private final DefaultReplicaView state;
@@ -27,10 +27,10 @@ final class DefaultInformerView implements InformerView {
   private final Map<Index<?>, IndexEntries> indexes;
 
   /**
-   * A view.
+   * Creates a view.
    *
-   * @param broken under the keys of facts that can't be read, why not
-   * @param indexes an entry for each value and fact, whose key is the two
+   * @param broken the errors of unreadable facts, by key
+   * @param indexes one entry per indexed value and fact, keyed by both
    */
   DefaultInformerView(
       DefaultReplicaView state, FactTable broken, Map<Index<?>, IndexEntries> indexes) {

@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
-/** A replica: puts its parts together. */
+/** A replica. It wires up its components. */
 final class DefaultReplica implements Replica {
   private final ViewPublisher publisher;
   private final ReplicaSync sync;
@@ -67,7 +67,7 @@ final class DefaultReplica implements Replica {
     return now;
   }
 
-  /** Has the store say how far it is, so that what is read is known to be at that revision. */
+  /** Requests a progress notification, so that the view is known to be at the store's revision. */
   void requestProgress() {
     sync.requestProgress();
   }

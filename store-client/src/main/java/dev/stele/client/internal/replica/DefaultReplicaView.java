@@ -65,7 +65,10 @@ final class DefaultReplicaView implements ReplicaView {
         presentNanos);
   }
 
-  /** The store had this state at this time too. Only one thread at a time may call this. */
+  /**
+   * Records that this state was still current at this time. Only one thread at a time may call
+   * this.
+   */
   void presentAt(long nanoTime) {
     if (nanoTime - presentNanos > 0) {
       presentNanos = nanoTime;

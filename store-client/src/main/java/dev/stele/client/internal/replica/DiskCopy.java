@@ -64,8 +64,8 @@ final class DiskCopy {
   }
 
   /**
-   * Keeps the disk copy up to date. It writes some time after a change, however many changes there
-   * are, and now and then without a change, so that the copy does not look older than it is.
+   * Keeps the disk copy up to date. It writes some time after a change, coalescing further changes,
+   * and periodically without a change, so that the copy does not look older than it is.
    * Thread-safe.
    */
   static final class CopyWriter {
@@ -80,7 +80,10 @@ final class DiskCopy {
     /** A copy whose facts have not changed is written again after this time. */
     static final long REFRESH_NANOS = TimeUnit.MINUTES.toNanos(10);
 
-    /** Large copies are written less often: writing takes at most this part of the time. */
+    /**
+     * Large copies are written less often: writing takes at most one part in this many of the
+     * elapsed time.
+     */
     static final int ONE_PART_OF = 20;
 
     private final DiskCopy copy;
@@ -156,7 +159,8 @@ final class DiskCopy {
           problems.end(About.COPY);
           wrote(view, time.nanoTime() - startNanos);
         } catch (IOException e) {
-          // The next state is written again: a progress mark brings one every few seconds.
+          // The write is retried with the next state, which a progress notification brings every
+          // few seconds.
           problems.begin(About.COPY, "cannot write the disk copy: " + e);
         }
       }

@@ -38,7 +38,7 @@ final class FactTable implements Iterable<Fact<byte[]>> {
   /** No page is empty. The keys are in order over all pages. */
   private final List<List<Fact<byte[]>>> pages;
 
-  /** The first key of each page: a search that had to look into pages would wait for memory. */
+  /** The first key of each page, so that a search avoids the cache misses of reading pages. */
   private final List<byte[]> firstKeys;
 
   private final int size;
@@ -90,8 +90,8 @@ final class FactTable implements Iterable<Fact<byte[]>> {
   }
 
   /**
-   * What is otherwise in {@code after}, in the order of keys. Pages that both tables share are
-   * passed over, so it costs what has changed and not what there is.
+   * The differences to {@code after}, in key order. Shared pages are skipped, so the cost depends
+   * on the size of the change, not of the table.
    */
   List<Change> changesTo(FactTable after) {
     List<Change> changes = new ArrayList<>();
@@ -110,7 +110,10 @@ final class FactTable implements Iterable<Fact<byte[]>> {
     return changes;
   }
 
-  /** Revisions alone don't tell: after a restore another fact may stand at the same one. */
+  /**
+   * Comparing revisions is not enough: after a restore, a different fact may have the same
+   * revision.
+   */
   @SuppressWarnings("ReferenceEquality") // most are the same object
   private static boolean isSame(Fact<byte[]> one, Fact<byte[]> other) {
     return one == other
@@ -148,7 +151,7 @@ final class FactTable implements Iterable<Fact<byte[]>> {
       return fact;
     }
 
-    /** Both go on behind the page that they are at the beginning of, if it is the same one. */
+    /** Advances both iterators by one page if both are at the start of the same page. */
     private boolean passesSharedPage(Walk other) {
       boolean shared =
           hasNext()
@@ -163,7 +166,7 @@ final class FactTable implements Iterable<Fact<byte[]>> {
       return shared;
     }
 
-    /** How their next facts are ordered; whichever has none is behind. */
+    /** Compares the next facts of both iterators; an exhausted iterator sorts last. */
     private int compare(Walk other) {
       if (!hasNext() || !other.hasNext()) {
         return hasNext() ? -1 : 1;
@@ -234,7 +237,7 @@ final class FactTable implements Iterable<Fact<byte[]>> {
     return -low - 1;
   }
 
-  /** Pages that are being put together. */
+  /** Pages under construction. */
   private static final class Draft {
     private final List<List<Fact<byte[]>>> pages = new ArrayList<>();
     private final List<byte[]> firstKeys = new ArrayList<>();
@@ -318,7 +321,6 @@ final class FactTable implements Iterable<Fact<byte[]>> {
       return bytes;
     }
 
-    /** Returns the table. */
     FactTable table() {
       close();
       return new FactTable(
@@ -341,7 +343,10 @@ final class FactTable implements Iterable<Fact<byte[]>> {
    * caller the same name. Thread-safe.
    */
   static final class Interner {
-    /** So many callers are remembered, and then forgotten: names may come and go for ever. */
+    /**
+     * The caller name cache is cleared at this size, because the number of distinct names is
+     * unbounded.
+     */
     static final int MAX_NAMES = 10_000;
 
     private final Map<String, FactKind<byte[]>> kinds = new ConcurrentHashMap<>();

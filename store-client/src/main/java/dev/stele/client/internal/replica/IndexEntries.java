@@ -10,9 +10,9 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 
 /**
- * What an index leads to, as texts in the order of their bytes: a value, and the key behind it.
- * Like a {@link FactTable} it never changes and shares its pages with those before and after it; an
- * entry is one array, since a process may have as many of them as facts.
+ * The entries of an index in byte order, each an indexed value followed by a fact key. Like a
+ * {@link FactTable}, it is immutable and shares pages with earlier and later versions. An entry is
+ * a single array, since a process may have as many entries as facts.
  */
 final class IndexEntries {
   static final IndexEntries EMPTY = new IndexEntries(List.of());
@@ -27,7 +27,7 @@ final class IndexEntries {
     this.pages = pages;
   }
 
-  /** Entries that come and go. */
+  /** Entries to add and remove. */
   static final class Changes {
     private final SortedMap<byte[], Boolean> there = new TreeMap<>(Arrays::compareUnsigned);
 
@@ -40,7 +40,7 @@ final class IndexEntries {
     }
   }
 
-  /** The entries after these changes, which are used up. */
+  /** Returns the entries after these changes, which it consumes. */
   IndexEntries with(Changes changes) {
     SortedMap<byte[], Boolean> left = changes.there;
     List<byte[][]> next = new ArrayList<>();
@@ -73,7 +73,7 @@ final class IndexEntries {
     return entries.toArray(byte[][]::new);
   }
 
-  /** Too many for one page are split; a few are joined with the page before. */
+  /** Splits entries that exceed one page, and merges a small number into the previous page. */
   private static void add(byte[][] entries, List<byte[][]> to) {
     byte[][] rest = entries;
     int last = to.size() - 1;
@@ -105,7 +105,7 @@ final class IndexEntries {
     return low;
   }
 
-  /** Gives what is behind {@code prefix} in each entry that begins so, in order. */
+  /** Passes the suffix of each entry that starts with {@code prefix} to the consumer, in order. */
   void forEach(byte[] prefix, Consumer<byte[]> rest) {
     if (pages.isEmpty()) {
       return;

@@ -23,8 +23,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All informers of a client: replicas that don't wait before they ask the store, and that know
- * which revisions this client was told of. Thread-safe.
+ * All informers of a client. They are replicas that contact the store without delay and know which
+ * revisions this client has seen. Thread-safe.
  */
 public final class Informers implements AutoCloseable {
   private final Replicas replicas;
@@ -33,9 +33,9 @@ public final class Informers implements AutoCloseable {
   private final Set<DefaultInformer> open = ConcurrentHashMap.newKeySet();
 
   /**
-   * Informers whose watches go over what {@code makeWatches} makes.
+   * Creates informers whose watches come from {@code makeWatches}.
    *
-   * @param client the history that the client's own requests are of
+   * @param client tracks the cluster and epoch of the client's own requests
    */
   public Informers(
       Function<EpochTracker, Watches> makeWatches, Scheduler time, EpochTracker client) {
@@ -43,7 +43,7 @@ public final class Informers implements AutoCloseable {
     this.client = client;
   }
 
-  /** Begins one. */
+  /** Returns a builder for an informer. */
   public InformerBuilder draft() {
     return new DefaultInformerBuilder(this);
   }
@@ -52,14 +52,14 @@ public final class Informers implements AutoCloseable {
     open.remove(informer);
   }
 
-  /** Ends all of them. What they have stays readable. */
+  /** Closes all informers. Their data stays readable. */
   @Override
   public void close() {
     open.forEach(DefaultInformer::endWaits);
     replicas.close();
   }
 
-  /** An informer to be. */
+  /** Builds an informer. */
   private static final class DefaultInformerBuilder implements InformerBuilder {
     private final Informers informers;
     private final Map<String, FactKind<?>> selected = new LinkedHashMap<>();

@@ -31,12 +31,12 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides where a replica gets its state from: first from files, then from a watch that continues
- * there. It lists all facts of the store only if no file is recent enough. Its steps run one at a
- * time.
+ * Decides where a replica gets its state: first from files, then from a watch that resumes at their
+ * revision. It lists all facts from the store only if no file is recent enough. Its steps run one
+ * at a time.
  *
- * <p>A thousand replicas may do the same at the same time. So everything that costs the store more
- * than a watch from a recent revision waits for a random time.
+ * <p>A thousand replicas may do this at once. So anything that costs the store more than a watch
+ * from a recent revision is delayed with random jitter.
  */
 final class ReplicaSync {
   /** If the disk copy is no older than this, the replica does not look for a published snapshot. */
@@ -48,18 +48,17 @@ final class ReplicaSync {
    */
   static final long FOLLOW_SPREAD_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /** Replicas that have facts to read list all facts at a random moment within this time. */
+  /** The jitter window before a full list, for replicas that already have facts to serve. */
   static final long LIST_SPREAD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /** Replicas that have nothing to read do so within this time. */
+  /** The jitter window before a full list, for replicas that have no state yet. */
   static final long EMPTY_SPREAD_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** After failures the random time doubles up to this. */
+  /** After failures the jitter window doubles up to this. */
   static final long MAX_SPREAD_NANOS = TimeUnit.MINUTES.toNanos(5);
 
   /**
-   * While a replica has nothing to read, it looks for published snapshots again after half of this
-   * time to all of it.
+   * While a replica has no state, it polls for published snapshots at 50% to 100% of this interval.
    */
   static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(20);
 
@@ -140,7 +139,7 @@ final class ReplicaSync {
             || (header.epoch() == than.epoch() && header.revision() > than.revision()));
   }
 
-  /** Looks for published snapshots again: their place may be back before the store is. */
+  /** Checks for published snapshots again: their location may recover before the store does. */
   private void lookAgain() {
     if (closed || context.publisher().served() != null) {
       return;
@@ -177,7 +176,7 @@ final class ReplicaSync {
     }
   }
 
-  /** Within which the next watch begins. */
+  /** The jitter window for the start of the next watch. */
   private long spreadNanos() {
     int failed = failures.get();
     long doubledNanos = TimeUnit.SECONDS.toNanos(1L << Math.min(failed, MAX_DOUBLINGS));
@@ -218,7 +217,7 @@ final class ReplicaSync {
     failures.set(0);
   }
 
-  /** A watch has ended, after it has told everything. */
+  /** Called when a watch has ended and delivered all its events. */
   void isOver(WatchApplier which, WatchStatus status) {
     steps.post(
         () -> {
@@ -259,7 +258,7 @@ final class ReplicaSync {
     follow();
   }
 
-  /** Returns a snapshot that readers do not see before a node has begun a watch after it. */
+  /** Returns a snapshot that stays hidden from readers until a node has started a watch from it. */
   private @Nullable DefaultReplicaView aside(Predicate<SnapshotHeader> wanted) {
     context.problems().search();
     return published.newest(wanted, view -> Optional.empty()).orElse(null);
@@ -272,7 +271,7 @@ final class ReplicaSync {
         || header.epoch() > than.epoch();
   }
 
-  /** Has the store say how far it is, where nothing that is selected changes. */
+  /** Requests a progress notification, for when no selected fact changes. */
   void requestProgress() {
     steps.post(
         () -> {
@@ -296,9 +295,9 @@ final class ReplicaSync {
   }
 
   /**
-   * Applies what one watch tells, and offers each complete state to {@link ViewPublisher}. A state
-   * from a file is offered only after a node has begun the watch after it. So readers never go back
-   * from a newer state to an older one, or to that of another cluster.
+   * Applies the events of one watch, and offers each complete state to {@link ViewPublisher}. A
+   * state from a file is offered only after a node has started the watch from it. So readers never
+   * go back to an older state, or to that of another cluster.
    */
   static final class WatchApplier implements FreshnessListener {
     private final ReplicaContext context;

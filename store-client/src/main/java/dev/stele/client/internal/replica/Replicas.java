@@ -34,9 +34,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Replicas implements AutoCloseable {
   /**
-   * The longest wait between two attempts to reach a store that is away. If a thousand replicas
-   * tried twice a second, they would be the first load that the returning nodes meet. Meanwhile the
-   * replicas have facts to read.
+   * The maximum backoff between attempts to reach an unavailable store. If a thousand replicas
+   * retried twice a second, they would be the first load on the recovering nodes. Meanwhile the
+   * replicas still serve reads.
    */
   public static final Duration PATIENCE = Duration.ofSeconds(10);
 
@@ -73,7 +73,7 @@ public final class Replicas implements AutoCloseable {
     open.forEach(Watches::close);
   }
 
-  /** A replica that is being put together. */
+  /** Builds a replica. */
   static final class DefaultReplicaBuilder implements ReplicaBuilder {
     private static final int SHARE_OF_HEAP = 4;
 
@@ -148,10 +148,10 @@ public final class Replicas implements AutoCloseable {
     }
 
     /**
-     * A replica that has not begun.
+     * Creates a replica without starting it.
      *
      * @param prompt see {@link ReplicaContext}
-     * @param onSwitch told of each version that readers see from then on, one at a time
+     * @param onSwitch receives each version as it becomes visible to readers, one at a time
      */
     DefaultReplica build(boolean prompt, Consumer<DefaultReplicaView> onSwitch) {
       Scheduler time = replicas.time();

@@ -19,15 +19,15 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Those who wait until an informer is at a revision. A change of a selected fact says by itself how
- * far the store is. Where none comes, the store is asked, again and again, since the node that is
- * asked may be behind. Thread-safe; futures complete on an executor, without a lock.
+ * Tracks callers that wait for an informer to reach a revision. A change to a selected fact
+ * advances the revision by itself. Without one, this class requests progress repeatedly, since the
+ * node may be lagging. Thread-safe; futures complete on an executor, outside the lock.
  */
 final class RevisionWaits {
-  /** The store is asked after this long: by then most changes are here. */
+  /** The delay before the first progress request. Most changes arrive sooner. */
   static final long FIRST_ASK_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
-  /** Each next pause is twice as long, up to this. */
+  /** The delay doubles up to this. */
   static final long LAST_ASK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final EpochTracker client;
@@ -41,10 +41,10 @@ final class RevisionWaits {
   private boolean closed;
 
   /**
-   * Nobody waits yet.
+   * Starts without waiters.
    *
-   * @param client the history that the client's requests are of
-   * @param ask has the store say how far it is
+   * @param client tracks the cluster and epoch of the client's requests
+   * @param ask requests a progress notification from the store
    */
   RevisionWaits(EpochTracker client, Scheduler time, Executor executor, Runnable ask) {
     this.client = client;
@@ -53,10 +53,10 @@ final class RevisionWaits {
     this.ask = ask;
   }
 
-  /** Somebody waits for a revision of the history that the client knew when he began to. */
+  /** A wait for a revision in the cluster and epoch that the client knew when the wait began. */
   private record Wait(
       RequestHeader history, long revision, CompletableFuture<InformerView> future) {
-    /** Whether the informer's state tells him something. */
+    /** Whether the informer's state ends this wait. */
     boolean isOver(InformerView view) {
       return isLost(view) || (isOf(view) && view.revision() >= revision);
     }
@@ -67,7 +67,7 @@ final class RevisionWaits {
               && history.getEpoch() == view.epoch());
     }
 
-    /** The store was restored, so that the revision never comes. */
+    /** Whether the store was restored, so that the revision will never arrive. */
     private boolean isLost(InformerView view) {
       return history.getClusterId().equals(view.clusterId()) && view.epoch() > history.getEpoch();
     }
@@ -115,7 +115,7 @@ final class RevisionWaits {
     return wait.future;
   }
 
-  /** Under the lock. */
+  /** Call with the lock held. */
   private void askAfter(long nanos, long round) {
     pauseNanos = nanos;
     time.schedule(nanos, () -> ask(round));
@@ -126,7 +126,7 @@ final class RevisionWaits {
       if (round != asking) {
         return;
       }
-      // Whoever gave up by a timeout or a cancellation.
+      // Drop waits that timed out or were cancelled.
       waits.removeIf(wait -> wait.future.isDone());
       if (waits.isEmpty() || closed) {
         pauseNanos = LAST_ASK_NANOS;
@@ -137,7 +137,7 @@ final class RevisionWaits {
     ask.run();
   }
 
-  /** The informer shows this from now on. */
+  /** Called when the informer publishes a new view. */
   void reached(DefaultInformerView now) {
     List<Wait> over = new ArrayList<>();
     synchronized (this) {
@@ -147,7 +147,7 @@ final class RevisionWaits {
     over.forEach(wait -> executor.execute(() -> wait.end(now)));
   }
 
-  /** Nothing new comes any more. */
+  /** Called when no further views will arrive. */
   void close() {
     List<Wait> left;
     synchronized (this) {

@@ -102,8 +102,8 @@ final class Selection {
   }
 
   /**
-   * Returns the kinds that a snapshot of the selected facts names in its header. For a part of a
-   * kind it is a name that no kind can have, so that nobody takes the file for the whole kind.
+   * Returns the kinds that a snapshot of the selected facts lists in its header. Part of a kind
+   * gets a name that no kind can have, so that no reader mistakes the file for the whole kind.
    */
   List<String> kinds() {
     if (spans.get(0).isEverything()) {
@@ -125,19 +125,21 @@ final class Selection {
     return id.toByteArray();
   }
 
-  /** Keys that lie together. */
+  /** A contiguous key range. */
   private static final class Span {
-    /** It is in no text, so that no two selections come to the same id. */
+    /**
+     * A separator byte that never occurs in text, so that different selections get different ids.
+     */
     private static final int BETWEEN = 0xFF;
 
     private final byte[] from;
     private final byte @Nullable [] to;
 
     /**
-     * Keys.
+     * Creates a range.
      *
-     * @param from the first that may be one
-     * @param to the first behind them; null when nothing is
+     * @param from the inclusive start
+     * @param to the exclusive end; null if unbounded
      */
     private Span(byte[] from, byte @Nullable [] to) {
       this.from = from;

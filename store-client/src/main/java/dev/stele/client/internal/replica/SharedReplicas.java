@@ -16,18 +16,18 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Replicas that several informers of one client look at, so that equal selections cost one
- * connection and one copy of the facts. Thread-safe.
+ * Replicas shared by several informers of one client, so that equal selections cost one connection
+ * and one copy of the facts. Thread-safe.
  */
 final class SharedReplicas {
   private static final Log LOG = Log.of(SharedReplicas.class);
 
   private final Map<Wanted, Shared> open = new HashMap<>();
 
-  /** What makes two informers want the same replica. */
+  /** Informers with equal values share a replica. */
   record Wanted(Set<String> selections, long maxBytes, Optional<Path> directory) {}
 
-  /** One replica, and who looks at it. */
+  /** One replica and its subscribers. */
   private static final class Shared {
     private final DefaultReplica replica;
     private final List<Look> looks = new CopyOnWriteArrayList<>();
@@ -45,10 +45,10 @@ final class SharedReplicas {
   }
 
   /**
-   * Looks at a replica, which may have begun before.
+   * Subscribes to a replica, which may already be running.
    *
-   * @param draft makes the replica when there is none yet
-   * @param onState told of states, one at a time; of several at once only the newest
+   * @param draft creates the replica if there is none yet
+   * @param onState receives states one at a time; if several are pending, only the newest
    */
   Look look(
       Wanted wanted, Supplier<DefaultReplicaBuilder> draft, Consumer<DefaultReplicaView> onState) {
@@ -59,13 +59,16 @@ final class SharedReplicas {
     }
   }
 
-  /** Whether the replica is to be closed, since nobody looks at it any more. */
+  /**
+   * Unsubscribes, and returns whether the replica must be closed because it has no subscribers
+   * left.
+   */
   private synchronized boolean leave(Look look) {
     look.shared.users--;
     return look.shared.users == 0 && open.remove(look.wanted, look.shared);
   }
 
-  /** An informer's look at a replica. */
+  /** An informer's subscription to a replica. */
   final class Look {
     private final Wanted wanted;
     private final Shared shared;

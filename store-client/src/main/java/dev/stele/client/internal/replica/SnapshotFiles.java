@@ -127,9 +127,9 @@ final class SnapshotFiles {
     }
   }
 
-  /** Finds published snapshots for a replica. Thread-safe; it blocks on their places. */
+  /** Finds published snapshots for a replica. Thread-safe; it blocks on I/O to their locations. */
   static final class PublishedSnapshots {
-    /** After this many refused snapshots the search in a place ends for now. */
+    /** The search in a location stops for now after this many rejected snapshots. */
     static final int MAX_REFUSED = 4;
 
     private final List<SnapshotPlace> places;
@@ -171,7 +171,7 @@ final class SnapshotFiles {
             return found;
           }
         } catch (RuntimeException | Error e) {
-          // A place of the user's own may throw anything, and the replica still has to follow the
+          // A user-supplied location may throw anything, and the replica must still follow the
           // store.
           problems.passOver(place + ": " + e);
         }

@@ -21,9 +21,8 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes of each state of a replica what an informer shows of it: which facts can't be read, and
- * what the indexes find. Each of the two is one more {@link FactTable}, which shares its pages with
- * that of the state before. Thread-safe.
+ * Derives an informer's view from each replica state: the unreadable facts and the index entries.
+ * Both share pages with those of the previous state. Thread-safe.
  */
 final class ViewIndexer {
 
@@ -37,7 +36,7 @@ final class ViewIndexer {
     this.indexes = List.copyOf(indexes);
   }
 
-  /** What is shown of {@code state}, which follows {@code before}. */
+  /** Builds the view of {@code state}, which follows {@code before}. */
   DefaultInformerView show(@Nullable DefaultInformerView before, DefaultReplicaView state) {
     FactTable old = before == null ? FactTable.EMPTY : before.facts();
     if (before != null && old == state.facts()) {
@@ -89,7 +88,7 @@ final class ViewIndexer {
 
   /** Why a fact can't be used; empty when it can. */
   private Optional<String> fault(Fact<byte[]> fact) {
-    // Codecs and indexes are the application's. One bad fact must not keep the others from it.
+    // Codecs and indexes are application code. One bad fact must not hide the others.
     Throwable failure =
         ApplicationCode.run(
             () -> {

@@ -40,7 +40,7 @@ final class ViewPublisher {
   private volatile @Nullable Refusal refusal;
   private volatile boolean closed;
 
-  /** A new state, and the watch that reports what became of it. */
+  /** A new state, and the watch that reports its outcome. */
   private record Offer(DefaultReplicaView view, @Nullable Watch watch) {}
 
   private record Refusal(DefaultReplicaView view, String reason, long nanoTime) {}
@@ -97,8 +97,8 @@ final class ViewPublisher {
     if (taken) {
       watch.applied(offer.view.revision());
     } else if (last != null) {
-      // If the facts have not changed since a refusal, report the revision that brought them. A new
-      // store is at 0, of which there are no reports.
+      // If the facts have not changed since a refusal, report the revision that introduced them. A
+      // new store is at revision 0, which cannot be reported.
       watch.refused(Math.max(1, last.view.revision()), last.reason);
     }
   }
@@ -160,7 +160,7 @@ final class ViewPublisher {
    * Waits for facts that differ from those of {@code known}, which may be null; empty if none came.
    */
   Optional<ReplicaView> await(@Nullable ReplicaView known, Duration atMost) {
-    // In this order: a state that arrives after this look completes the future.
+    // Order matters: a state that arrives after this check completes the future.
     CompletableFuture<@Nullable Void> next = change;
     Optional<ReplicaView> now = other(known);
     if (now.isPresent() || closed) {

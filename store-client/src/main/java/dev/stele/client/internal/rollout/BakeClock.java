@@ -4,11 +4,12 @@ package dev.stele.client.internal.rollout;
 import java.util.concurrent.TimeUnit;
 
 /**
- * For how long the watchers of a ring have had the new body, and for how long they have not, as far
- * as one leader has seen it. Only time between two answers counts; silence is neither.
+ * Measures how long the watchers of a ring have had the new body, and how long they have not, as
+ * observed by one leader. Only time between two responses counts; time without responses counts as
+ * neither.
  */
 final class BakeClock {
-  /** Between two answers that are further apart, nobody has looked. */
+  /** A longer gap between two responses means that the ring was not being observed. */
   private static final long LONGEST_GAP_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final long epoch;
@@ -22,25 +23,25 @@ final class BakeClock {
 
   /** What is known of the watchers and their health. */
   enum Heard {
-    /** Enough have applied it, and do well. */
+    /** Enough watchers have applied the body and are healthy. */
     YES,
     /**
-     * Enough have applied it, and the health check is still running. The time counts as baked and
-     * as late until the check returns.
+     * Enough watchers have applied the body, and the health check is still running. The time counts
+     * as both baked and late until the check returns.
      */
     CHECKING,
-    /** Too few have, or the health check failed. */
+    /** Too few watchers have applied the body, or the health check failed. */
     NOT_YET,
-    /** Nobody knows. */
+    /** The state is unknown. */
     NOTHING
   }
 
   /**
-   * Nothing was heard yet.
+   * Starts without observations.
    *
-   * @param epoch of the store: after a restore a revision means another ring
-   * @param token of the term that looks
-   * @param revision that the ring is at
+   * @param epoch the cluster epoch: after a restore, the same revision means a different ring
+   * @param token the fencing token of the observing term
+   * @param revision the ring's revision
    */
   BakeClock(long epoch, long token, long revision) {
     this.epoch = epoch;
@@ -53,10 +54,10 @@ final class BakeClock {
   }
 
   /**
-   * An answer is here.
+   * Records a response.
    *
-   * @param askedNanos when the question was put: the answer tells nothing of the time after it, in
-   *     which this process may have stood still
+   * @param askedNanos when the query was sent. The response says nothing about the time since,
+   *     during which this process may have been paused
    */
   void hear(Heard now, long askedNanos, long nowNanos) {
     long since = last == Heard.NOTHING ? 0 : Math.min(nowNanos - lastNanos, LONGEST_GAP_NANOS);
@@ -66,20 +67,20 @@ final class BakeClock {
         checkingNanos = now == Heard.YES ? 0 : checkingNanos + since;
       }
       case NOT_YET -> {
-        // It has to bake in one piece. What comes and goes is late in the end.
+        // The bake time must be continuous. A flapping ring eventually counts as late.
         bakedNanos = 0;
         lateNanos += checkingNanos + since;
         checkingNanos = 0;
       }
       case NOTHING -> {
-        // Both times stand still.
+        // Neither timer advances.
       }
     }
     last = now;
     lastNanos = nowNanos;
   }
 
-  /** For how long the ring has baked if the answer to a question at this time is yes. */
+  /** The ring's bake time if a query sent at this time returns YES. */
   long bakedAt(long askedNanos) {
     boolean baking = last == Heard.YES || last == Heard.CHECKING;
     return bakedNanos + (baking ? Math.min(askedNanos - lastNanos, LONGEST_GAP_NANOS) : 0);

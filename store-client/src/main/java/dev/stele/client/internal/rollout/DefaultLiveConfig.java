@@ -25,8 +25,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A replica of one fact, whose validator takes the settings up: what readers of the replica see,
- * the program has applied.
+ * A replica of one fact whose validator applies the settings, so readers of the replica see only
+ * what the program has applied.
  */
 public final class DefaultLiveConfig<T> implements LiveConfig<T> {
   private static final Log LOG = Log.of(DefaultLiveConfig.class);
@@ -49,7 +49,7 @@ public final class DefaultLiveConfig<T> implements LiveConfig<T> {
     this.replica = replica.validator(this::take).start();
   }
 
-  /** Settings to be. */
+  /** Returns a builder for a live configuration. */
   public static <T> LiveConfigBuilder<T> draft(
       StoreClient client,
       FactKey<ConfigDocument> key,
@@ -57,7 +57,7 @@ public final class DefaultLiveConfig<T> implements LiveConfig<T> {
     return new Builder<>(client, key, parser);
   }
 
-  /** The replica asks one state at a time. */
+  /** The replica validates one state at a time. */
   private Verdict take(ReplicaView view) {
     Outcome<Verdict> outcome = ApplicationCode.call(() -> take(view.get(key)));
     Verdict verdict = outcome.value();

@@ -32,14 +32,14 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** Begins and steers rollouts by writing facts; a controller carries them out. */
+/** Starts and controls rollouts by writing facts; a controller executes them. */
 public final class DefaultRollouts implements Rollouts {
   private static final Set<Phase> GOING = Set.of(Phase.PENDING, Phase.PROGRESSING);
 
   private final StoreClient client;
   private final Scheduler time;
 
-  /** Rollouts of a client, which need nothing of it but its public API. */
+  /** Creates the rollouts of a client. They use only its public API. */
   public DefaultRollouts(StoreClient client, Scheduler time) {
     this.client = client;
     this.time = time;
@@ -122,7 +122,7 @@ public final class DefaultRollouts implements Rollouts {
         Optional.empty());
   }
 
-  /** Why a rollout can't begin: what it needs belongs to one that goes on. */
+  /** The error for a rollout whose name or ring is in use by a rollout in progress. */
   private static AlreadyExistsException taken(
       String name, List<FactKey<String>> records, TxnResult result) {
     for (int i = 0; i < records.size(); i++) {

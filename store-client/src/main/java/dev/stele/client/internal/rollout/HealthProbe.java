@@ -24,7 +24,9 @@ final class HealthProbe {
   /** How long one pass waits for the verdict. */
   private static final long WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** If no pass has asked for this long, the term is over or the store is away. */
+  /**
+   * If no reconciliation has polled for this long, the term is over or the store is unavailable.
+   */
   private static final long FORSAKEN_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final Scheduler time;

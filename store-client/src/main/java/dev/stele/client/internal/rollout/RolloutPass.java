@@ -25,12 +25,13 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The steps that a pass can take. Each is one transaction, which takes effect only if the rollout
- * and the ring stand as the pass has seen them: so a person's word counts at once, and nobody
- * else's body is overwritten. Whatever was written wakes the rollout once more.
+ * The steps that a rollout reconciliation can take. Each is one transaction, conditional on the
+ * rollout and the ring being unchanged since they were read. So an operator's command takes effect
+ * immediately, and another writer's body is never overwritten. Every write triggers another
+ * reconciliation.
  */
 final class RolloutPass {
-  /** Something has changed that the pass did not see: another one will. */
+  /** Retries after a change that this reconciliation did not see. */
   private static final Next AGAIN = Next.in(Duration.ofMillis(100));
 
   private final Pass<Rollout> pass;
@@ -40,7 +41,7 @@ final class RolloutPass {
   private final List<HeldRing> rings = new ArrayList<>();
   private final int reached;
 
-  /** A ring of the plan, and what is kept of it. */
+  /** A ring of the plan, and its stored record. */
   private record HeldRing(Ring<byte[]> ring, long recordRevision, StoredRing state) {
     FactKey<byte[]> key() {
       return ring.key();
@@ -86,12 +87,14 @@ final class RolloutPass {
     return rings.get(reached).ring();
   }
 
-  /** The revision at which it has it. */
+  /** The revision at which that ring has the new body. */
   long revision() {
     return rings.get(reached).revision();
   }
 
-  /** Gets the rollout to where there is a ring to wait for; empty when it is there. */
+  /**
+   * Advances the rollout until there is a ring to wait for; returns empty if there already is one.
+   */
   Optional<Next> settle() throws InterruptedException {
     if (reached < 0) {
       return Optional.of(give(rings.get(0)));
@@ -109,7 +112,7 @@ final class RolloutPass {
     return Optional.of(Next.done());
   }
 
-  /** The ring that was reached is done. */
+  /** Moves on after the current ring is done. */
   Next next() throws InterruptedException {
     return reached + 1 < rings.size() ? give(rings.get(reached + 1)) : end(Phase.SUCCEEDED);
   }
@@ -145,8 +148,8 @@ final class RolloutPass {
   }
 
   /**
-   * Somebody else has written the ring: a person has to say whether that is to stand. If the
-   * rollout goes on, the ring's turn comes once more, and what it has now is kept.
+   * Handles a ring that another writer changed: an operator must decide whether to keep that
+   * change. If the rollout resumes, the ring is rolled out again, and its current body is saved.
    */
   private Next taken(HeldRing ring, long standing) throws InterruptedException {
     String why =
@@ -174,7 +177,7 @@ final class RolloutPass {
     return Next.done();
   }
 
-  /** Takes the newest ring back that has the new body. */
+  /** Rolls back the last ring that has the new body. */
   Next back() throws InterruptedException {
     if (reached < 0) {
       return end(Phase.ROLLED_BACK);
@@ -207,7 +210,7 @@ final class RolloutPass {
     return release(writes);
   }
 
-  /** Keeps nothing more of the rollout. Its rings stay as they are. */
+  /** Deletes the rollout's records. Its rings are left unchanged. */
   Next forget() throws InterruptedException {
     return release(new ArrayList<>());
   }
@@ -222,7 +225,8 @@ final class RolloutPass {
 
   private Next write(HeldRing ring, long standing, List<Operation> writes)
       throws InterruptedException {
-    // Of a write whose answer was lost, the ring may tell and the record that was seen not yet.
+    // After a write whose response was lost, the ring may show it while the cached record does not
+    // yet.
     return write(
         List.of(
             Compare.modRevision(ring.key(), Relation.EQUAL, standing),
@@ -260,7 +264,7 @@ final class RolloutPass {
     return pass.fact().orElseThrow();
   }
 
-  /** What {@code rollout/NAME} tells people. */
+  /** The user-visible status in {@code rollout/NAME}. */
   private Rollout status(Phase phase, String reason) {
     HeldRing ring = rings.get(Math.max(0, reached));
     int all = 0;

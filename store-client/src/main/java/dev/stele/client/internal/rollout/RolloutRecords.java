@@ -19,9 +19,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * What the store keeps of a rollout as long as it goes on: its plan, as {@code
- * control/rollouts/NAME}, and for each ring {@code control/rings/KEY}. The latter also keeps other
- * rollouts away from the ring.
+ * The stored records of a rollout in progress: its plan in {@code control/rollouts/NAME}, and
+ * {@code control/rings/KEY} for each ring. A ring record also locks the ring against other
+ * rollouts.
  */
 final class RolloutRecords {
   static final String PLANS = "rollouts/";
@@ -48,9 +48,9 @@ final class RolloutRecords {
   private RolloutRecords() {}
 
   /**
-   * A plan with what it delivers.
+   * A plan and the body that it delivers.
    *
-   * @param plan whose keys say nothing of the bodies' type
+   * @param plan its keys do not carry the body type
    * @param body in Base64
    */
   record StoredPlan(Plan<byte[]> plan, String body) {
@@ -96,13 +96,13 @@ final class RolloutRecords {
     }
   }
 
-  /** How a ring stands with its rollout. */
+  /** The state of a ring within its rollout. */
   enum RingState {
-    /** It has what it had. */
+    /** The ring still has its old body. */
     WAITS,
     /** It got the new body in the transaction that wrote this record. */
     WRITTEN,
-    /** It had the new body before, at the revision {@code before}. */
+    /** The ring already had the new body, at revision {@code before}. */
     SAME
   }
 
@@ -141,24 +141,27 @@ final class RolloutRecords {
     }
   }
 
-  /** Where the plan of a rollout is. */
+  /** The key of a rollout's plan. */
   static FactKey<String> planKey(String rollout) {
     return FactKey.of(ControlKind.KIND, PLANS + rollout);
   }
 
-  /** Where it is kept whose a ring is. */
+  /** The key of the record that names the rollout that owns a ring. */
   static FactKey<String> ringKey(FactKey<?> ring) {
     return FactKey.of(ControlKind.KIND, RINGS + ring.text());
   }
 
-  /** The rings that belong to a rollout, also those of which it knows nothing any more. */
+  /** The ring records that belong to a rollout, including those that it no longer tracks. */
   static List<Fact<String>> ringsOf(String rollout, InformerView view) {
     return view.list(ControlKind.KIND, RINGS).stream()
         .filter(fact -> StoredRing.parse(fact.body()).rollout().equals(rollout))
         .toList();
   }
 
-  /** The plan, if the rollout goes on and is one of {@link dev.stele.client.rollout.Rollouts}. */
+  /**
+   * The plan, if the rollout is in progress and was started through {@link
+   * dev.stele.client.rollout.Rollouts}.
+   */
   static Optional<Fact<String>> planOf(String rollout, InformerView view) {
     return view.get(planKey(rollout));
   }

@@ -40,19 +40,19 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a rollout takes its next step. What is in the store says where it is; only for how
- * long a ring has baked is known to the leader alone, so another one lets it bake anew.
+ * Decides when a rollout takes its next step. Its progress is in the store, except for a ring's
+ * bake time. Only the leader knows that, so a new leader restarts the bake.
  */
 public final class RolloutSteps implements Reconciler<Rollout> {
-  /** So long the store waits for watchers that lag before it answers. */
+  /** How long the store waits for lagging watchers before it responds. */
   private static final Duration HOLD = Duration.ofSeconds(2);
 
-  /** Between two questions where the store has answered at once. */
+  /** The delay between two queries when the store responded immediately. */
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
   private static final Duration SHORTEST_PAUSE = Duration.ofMillis(10);
 
-  /** Passes at a time. Each of them may wait for the store for {@link #HOLD}. */
+  /** The number of concurrent reconciliations. Each may wait for the store for {@link #HOLD}. */
   private static final int WORKERS = 100;
 
   private final Cluster cluster;
@@ -85,7 +85,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     this.check = check;
   }
 
-  /** A controller for these steps, of all rollouts whose names begin so. */
+  /** Builds a controller that runs these steps for all rollouts with this name prefix. */
   public static ControllerBuilder<Rollout> draft(
       ControllerBuilder.Named controller, String namePrefix) {
     return controller
@@ -111,7 +111,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     }
     Optional<Fact<String>> plan = RolloutRecords.planOf(name, pass.view());
     if (plan.isEmpty()) {
-      // It is over, or somebody keeps facts of this kind in a way of his own.
+      // The rollout is over, or another application manages facts of this kind itself.
       forget(name);
       return Next.done();
     }
@@ -207,14 +207,14 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     NONE,
     /** The ring has baked, and was healthy afterwards. */
     DONE,
-    /** A watcher, or the check, says no. */
+    /** A watcher or the health check refused the body. */
     REFUSED
   }
 
   /**
-   * What is known of a ring.
+   * The observed state of a ring.
    *
-   * @param why it is no yes
+   * @param why the reason if it is not YES
    */
   private record Answer(Heard heard, Ending ending, String why) {
     static Answer of(Heard heard, String why) {
@@ -244,8 +244,8 @@ public final class RolloutSteps implements Reconciler<Rollout> {
       if (watcher.lastRefused() >= revision && watcher.applied() < revision) {
         return Answer.no(watcher.name() + " refuses " + ring.key() + ": " + watcher.lastRefusal());
       }
-      // It has refused an earlier body. Either it has not seen this one yet, or its node is of a
-      // release that reports only the earliest refusal. Neither is a yes.
+      // The watcher refused an earlier body. Either it has not seen this one yet, or its node runs
+      // a release that reports only the earliest refusal. Neither counts as applied.
       undecided |= watcher.state() == AppliedReport.State.REFUSED;
     }
     return switch (report.outcome()) {

@@ -4,8 +4,8 @@ package dev.stele.client.internal.transport;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Exponential back-off with full jitter (M. Brooker, "Exponential Backoff And Jitter", 2015): a
- * random part of a ceiling that doubles each time.
+ * Exponential backoff with full jitter (M. Brooker, "Exponential Backoff And Jitter", 2015): a
+ * random fraction of a ceiling that doubles each time.
  */
 public final class Backoff {
   /** The first ceiling. */

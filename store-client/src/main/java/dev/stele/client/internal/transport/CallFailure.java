@@ -57,7 +57,7 @@ public record CallFailure(
     return new CallFailure(exception, false, false, "", 0);
   }
 
-  /** Whether the node was unreachable, silent, damaged or without a leader. */
+  /** Whether the node was unreachable, unresponsive, damaged or without a leader. */
   public boolean isOutage() {
     return exception instanceof UnavailableException
         || exception instanceof OutcomeUnknownException
@@ -73,18 +73,18 @@ public record CallFailure(
   }
 
   /**
-   * Finds out from a status and its details what a failed attempt means. If nothing else is
-   * certain, a write may have happened.
+   * Classifies a failed attempt from its status and details. When in doubt, it assumes that a write
+   * may have taken effect.
    */
   public static final class Parser {
     private Parser() {}
 
     /**
-     * Reads the failure of a gRPC call that carried one request.
+     * Parses the failure of a gRPC call that carried one request.
      *
-     * @param write whether the request may change something
+     * @param write whether the request may change state
      * @param sent whether the request may have left this process
-     * @param endpoint that was asked, for people
+     * @param endpoint the target, for error messages
      */
     public static CallFailure read(
         Status status, @Nullable Metadata trailers, boolean write, boolean sent, String endpoint) {
@@ -92,10 +92,10 @@ public record CallFailure(
     }
 
     /**
-     * Reads the refusal of one call in a pipeline.
+     * Parses the rejection of one pipelined call.
      *
-     * @param write whether the request may change something
-     * @param endpoint that was asked, for people
+     * @param write whether the request may change state
+     * @param endpoint the target, for error messages
      */
     public static CallFailure read(com.google.rpc.Status refusal, boolean write, String endpoint) {
       Status code = Status.fromCodeValue(refusal.getCode());
@@ -107,14 +107,14 @@ public record CallFailure(
     }
 
     /**
-     * Reads what the end of a pipeline's stream means for a call without an answer. The status is
-     * about the stream, not about the call: a write may have been executed before the stream ended,
-     * unless the node never answered anything.
+     * Classifies the end of a pipeline's stream for a call without a response. The status describes
+     * the stream, not the call: a write may have been executed before the stream ended, unless the
+     * node never responded at all.
      *
-     * @param write whether the request may change something
+     * @param write whether the request may change state
      * @param sent whether the request may have left this process
-     * @param served whether the node had answered anything on the stream
-     * @param endpoint that was asked, for people
+     * @param served whether the node had sent any response on the stream
+     * @param endpoint the target, for error messages
      */
     public static CallFailure readEnd(
         Status status,
@@ -232,7 +232,7 @@ public record CallFailure(
       LimitExceededException exception =
           new LimitExceededException(
               Reason.OVERLOADED, message, details.field(), details.retryAfter());
-      // If the server names no delay, it does not want to be asked again.
+      // If the server sends no retry delay, the request should not be retried.
       return exception
           .retryAfter()
           .map(delay -> new CallFailure(exception, true, false, "", Math.max(0, delay.toNanos())))

@@ -30,26 +30,26 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends many calls to one endpoint over one stream. The first call opens the stream; if it has
- * broken, the next call opens it again. Thread-safe, without locks.
+ * Multiplexes calls to one endpoint over one stream. The first call opens the stream; after a
+ * failure, the next call reopens it. Thread-safe and lock-free.
  *
- * <p>Callers leave their calls in a queue. When the transport thread gets to it, everything that
- * waits leaves in as few messages as possible. The node answers a busy client in the same way.
+ * <p>Callers enqueue their calls. The transport thread sends all queued calls in as few messages as
+ * possible. The node batches its responses to a busy client in the same way.
  *
- * <p>To a proxy, a stream is one request, whose body it limits. So the pipeline moves to a new
- * stream after {@link #STREAM_MAX_BYTES}, and the old one ends when its calls are answered.
+ * <p>A proxy treats a stream as one request and limits its body size. So the pipeline moves to a
+ * new stream after {@link #STREAM_MAX_BYTES}, and the old one ends when its calls are answered.
  */
 public final class CallPipeline {
-  /** How many calls may wait or be in progress. Further ones are refused. */
+  /** The maximum number of queued and in-flight calls. Further ones are rejected. */
   public static final int MAX_CALLS = 8_192;
 
-  /** The largest call: the protocol allows messages of 4 MiB, less what is around the call. */
+  /** The maximum call size: the protocol's 4 MiB message limit, minus the envelope. */
   static final int CALL_MAX_BYTES = (4 << 20) - (1 << 10);
 
   /** How long a call waits at most for others that the same {@link CallbackBatch} makes. */
   static final long MAX_GATHERING_NANOS = TimeUnit.MICROSECONDS.toNanos(200);
 
-  /** How often the pipeline looks for calls whose time is over. They end up to this late. */
+  /** How often the pipeline checks for timed-out calls. They fail up to this late. */
   static final long SWEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   /** How long a node works on a call at most. Fixed by the protocol. */
@@ -136,7 +136,7 @@ public final class CallPipeline {
     }
   }
 
-  /** Nobody waits for the answer of this call any more. Does nothing if it has ended. */
+  /** Cancels a call. Does nothing if it has ended. */
   public void cancel(OutgoingCall<?, ?> call) {
     onLoop(() -> cancelNow(call));
   }
@@ -179,7 +179,7 @@ public final class CallPipeline {
     }
   }
 
-  /** The number of calls that wait or are in progress. */
+  /** The number of queued and in-flight calls. */
   int size() {
     return calls.get();
   }
@@ -360,7 +360,7 @@ public final class CallPipeline {
     return open != null && open.served;
   }
 
-  /** Tells a call how it ended. An exception that this causes must not affect other calls. */
+  /** Notifies a call of its outcome. An exception thrown by that must not affect other calls. */
   private static void tell(OutgoingCall<?, ?> call, Runnable end) {
     try {
       end.run();
@@ -389,7 +389,7 @@ public final class CallPipeline {
     loop.schedule(Math.max(0, atNanos - scheduler.nanoTime()), () -> sweep(atNanos));
   }
 
-  /** Ends the calls whose time is over, and plans the next look. */
+  /** Fails timed-out calls and schedules the next sweep. */
   private void sweep(long plannedNanos) {
     if (!sweepPlanned || plannedNanos != sweepAtNanos) {
       return;
@@ -455,8 +455,8 @@ public final class CallPipeline {
       waiting.clear();
       endedButWaiting = 0;
     }
-    // A node refuses a stream before it reads from it, by the rights that stand when it is opened.
-    // A call that came later may have newer ones, so it gets the next stream.
+    // A node rejects a stream before reading from it, based on the permissions at the time it was
+    // opened. Permissions may have changed for a later call, so that call uses the next stream.
     boolean refused = status.getCode() == Status.Code.PERMISSION_DENIED && !ended.served;
     for (OutgoingCall<?, ?> call : open) {
       if (refused && call.joined) {
@@ -505,7 +505,7 @@ public final class CallPipeline {
       }
     }
 
-    /** A node that is silent would never end the stream. */
+    /** An unresponsive node would never end the stream. */
     void cancelIfUnused() {
       if (retired && inFlight == 0) {
         loop.schedule(GOODBYE_NANOS, () -> call.cancel("the stream is no longer needed", null));
@@ -579,7 +579,7 @@ public final class CallPipeline {
       return true;
     }
 
-    /** Tells the node that nobody waits for this answer any more. */
+    /** Sends the node a cancellation for this call. */
     void cancel(long id) {
       batch.addCancelled(id);
     }

@@ -14,8 +14,8 @@ public interface ChannelFactory {
   BoundChannel open(String endpoint);
 
   /**
-   * Another number than before if the client has other credentials by now. Then it needs new
-   * connections, because a stream belongs to whoever opened it.
+   * A number that changes when the client's credentials change. The client then needs new
+   * connections, because a stream keeps the identity that opened it.
    */
   default int identity() {
     return 0;

@@ -5,8 +5,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The addresses of the cluster's nodes, as one of them said last. A client may outlive all nodes
- * that it was configured with. Thread-safe.
+ * The addresses of the cluster's nodes, as last reported by one of them. A client may outlive all
+ * nodes that it was configured with. Thread-safe.
  */
 public final class DiscoveredNodes {
   /** How many endpoints are remembered beyond the configured ones. */
@@ -16,7 +16,7 @@ public final class DiscoveredNodes {
   private volatile List<String> addresses = List.of();
   private volatile @Nullable Leads leads;
 
-  /** The address that leads in {@code term}, as far as any answer says. */
+  /** The leader's address in {@code term}, according to the responses so far. */
   record Leads(String address, Term term) {}
 
   /** A Raft term. Terms start again when the store is restored. */
@@ -52,7 +52,7 @@ public final class DiscoveredNodes {
     return leads;
   }
 
-  /** Remembers the leader for other {@link Endpoints} that have not heard of it yet. */
+  /** Records the leader for other {@link Endpoints} that have not learned of it yet. */
   void leads(String address, Term term) {
     Leads known = leads;
     if (known == null || term.equals(known.term) || term.replaces(known.term)) {

@@ -61,10 +61,10 @@ public final class EndpointConnection {
   private volatile int reconnects;
 
   /**
-   * The connection and its pipeline. They are made at the first call.
+   * The connection and its pipeline, created on the first call.
    *
-   * @param identity as whom the client calls there
-   * @param earlier what was used before; its last calls may be under way
+   * @param identity the credentials that the connection uses
+   * @param earlier the previous connection, whose last calls may still be in flight
    */
   private record Open(
       ManagedChannel channel, CallPipeline together, int identity, @Nullable Open earlier) {}
@@ -82,7 +82,7 @@ public final class EndpointConnection {
     return address;
   }
 
-  /** Another number than before if the client has another certificate or token. */
+  /** A number that changes when the client's certificate or access token changes. */
   int identity() {
     return factory.identity();
   }
@@ -148,12 +148,12 @@ public final class EndpointConnection {
     } else {
       call.single = new SingleCall<>(call).start(timeoutNanos);
     }
-    // Only now: a cancelled gRPC call throws an exception if something is sent. Whoever cancels a
-    // request looks again after this.
+    // Set this last: sending on a cancelled gRPC call throws. The code that cancels a request
+    // checks again after this.
     call.started = true;
   }
 
-  /** Nobody waits for the answer of this call any more. Does nothing before the call is sent. */
+  /** Cancels a call. Does nothing before the call is sent. */
   public void cancel(OutgoingCall<?, ?> call) {
     if (!call.started) {
       return;
@@ -185,12 +185,12 @@ public final class EndpointConnection {
   }
 
   /**
-   * The node was silent or had no leader. If that lasts, later calls use a new connection: this one
-   * may be dead, and behind a load balancer or a DNS name the next may reach another node. Calls in
-   * flight continue on the old connection.
+   * Called when the node was unresponsive or had no leader. If that persists, later calls use a new
+   * connection: this one may be dead, and behind a load balancer or a DNS name the next may reach
+   * another node. Calls in flight continue on the old connection.
    *
-   * @param sinceNanos when the failed call began to wait
-   * @param limitNanos how long the connection may serve nothing
+   * @param sinceNanos when the failed call started waiting
+   * @param limitNanos how long the connection may go without serving a call
    */
   public void unserved(long sinceNanos, long limitNanos) {
     Open there = open;
@@ -282,7 +282,10 @@ public final class EndpointConnection {
     return there;
   }
 
-  /** Takes no new calls. Those under way end as they would have, unless the next one retires. */
+  /**
+   * Accepts no new calls. Calls in flight finish normally, unless the next connection is retired
+   * too.
+   */
   private static Open retired(Open there) {
     if (there.earlier != null) {
       there.earlier.channel.shutdownNow();

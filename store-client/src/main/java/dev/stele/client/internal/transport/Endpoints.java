@@ -38,7 +38,7 @@ public final class Endpoints {
   /** Nodes that are not configured, made from the addresses that the cluster named. */
   private record Others(List<String> told, List<EndpointConnection> endpoints) {}
 
-  /** The endpoint that leads in {@code term}, as far as any answer says. */
+  /** The leader's endpoint in {@code term}, according to the responses so far. */
   private record Leader(EndpointConnection endpoint, Term term) {}
 
   /**
@@ -160,7 +160,7 @@ public final class Endpoints {
     return next != failed && !next.isBackingOff(nowNanos);
   }
 
-  /** Remembers who leads, according to an answer from this endpoint. */
+  /** Records the leader named in a response from this endpoint. */
   public void observe(EndpointConnection endpoint, ResponseHeader header) {
     if (header.getLeader().isEmpty()) {
       return;
@@ -178,10 +178,10 @@ public final class Endpoints {
   }
 
   /**
-   * Returns the endpoint of the leader. If its address is a configured one, that is it: an answer
-   * that a follower forwarded looks as if the leader had been asked. Otherwise the endpoint that
-   * was just reached is best, if it leads, because the address that the leader has of itself may
-   * not be reachable from this side of a proxy.
+   * Returns the leader's endpoint. A configured endpoint with the leader's address comes first,
+   * because a response forwarded by a follower looks as if it came directly from the leader.
+   * Otherwise the endpoint that just responded is best, if it is the leader, because the leader's
+   * advertised address may not be reachable from this side of a proxy.
    */
   private @Nullable EndpointConnection leaderLink(
       EndpointConnection endpoint, ResponseHeader header) {
@@ -212,7 +212,7 @@ public final class Endpoints {
     return endpoint;
   }
 
-  /** Remembers who leads, according to a refusal, which does not name a term. */
+  /** Records the leader hint of a rejection, which carries no term. */
   public void hint(String leaderEndpoint) {
     Leader known = leader();
     pin(learned(leaderEndpoint), known == null ? Term.UNKNOWN : known.term);
@@ -262,8 +262,8 @@ public final class Endpoints {
   }
 
   /**
-   * Drops endpoints that are no longer nodes of the cluster, so that a long-lived client has room
-   * for new ones.
+   * Drops endpoints that have left the cluster, so that a long-lived client has capacity for new
+   * ones.
    */
   private void forgetThoseThatLeft(List<EndpointConnection> all) {
     Leader known = leader;

@@ -27,8 +27,8 @@ public final class EpochTracker {
   }
 
   /**
-   * Calls {@code listener}, on the thread of the answer, when an answer shows other nodes than the
-   * last call of {@link #nodesAre}.
+   * Calls {@code listener}, on the response's thread, when a response shows a different set of
+   * nodes than the last call of {@link #nodesAre}.
    */
   public void onOtherNodes(IntConsumer listener) {
     onNodes = listener;
@@ -166,12 +166,12 @@ public final class EpochTracker {
       return header;
     }
 
-    /** The highest that an answer has shown. */
+    /** The highest revision seen in a response. */
     public long revision() {
       return revision.get();
     }
 
-    /** The highest that an answer has shown. */
+    /** The highest store time seen in a response. */
     public long storeTimeMillis() {
       return storeTimeMillis.get();
     }
@@ -183,7 +183,9 @@ public final class EpochTracker {
           && nowNanos - seenNanos < FRESH_NANOS;
     }
 
-    /** The store refused this time as too old: an answer has to bring a later one. */
+    /**
+     * Records that the store rejected this time as too old, so a response must supply a later one.
+     */
     public synchronized void outdated(long timeMillis) {
       outdatedMillis = Math.max(outdatedMillis, timeMillis);
     }

@@ -14,7 +14,7 @@ public final class HostPort {
 
   private static final String HTTPS = "https://";
 
-  /** Labels of letters, digits, - and _. With digits alone it would be a wrong IP address. */
+  /** Labels of letters, digits, - and _. An all-digit name would be a malformed IP address. */
   private static final Pattern NAME =
       Pattern.compile("(?=.*[A-Za-z_])\\w[\\w-]*+(?:\\.\\w[\\w-]*+)*+\\.?");
 

@@ -67,10 +67,10 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   /**
    * Starts no thread yet.
    *
-   * @param threadName prefix of the names of the threads
-   * @param threads how many there are at most; each endpoint uses one of them
-   * @param tls certificates; empty for connections in plaintext
-   * @param token shown over encrypted connections only
+   * @param threadName prefix of the thread names
+   * @param threads the maximum number of threads; each endpoint uses one of them
+   * @param tls certificates; empty for plaintext connections
+   * @param token sent over encrypted connections only
    */
   public NettyChannels(
       Duration connectTimeout,
@@ -135,9 +135,9 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   }
 
   /**
-   * Keeps gRPC from connecting by itself. It would keep trying to reach a node that is away, and
-   * keep connections that nobody uses. This way it connects only for a call, whose sender decides
-   * how to wait.
+   * Stops gRPC from reconnecting by itself. It would keep dialing an unreachable node and keep
+   * unused connections open. This way it connects only for a call, whose sender controls the
+   * backoff.
    */
   private static void restAfterFailures(ManagedChannel channel) {
     ConnectivityState now = channel.getState(false);
@@ -172,12 +172,12 @@ public final class NettyChannels implements ChannelFactory, AutoCloseable {
   }
 
   /**
-   * Makes a call anew that was made just as its channel went to rest. gRPC looks twice whether the
-   * endpoint's name is resolved, and the call throws at its start if that changed in between.
-   * Nothing was sent by then.
+   * Recreates a call that was created just as its channel went idle. gRPC checks twice whether the
+   * endpoint's name is resolved, and starting the call throws if that changed in between. Nothing
+   * has been sent at that point.
    */
   static final class StartAgain implements ClientInterceptor {
-    /** What gRPC says. */
+    /** The text of gRPC's error. */
     static final String PENDING = "Resolution is pending";
 
     static final int MOST_STARTS = 5;

@@ -16,10 +16,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One message to one endpoint, and what becomes of it. {@link EndpointConnection#send} sends it
- * alone, or together with others through a {@link CallPipeline} if its method has a {@link
- * PipelineCodec}. Either way the call is told exactly once how it ended: {@link #answered}, {@link
- * #failed} or {@link #threw}.
+ * One message to one endpoint, and its outcome. {@link EndpointConnection#send} sends it
+ * individually, or through a {@link CallPipeline} if its method has a {@link PipelineCodec}. Either
+ * way it gets exactly one callback: {@link #answered}, {@link #failed} or {@link #threw}.
  */
 public abstract class OutgoingCall<Q, A> {
   final MethodDescriptor<Q, A> method;
@@ -28,7 +27,7 @@ public abstract class OutgoingCall<Q, A> {
   final boolean changes;
   private final String endpoint;
 
-  // Of the endpoint's connection: set before `started`, which tells other threads of it.
+  // Set by the endpoint's connection before `started`, which publishes it to other threads.
   @Nullable ClientCall<Q, A> single;
   @Nullable CallPipeline pipeline;
   volatile boolean started;
@@ -37,9 +36,9 @@ public abstract class OutgoingCall<Q, A> {
   @Nullable EndpointConnection sentBy;
   int identity;
 
-  // Of the pipeline. Behind this call in its SubmitQueue:
+  // Owned by the pipeline: the next call in its SubmitQueue.
   @Nullable OutgoingCall<?, ?> next;
-  // Of the transport thread, once the call is in its pipeline.
+  // Owned by the transport thread once the call is in its pipeline.
   Stage stage = Stage.WAITING;
   // Whether the pipeline's stream was opened before this call came.
   boolean joined;
@@ -57,11 +56,11 @@ public abstract class OutgoingCall<Q, A> {
   }
 
   /**
-   * A call that has not been sent.
+   * Creates an unsent call.
    *
-   * @param codec null for a method whose calls go alone
-   * @param changes whether the request may change something, so that it matters if it was sent
-   * @param request with its own header; one for a pipeline leaves out what the shared one says
+   * @param codec null for a method that is not pipelined
+   * @param changes whether the request may change state, so that it matters whether it was sent
+   * @param request with its own header; a pipelined request omits the fields of the shared header
    */
   protected OutgoingCall(
       EndpointConnection endpoint,
@@ -85,7 +84,7 @@ public abstract class OutgoingCall<Q, A> {
     this.request = request;
   }
 
-  /** Cluster and epoch. In a pipeline they go along once for all calls that leave together. */
+  /** The cluster and epoch. A pipeline sends them once per batch. */
   protected abstract RequestHeader sharedHeader();
 
   /**
@@ -140,23 +139,23 @@ public abstract class OutgoingCall<Q, A> {
   }
 
   /**
-   * A call of a pipeline ended without a word about it: its time is over, it was cancelled, or the
-   * stream broke. The two facts decide whether a write may be sent again.
+   * Called when a pipelined call ends without a response: it timed out, was cancelled, or the
+   * stream broke. The two flags decide whether a write may be retried.
    *
    * @param sent whether the request may have left this process
-   * @param served whether the node had answered anything on the stream: if it had, the end of the
-   *     stream says nothing of what became of this request
+   * @param served whether the node had sent any response on the stream. If so, the end of the
+   *     stream says nothing about the outcome of this request
    */
   void ended(Status status, Metadata trailers, boolean sent, boolean served) {
     fail(Parser.readEnd(status, trailers, changes, sent, served, endpoint));
   }
 
   /**
-   * How the calls of a method go together with others.
+   * How the calls of a method are pipelined.
    *
-   * @param request puts a request into its envelope
-   * @param outcome which answers are of this method
-   * @param answer takes an answer out of its envelope
+   * @param request wraps a request in its envelope
+   * @param outcome which responses belong to this method
+   * @param answer unwraps a response from its envelope
    */
   public record PipelineCodec<Q, A>(
       BiConsumer<PipelineCall.Builder, Q> request,

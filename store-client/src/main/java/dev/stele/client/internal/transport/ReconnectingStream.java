@@ -40,9 +40,9 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
   private boolean closed;
 
   /**
-   * A stream that is not open yet.
+   * Creates the stream without opening it.
    *
-   * @param name what goes over it, for the log
+   * @param name what it carries, for logging
    */
   protected ReconnectingStream(
       String name, EpochTracker epochs, Scheduler scheduler, RetryPolicy retries) {
@@ -52,7 +52,10 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
     this.retries = retries;
   }
 
-  /** Has {@code task} run in the context: at once, or behind what runs there. Any thread. */
+  /**
+   * Runs {@code task} in the context: immediately, or after the tasks already there. Callable from
+   * any thread.
+   */
   public abstract void execute(Runnable task);
 
   /** Makes the call to this endpoint, without starting it. */
@@ -61,7 +64,7 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
   /** Whether another call may succeed where this one failed. */
   protected abstract boolean isWorthRetrying(CallFailure failure);
 
-  /** The call broke. If it is worth it, {@link #resume} follows. */
+  /** Called when the call fails. If it is worth retrying, {@link #resume} follows. */
   protected abstract void onBroken(C call, CallFailure failure);
 
   /** How long a connection may serve nothing before it is replaced. */
@@ -93,7 +96,7 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
     return closed;
   }
 
-  /** Whether no call is open, and none will be by itself. */
+  /** Whether no call is open or scheduled to open. */
   protected boolean isIdle() {
     return current == null && !backingOff;
   }
@@ -116,12 +119,12 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
     }
   }
 
-  /** Opens no call any more. */
+  /** Stops opening calls. */
   protected void close() {
     closed = true;
   }
 
-  /** This call is of no more use. */
+  /** Handles a call that is no longer usable. */
   public void broken(Call<?, ?> ended, CallFailure failure) {
     C call = current;
     if (call == null || call != ended) {
@@ -191,10 +194,10 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
     /** The header of an answer. */
     protected abstract ResponseHeader header(A message);
 
-    /** The node says something, in the epoch that this client reads from. */
+    /** Handles a message from the epoch that this client reads from. */
     protected abstract void received(A message);
 
-    /** What is sent from now on leaves at once. */
+    /** Called when the stream can send without buffering. */
     protected abstract void ready();
 
     public EndpointConnection endpoint() {
@@ -211,12 +214,12 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
       call.start(this, new Metadata());
     }
 
-    /** Takes so many more answers. */
+    /** Requests this many more responses. */
     protected void request(int messages) {
       call.request(messages);
     }
 
-    /** Whether what is sent leaves at once. */
+    /** Whether the stream can send without buffering. */
     public boolean isReady() {
       return call.isReady();
     }
@@ -225,7 +228,7 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
       call.sendMessage(message);
     }
 
-    /** The header for the next message; null if the node has been told the same already. */
+    /** The header for the next message; null if the same header was already sent. */
     protected @Nullable RequestHeader unsentHeader() {
       sentUnder = stream.epochs().known();
       RequestHeader known = sentUnder.header();
@@ -320,7 +323,9 @@ public abstract class ReconnectingStream<C extends ReconnectingStream.Call<?, ?>
       return new CallFailure(reason, true, false, "", 0);
     }
 
-    /** The node has said nothing useful for {@code nanos}, which is too long. */
+    /**
+     * Called when the node has sent nothing useful for {@code nanos}, which exceeds the timeout.
+     */
     public void silent(String message, long nanos) {
       silentNanos = nanos;
       stream.broken(

@@ -10,20 +10,22 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides where and when something is tried again: a request, or a stream that has to be opened
- * anew. It remembers which endpoint failed last, how many others were tried since the last
- * back-off, and how long the next back-off takes.
+ * Decides where and when to retry a request or reopen a stream. It tracks which endpoint failed
+ * last, how many others were tried since the last backoff, and the length of the next backoff.
  *
- * <p>Each request and each stream has its own. Not thread-safe: attempts follow one another.
+ * <p>Each request and each stream has its own. Not thread-safe: attempts are sequential.
  */
 public final class RetryPolicy {
   /**
-   * An attempt that lasted this long does not belong to a series of quick failures: the back-off
-   * starts at its shortest again.
+   * An attempt that lasted this long is not part of a series of fast failures, so it resets the
+   * backoff.
    */
   static final long LONG_ATTEMPT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /** After a long outage, whoever can wait comes back within this part of its length. */
+  /**
+   * After a long outage, retries that can wait are spread over the outage's duration divided by
+   * this.
+   */
   private static final int PART_OF_OUTAGE = 8;
 
   private final Endpoints endpoints;
@@ -37,14 +39,14 @@ public final class RetryPolicy {
   private long outageSinceNanos;
 
   /**
-   * How requests, renewals and watches differ.
+   * The retry settings that differ between requests, renewals and watches.
    *
    * @param route which endpoints are preferred
-   * @param only the one endpoint that may be asked; null for any
+   * @param only the only endpoint to use; null for any
    * @param othersAtOnce whether each other endpoint is tried once, without a delay, before the
-   *     first back-off
-   * @param maxOutageWaitNanos the longest back-off after a long outage, so that those who can wait
-   *     do not all come back at once; 0 for those who can't
+   *     first backoff
+   * @param maxOutageWaitNanos the maximum backoff after a long outage, so that clients that can
+   *     wait do not all reconnect at once; 0 for those that cannot wait
    */
   public record Rules(
       Route route,
@@ -54,12 +56,12 @@ public final class RetryPolicy {
     private static final Rules TO_LEADER = new Rules(Route.LEADER, null, true, 0);
     private static final Rules TO_ANY = new Rules(Route.ANY, null, true, 0);
 
-    /** Those of requests and of lease renewals, which are needed again as soon as possible. */
+    /** The rules for requests and lease renewals, which must recover as soon as possible. */
     public static Rules urgent(Route route) {
       return route == Route.LEADER ? TO_LEADER : TO_ANY;
     }
 
-    /** Those of watches, which always back off before they go to the next endpoint. */
+    /** The rules for watches, which always back off before trying the next endpoint. */
     public static Rules watch(@Nullable EndpointConnection only, long maxOutageWaitNanos) {
       return new Rules(Route.ANY, only, false, maxOutageWaitNanos);
     }
@@ -83,7 +85,7 @@ public final class RetryPolicy {
     return startedNanos;
   }
 
-  /** An endpoint does what it was asked for. */
+  /** Records a success at this endpoint. */
   public void succeeded(EndpointConnection endpoint) {
     endpoint.succeeded();
     failedAt = null;
@@ -112,10 +114,10 @@ public final class RetryPolicy {
   }
 
   /**
-   * How long to wait before the next attempt: not at all while another endpoint promises better,
-   * but only once around.
+   * The delay before the next attempt: zero while a better endpoint is available, but only for one
+   * round of endpoints.
    *
-   * @param retryAfterNanos the least delay that the node asked for; 0 if it named none
+   * @param retryAfterNanos the minimum delay that the node requested; 0 if none
    */
   public long delayNanos(long retryAfterNanos, long nowNanos) {
     EndpointConnection failed = failedAt;
@@ -144,7 +146,7 @@ public final class RetryPolicy {
     return Math.max(delayNanos, (long) (ceilingNanos * random));
   }
 
-  /** Nobody needed an endpoint for a while: an outage of that time does not count. */
+  /** Called after an idle period, which does not count toward the duration of an outage. */
   public void wasIdle() {
     outage = false;
   }

@@ -5,8 +5,8 @@ import dev.stele.client.RetryBudget;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The retries that all requests of a client share. Thread-safe. It takes a lock, since only
- * requests that failed come here.
+ * The retry budget that all requests of a client share. Thread-safe. It takes a lock, since only
+ * failed requests use it.
  */
 public final class TokenBucket {
   private final double capacity;

@@ -26,15 +26,15 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The token by which the nodes recognise this client. If it is in a file, that is read again every
- * ten seconds while there are calls, and when a node refuses the token. A file that has no token
- * any more changes nothing. Thread-safe.
+ * The access token that authenticates this client. A token file is reread every ten seconds while
+ * there are calls, and when a node rejects the token. If the file no longer contains a token, the
+ * current one is kept. Thread-safe.
  */
 public final class TokenSource implements ClientInterceptor {
   private static final Log LOG = Log.of(TokenSource.class);
   private static final long REFRESH_NANOS = TlsContext.REFRESH_EVERY.toNanos();
 
-  /** Has the token. */
+  /** The header that carries the token. */
   static final Metadata.Key<String> HEADER =
       Metadata.Key.of(AccessToken.HEADER, Metadata.ASCII_STRING_MARSHALLER);
 
@@ -56,9 +56,10 @@ public final class TokenSource implements ClientInterceptor {
   }
 
   /**
-   * Always {@code text}.
+   * A fixed token.
    *
-   * @throws IllegalArgumentException if that is no token. The message does not have the text
+   * @throws IllegalArgumentException if {@code text} is not a token. The message does not include
+   *     the text
    */
   public static TokenSource of(String text) {
     AccessToken token =
@@ -69,10 +70,10 @@ public final class TokenSource implements ClientInterceptor {
   }
 
   /**
-   * What {@code file} has.
+   * A token read from {@code file}.
    *
-   * @param nanoTime a clock that never goes back
-   * @throws IllegalArgumentException if there is no token in it
+   * @param nanoTime a monotonic clock
+   * @throws IllegalArgumentException if the file contains no token
    */
   public static TokenSource in(Path file, LongSupplier nanoTime) {
     return new TokenSource(read(file), file, nanoTime);
@@ -91,7 +92,7 @@ public final class TokenSource implements ClientInterceptor {
     }
   }
 
-  /** Another number than before if the client has another token. */
+  /** A number that changes when the token changes. */
   int number() {
     Path source = file;
     if (source != null) {
@@ -129,8 +130,8 @@ public final class TokenSource implements ClientInterceptor {
   }
 
   /**
-   * Shows the token with each call of an encrypted channel. If a node refuses one that was replaced
-   * meanwhile, the call may be made again.
+   * Sends the token with each call on an encrypted channel. If a node rejects a token that has
+   * since been replaced, the call may be retried.
    */
   @Override
   public <Q, A> ClientCall<Q, A> interceptCall(
@@ -154,7 +155,7 @@ public final class TokenSource implements ClientInterceptor {
     };
   }
 
-  /** Says that nothing has happened, and that another attempt may help. */
+  /** Trailers that mark the call as retriable and without effect. */
   private static Metadata replaced() {
     ErrorInfo info =
         ErrorInfo.newBuilder().setDomain("stele").setReason(Reason.NO_QUORUM.name()).build();

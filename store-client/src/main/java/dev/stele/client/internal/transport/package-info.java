@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Decides which node is asked, connects to it, and finds out what a failure means. */
+/** Selects a node, connects to it, and classifies failures. */
 @NullMarked
 package dev.stele.client.internal.transport;
 

@@ -200,8 +200,8 @@ final class DefaultWatch implements Watch {
   }
 
   /**
-   * The reports of a named watcher. They are kept as long as the watch, since each new stream has
-   * to be told again. Only the latest ones are kept. Thread-safe.
+   * The reports of a named watcher. They are kept as long as the watch, since they must be resent
+   * on each new stream. Only the latest ones are kept. Thread-safe.
    */
   static final class AppliedReports {
     /** The greatest length of a reason. */

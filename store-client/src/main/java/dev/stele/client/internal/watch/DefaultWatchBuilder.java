@@ -16,7 +16,7 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** A watch that is being put together. */
+/** Builds a watch. */
 final class DefaultWatchBuilder implements WatchBuilder {
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._/-]{1,120}");
 

@@ -21,13 +21,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Joins what nodes send over any number of streams into one sequence. It checks that each stream
- * continues where the last one ended, gathers the events of each revision, and drops revisions that
- * were cut off. A node that breaks a promise causes a {@link CorruptException}. Not thread-safe.
+ * Merges the messages of any number of streams into one sequence. It checks that each stream
+ * resumes where the last one ended, collects the events of each revision, and drops incomplete
+ * revisions. A protocol violation by a node causes a {@link CorruptException}. Not thread-safe.
  *
- * <p>What can be checked: the node names the first revision of a stream, revisions grow, the next
- * message continues a split revision, and a progress mark is never behind what came before it.
- * Revisions without selected events are not sent, so a missing revision cannot be noticed.
+ * <p>It can check that the node names the first revision of a stream, revisions increase, the next
+ * message continues a split revision, and a progress notification is never behind earlier messages.
+ * Revisions without selected events are not sent, so a missing revision cannot be detected.
  */
 final class EventSequence {
   private static final int UNKNOWN = -1;
@@ -61,7 +61,7 @@ final class EventSequence {
     return received;
   }
 
-  /** Whether the first facts are not complete yet. */
+  /** Whether the initial state is still incomplete. */
   boolean isInitial() {
     return initial;
   }
@@ -105,7 +105,7 @@ final class EventSequence {
     }
   }
 
-  /** A page of the first facts. */
+  /** Handles a page of the initial state. */
   List<Delivery> page(InitialFacts message, String node) {
     if (!initial) {
       throw broken("an initial page that was not requested, or that follows the last one");
@@ -153,7 +153,6 @@ final class EventSequence {
     return Responses.rawFact(fact);
   }
 
-  /** Events. */
   List<Delivery> events(WatchEvents message, String node) {
     if (initial) {
       throw broken("events before the last initial page");
@@ -248,7 +247,7 @@ final class EventSequence {
     return Responses.rawFact(previous);
   }
 
-  /** A progress mark. */
+  /** Handles a progress notification. */
   List<Delivery> progress(dev.stele.proto.v1.WatchProgress message, String node) {
     long revision = message.getRevision();
     if (initial || split) {
@@ -276,7 +275,7 @@ final class EventSequence {
         Reason.CORRUPT, "the watch violates the protocol: " + what, null, null);
   }
 
-  /** Something that the listener is given. */
+  /** An item to deliver to the listener. */
   sealed interface Delivery {
     /** Gives it to the listener. */
     void to(WatchListener listener);
@@ -286,7 +285,7 @@ final class EventSequence {
      */
     long through();
 
-    /** A page of the first facts. */
+    /** A page of the initial state. */
     record Page(WatchInitial page) implements Delivery {
       @Override
       public void to(WatchListener listener) {
@@ -312,7 +311,7 @@ final class EventSequence {
       }
     }
 
-    /** A progress mark. */
+    /** A progress notification. */
     record Mark(WatchProgress mark) implements Delivery {
       @Override
       public void to(WatchListener listener) {

@@ -31,10 +31,10 @@ import org.jspecify.annotations.Nullable;
  * in the context of its connection. {@link DefaultWatch} is what its owner and its listener see.
  */
 public final class Subscription {
-  /** The node is silent after this many missing progress marks. */
+  /** The watch times out after this many missed progress notifications. */
   static final int MISSED_MARKS = 3;
 
-  /** How late a progress mark may be. */
+  /** How late a progress notification may be. */
   static final long LATE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
@@ -43,13 +43,13 @@ public final class Subscription {
    */
   static final long START_NANOS = TimeUnit.SECONDS.toNanos(6);
 
-  /** The shortest time after which a node counts as silent. */
+  /** The minimum timeout for an unresponsive node. */
   static final long MIN_PATIENCE_NANOS = LATE_NANOS;
 
   /** A watch is not live while its listener is further behind than this. */
   static final long MAX_LAG_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  /** The time doubles with each silence in a row, so that a slow start succeeds in the end. */
+  /** The timeout doubles with each consecutive expiry, so that a slow start eventually succeeds. */
   private static final int MAX_DOUBLINGS = 6;
 
   private static final Log LOG = Log.of(Subscription.class);
@@ -180,7 +180,7 @@ public final class Subscription {
     heardNanos = nowNanos;
   }
 
-  /** How much longer the node may be silent; zero or less if it has been for too long. */
+  /** The time left until the watch times out; zero or less if it already has. */
   long patienceNanos(long nowNanos) {
     boolean live = created && handle.state() == WatchState.LIVE;
     long limitNanos = spec.progress().toNanos() * MISSED_MARKS + (live ? LATE_NANOS : START_NANOS);
@@ -281,7 +281,7 @@ public final class Subscription {
 
   /**
    * Decides when the watch is live: when it has everything that the node has now. If no more events
-   * match, a progress mark tells.
+   * match, a progress notification confirms that.
    */
   private void aimAt(ResponseHeader header) {
     target = header.getRevision();
@@ -508,9 +508,9 @@ public final class Subscription {
   }
 
   /**
-   * Finds out how fresh the received state is. Each message tells which revision its node had when
-   * it was sent. Once everything up to that revision is here, this was the current state at that
-   * time. Not thread-safe.
+   * Determines how fresh the received state is. Each message carries the node's revision at the
+   * time it was sent. Once everything up to that revision has arrived, that state is known to have
+   * been current at that time. Not thread-safe.
    */
   static final class Freshness {
     private boolean aiming;
@@ -518,11 +518,11 @@ public final class Subscription {
     private long aimNanos;
 
     /**
-     * A message came.
+     * Records a message.
      *
-     * @param nowNanos when it was sent, as far as the client can tell
-     * @param received everything up to this revision is here
-     * @return a time at which the received state was current, if this message tells one
+     * @param nowNanos the estimated time at which it was sent
+     * @param received everything up to this revision has arrived
+     * @return a time at which the received state was current, if this message establishes one
      */
     OptionalLong heard(ResponseHeader header, long nowNanos, long received) {
       OptionalLong reached = OptionalLong.empty();
@@ -541,7 +541,7 @@ public final class Subscription {
     }
   }
 
-  /** A listener that is also told how fresh its state is. */
+  /** A listener that is also notified of how fresh its state is. */
   public interface FreshnessListener extends WatchListener {
     /**
      * Everything that the listener was given so far, taken together, was the current state at this

@@ -24,8 +24,8 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
- * Watches that share one stream: to one node, or to whichever answers. When the stream breaks they
- * back off together and go on at another node.
+ * Watches that share one stream, to a fixed node or to any available one. When the stream breaks,
+ * they back off together and resume on another node.
  */
 final class WatchConnection extends ReconnectingStream<WatchStream> {
   private static final Log LOG = Log.of(WatchConnection.class);
@@ -151,7 +151,7 @@ final class WatchConnection extends ReconnectingStream<WatchStream> {
     List.copyOf(members).forEach(Subscription::closeNow);
   }
 
-  /** A bug in this client: a watch that fails is better than one that falls silent. */
+  /** Handles a bug in this client: it is better to fail a watch than to let it stall silently. */
   private void fault(Thread thread, Throwable failure) {
     LOG.atError().setCause(failure).log("watches fail because of a bug in this client");
     List<Subscription> all = new ArrayList<>(members);

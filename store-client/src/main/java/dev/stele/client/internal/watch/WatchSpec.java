@@ -12,13 +12,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a watch asks for.
+ * The parameters of a watch.
  *
  * @param keyPrefixes narrow {@code kinds}; empty for whole kinds
- * @param restart whether it begins again with all facts if what it needs is compacted
- * @param stay whether a node without a leader will do
+ * @param restart whether it relists all facts if the revisions that it needs are compacted
+ * @param stay whether a node without a leader is acceptable
  * @param name of a named watcher; otherwise null
- * @param endpoint the only one that may be asked; null for any
+ * @param endpoint the only endpoint to use; null for any
  */
 record WatchSpec(
     Selector selector,

@@ -20,14 +20,14 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * One call to one node, with the watches that it carries. All of it runs in the connection's
+ * One call to one node, with the watches that it carries. Runs entirely in the connection's
  * context.
  *
- * <p>Its memory is bounded. It asks for a message only while less than {@link
- * #MAX_UNCONSUMED_BYTES} wait for listeners; up to {@link #MAX_AHEAD} messages that it has already
- * asked for may come on top. A slow watch must not make the others wait. So a watch that holds half
- * of that memory is taken off a stream that it shares, until its listener has caught up. So are the
- * watches with slow listeners when they fill that memory together.
+ * <p>Its memory is bounded. It requests a message only while less than {@link
+ * #MAX_UNCONSUMED_BYTES} are queued for listeners; up to {@link #MAX_AHEAD} messages that it has
+ * already requested may arrive on top of that. A slow watch must not block the others. So a watch
+ * that holds half of that memory is removed from a shared stream until its listener has caught up.
+ * So are watches with slow listeners when they fill that memory together.
  */
 final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchResponse> {
   /** The size of all messages that listeners have not consumed yet. */
@@ -51,7 +51,10 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
    */
   static final int MAX_AHEAD_BYTES = 256 << 10;
 
-  /** After a large message its size counts less with each further message, by this part. */
+  /**
+   * The remembered size of a large message decays by one part in this many with each further
+   * message.
+   */
   private static final int FORGOTTEN_PART = 16;
 
   private static final long MIN_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
@@ -75,7 +78,7 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
   private boolean opened;
   private long startedNanos;
 
-  /** When the stream was last known to be read: the process ran, and there was room. */
+  /** When the stream was last known to be read: the process was running and had buffer space. */
   private long readingNanos;
 
   WatchStream(WatchConnection connection, EndpointConnection endpoint) {
@@ -197,7 +200,7 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
   private void ofOneWatch(long id, WatchResponse message, long bytes) {
     Subscription watch = byId.get(id);
     if (watch == null) {
-      // The message was on its way when the watch left the stream.
+      // The message was in flight when the watch left the stream.
       return;
     }
     unconsumedBytes += bytes;
@@ -208,8 +211,8 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
   }
 
   /**
-   * Whether a watch holds too much and has to leave the stream. One that is getting its first facts
-   * stays for now, because those would have to start again.
+   * Whether a watch buffers too much and must leave the stream. A watch that is receiving its
+   * initial state stays for now, because that would have to restart.
    */
   private static boolean isHog(Subscription watch) {
     return watch.unconsumedBytes() >= MAX_SHARE_BYTES && !watch.isInitial();
@@ -219,7 +222,7 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
     return Parser.read(problem, endpoint().address());
   }
 
-  /** Looks for watches that have been silent for too long, again and again. */
+  /** Periodically checks for watches that have timed out. */
   private void check(long inNanos) {
     connection
         .scheduler()
@@ -256,7 +259,7 @@ final class WatchStream extends ReconnectingStream.Call<WatchRequest, WatchRespo
     checkSilence(now);
   }
 
-  /** Makes room for the other watches, starting with the largest backlog. */
+  /** Frees buffer space for the other watches, starting with the largest backlog. */
   private void parkSlowWatches(long now) {
     List<Subscription> slow =
         byId.values().stream()

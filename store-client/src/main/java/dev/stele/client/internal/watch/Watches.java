@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 /** The watches of a client. Thread-safe. Connects at the first watch. */
 public final class Watches implements AutoCloseable {
 
-  /** How often a progress mark comes unless a watch sets another interval. */
+  /** The default interval of progress notifications. */
   public static final Duration DEFAULT_PROGRESS = Duration.ofSeconds(10);
 
   private final Endpoints endpoints;
@@ -45,9 +45,9 @@ public final class Watches implements AutoCloseable {
   /**
    * Watches with the same key share a connection.
    *
-   * @param only the one endpoint that may be asked; null for any
-   * @param stay whether a node without a leader will do. Such watches have their own connection,
-   *     because the others leave a node that has lost its leader
+   * @param only the only endpoint to use; null for any
+   * @param stay whether a node without a leader is acceptable. Such watches have their own
+   *     connection, because the others leave a node that has lost its leader
    */
   private record Road(@Nullable EndpointConnection only, boolean stay) {}
 
@@ -97,7 +97,7 @@ public final class Watches implements AutoCloseable {
   }
 
   /**
-   * Checks the interval of progress marks.
+   * Validates the interval of progress notifications.
    *
    * @throws IllegalArgumentException if it is out of range
    */
