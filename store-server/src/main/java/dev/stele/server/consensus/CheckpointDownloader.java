@@ -42,24 +42,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Copies another node's state when the leader's log no longer has the entries that this node needs.
- * Meanwhile the node continues with its own state. It uses the copy once that is complete and the
- * node has opened its parts again.
+ * Downloads a snapshot from a peer when the leader's log no longer has the entries that this node
+ * needs. Meanwhile the node continues with its own state. It switches to the snapshot once the
+ * download is complete and the node has reopened.
  *
- * <p>All nodes are asked at once how they are, and one that answers gives its state: a follower
- * rather than the leader, so that the leader has its disk to itself. Nothing is taken from a node
- * whose state may be wrong.
+ * <p>All nodes are asked for their status in parallel, and one that responds becomes the source. A
+ * follower is preferred, to keep the load off the leader's disk. A node whose state may be corrupt
+ * is never used.
  *
- * <p>A copy that broke off goes on where it was, at the same node if that still has the state. It
- * is given up when the log turns out to have everything after all, as that of a new leader may.
+ * <p>An interrupted download resumes where it stopped, from the same node if that node still has
+ * the snapshot. The download is abandoned if the log turns out to have all the entries, as a new
+ * leader's log may.
  */
 public final class CheckpointDownloader implements AutoCloseable {
   private static final Duration FIRST_PAUSE = Duration.ofMillis(500);
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(15);
 
   /**
-   * How long the others have once one node has said that it is sound. Who takes longer may be
-   * behind a cut link.
+   * How long to wait for the other nodes once one has reported a healthy state. A slower node may
+   * be partitioned.
    */
   private static final Duration ANSWERS_IN = Duration.ofSeconds(1);
 
@@ -92,8 +93,8 @@ public final class CheckpointDownloader implements AutoCloseable {
   }
 
   /**
-   * Starts a copy if none is under way: a leader says that this node needs one. Any thread; does
-   * not block.
+   * Starts a download unless one is in progress. Called when a leader reports that this node needs
+   * a snapshot. Any thread; does not block.
    */
   public synchronized void needed(InstallRequest told) {
     need = told;
@@ -105,7 +106,10 @@ public final class CheckpointDownloader implements AutoCloseable {
     }
   }
 
-  /** What is copied from whom, or why that fails, for people; empty if no copy is needed. */
+  /**
+   * A human-readable description of the download and its source, or of why it is failing. Empty if
+   * no snapshot is needed.
+   */
   public Optional<String> copying() {
     return status;
   }
@@ -178,8 +182,8 @@ public final class CheckpointDownloader implements AutoCloseable {
   }
 
   /**
-   * Those of {@code nodes} that say that their state is sound, in the same order. Waits for all of
-   * them for a moment, and longer only while there is none.
+   * The {@code nodes} that report a healthy state, in the same order. Waits briefly for all of
+   * them, and longer only while none is healthy.
    */
   private List<RemoteCheckpoint> answering(List<RemoteCheckpoint> nodes)
       throws InterruptedException {
@@ -239,8 +243,7 @@ public final class CheckpointDownloader implements AutoCloseable {
   }
 
   /**
-   * The other nodes, the preferred first: the one that gave its state last, then followers, then
-   * the leader.
+   * The other nodes in order of preference: the previous source, then followers, then the leader.
    */
   private List<NodeAddress> sources() {
     InstallRequest told = need();
@@ -302,9 +305,9 @@ public final class CheckpointDownloader implements AutoCloseable {
       while (staging.missing().isPresent()) {
         fetch(node, source, manifest, staging, begun.done(), begunNanos);
       }
-      // The node may have found damage in its state while it was copied.
+      // The source may have detected corruption in its state during the download.
       RemoteCheckpoint.requireSound(node.status());
-      // The note comes first: once the copy is complete, the next start uses it.
+      // Write the marker file first: once the download is complete, the next start uses it.
       setup.note().write(manifest.applied(), offer.configuration());
       verifying = true;
       staging.complete();
@@ -382,8 +385,8 @@ public final class CheckpointDownloader implements AutoCloseable {
   }
 
   /**
-   * Stops copying. What has been copied stays, and the copy continues after a restart. Blocks for
-   * some seconds at most.
+   * Stops the download. Downloaded data is kept, and the download resumes after a restart. Blocks
+   * for a few seconds at most.
    */
   @Override
   public void close() {
@@ -403,14 +406,13 @@ public final class CheckpointDownloader implements AutoCloseable {
   }
 
   /**
-   * What a {@link CheckpointDownloader} works with.
+   * The dependencies of a {@link CheckpointDownloader}.
    *
-   * @param groupId of Raft
-   * @param intake assembles the copy
+   * @param groupId the Raft group id
+   * @param intake assembles the snapshot
    * @param committed index of the last entry that this node knows to be committed
-   * @param note written before a copy may take the place of this node's state
-   * @param whole runs when the copy is complete: the node then opens its parts again. Must not
-   *     block
+   * @param note written before a snapshot may replace this node's state
+   * @param whole runs when the download is complete, to reopen the node. Must not block
    */
   public record Setup(
       PeerIdentity identity,
@@ -424,13 +426,15 @@ public final class CheckpointDownloader implements AutoCloseable {
       Ticker ticker,
       MeterRegistry meters,
       FaultPolicy faults) {
-    /** Saves a note for the check of the log: the store may be a copy. */
+    /**
+     * Writes a marker file that tells the log check that the store may be an installed snapshot.
+     */
     @FunctionalInterface
     public interface Note {
       /**
-       * Returns when the note would survive a power loss.
+       * Returns once the marker file is durable.
        *
-       * @param position the last entry that the copy includes
+       * @param position the last entry that the snapshot includes
        * @param configuration Raft's configuration entry for that position; may be empty
        */
       void write(LogPosition position, Bytes configuration) throws IOException;
@@ -438,11 +442,11 @@ public final class CheckpointDownloader implements AutoCloseable {
   }
 
   /**
-   * How far a copy is.
+   * The progress of a download.
    *
-   * @param source whose state it is
-   * @param done bytes that have been copied
-   * @param total bytes of the state
+   * @param source the source node
+   * @param done bytes downloaded
+   * @param total size of the snapshot in bytes
    */
   record Progress(String source, long done, long total) {
     /** Files come in the manifest's order. */
@@ -465,7 +469,7 @@ public final class CheckpointDownloader implements AutoCloseable {
       return total == 0 ? 100 : done * 100 / total;
     }
 
-    /** For people. */
+    /** A human-readable description. */
     @Override
     public String toString() {
       return "installing a snapshot from " + source + ": " + percent() + "%";

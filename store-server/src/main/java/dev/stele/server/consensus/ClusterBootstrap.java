@@ -42,8 +42,8 @@ final class ClusterBootstrap {
   private boolean formed;
 
   /**
-   * @param settings with the feature level, the policies of kinds and the mode of permissions that
-   *     the cluster begins with
+   * @param settings provides the cluster's initial feature level, kind policies and authorization
+   *     mode
    */
   ClusterBootstrap(
       CommandLog log,
@@ -86,7 +86,7 @@ final class ClusterBootstrap {
                 });
   }
 
-  /** The policies that the settings name, but for a kind that the store has for itself. */
+  /** The kind policies from the settings, except those for kinds that the store reserves. */
   private SortedMap<String, KindPolicy> kinds() {
     SortedMap<String, KindPolicy> kinds = new TreeMap<>(settings.kinds());
     removeReserved(kinds, KindNames.AUTH, FeatureLevels.PERMISSIONS);
@@ -102,7 +102,9 @@ final class ClusterBootstrap {
     }
   }
 
-  /** Whoever set the mode after the cluster was formed would think that it counts. */
+  /**
+   * An operator who set the mode after the cluster was formed would assume that it is in effect.
+   */
   private void tellOfOtherMode() {
     if (settings.authMode().isEmpty()) {
       return;

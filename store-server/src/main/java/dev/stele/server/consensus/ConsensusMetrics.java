@@ -95,9 +95,9 @@ final class ConsensusMetrics {
   }
 
   /**
-   * Adds rows for new kinds and peers, and removes those that are gone. Called a few times a
-   * second. Other rows are left alone and read their values themselves: a row that is replaced
-   * while somebody reads the metrics would be there twice, and then none could be read.
+   * Adds rows for new kinds and peers, and removes obsolete rows. Called a few times a second.
+   * Other rows are left alone and read their own values: a row replaced during a scrape would
+   * appear twice, and the whole scrape would fail.
    */
   void refresh() {
     List<Row<?>> kinds = new ArrayList<>();

@@ -53,8 +53,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntSupplier;
 
 /**
- * This node's part in consensus, behind the ports. It takes writes into the log, confirms reads,
- * tells who leads, and answers the other nodes.
+ * This node's consensus layer, behind the ports. It proposes writes, confirms reads, reports the
+ * leader, and responds to peers.
  *
  * <p>From {@link #start} until {@link #close} has returned, only this node applies entries to the
  * store. The caller opens, flushes and closes the store.
@@ -185,15 +185,15 @@ public final class ConsensusNode implements AutoCloseable {
   }
 
   /**
-   * Starts this node: it returns to the cluster of its directory, or forms a new one with the nodes
-   * of the settings. Returns once it listens, which is before there is a leader.
+   * Starts this node. It rejoins the cluster recorded in its directory, or forms a new one with the
+   * nodes in the settings. Returns once it is listening, before there is a leader.
    *
-   * @param store holds nothing, or what this node applied before
-   * @param identity whose member id is the settings' own id
-   * @param faults told once when this node can't go on. That is often on a thread that {@link
-   *     #close} waits for, so close the node from another one
-   * @throws IOException when the directory can't be used, the log is damaged, or the Raft
-   *     listener's address is taken
+   * @param store empty, or the state that this node applied before
+   * @param identity its member id is the node id in the settings
+   * @param faults notified once when this node cannot continue. This often happens on a thread that
+   *     {@link #close} waits for, so close the node from another thread
+   * @throws IOException if the directory is unusable, the log is corrupt, or the Raft listener's
+   *     address is in use
    */
   public static ConsensusNode start(
       ConsensusSettings settings,
@@ -216,8 +216,8 @@ public final class ConsensusNode implements AutoCloseable {
   }
 
   /**
-   * The same with more to set. The {@code listeners} are told what each entry changes. {@code
-   * copies} receives another node's state. Raft messages pass through {@code network}, so that
+   * The same with more options. The {@code listeners} receive the changes of each entry. {@code
+   * copies} receives snapshots from peers. Raft messages pass through {@code network}, so that
    * tests can cut links and pause nodes.
    */
   public static ConsensusNode start(
@@ -286,7 +286,7 @@ public final class ConsensusNode implements AutoCloseable {
     return raft;
   }
 
-  /** Takes writes into the log. */
+  /** Proposes writes to the log. */
   public CommandLog log() {
     return proposer;
   }
@@ -305,12 +305,15 @@ public final class ConsensusNode implements AutoCloseable {
     return raft.leadership();
   }
 
-  /** Who belongs to the cluster, and how that is changed. */
+  /** Reports and changes the cluster's membership. */
   public MembershipManager membership() {
     return membership;
   }
 
-  /** What this node copies from whom, for people; empty when it does not. Any thread. */
+  /**
+   * A human-readable description of the current snapshot download; empty if there is none. Any
+   * thread.
+   */
   public Optional<String> copying() {
     return downloader.copying();
   }
@@ -340,7 +343,7 @@ public final class ConsensusNode implements AutoCloseable {
     };
   }
 
-  /** What to answer the other nodes. */
+  /** Responds to queries from peers. */
   public PeerQueries peerAnswers() {
     return answers;
   }
@@ -354,9 +357,9 @@ public final class ConsensusNode implements AutoCloseable {
   }
 
   /**
-   * Stops in an orderly way: hands leadership over if this node has it, applies what is committed,
-   * and ends. Commands that were not decided are {@code NotProposed} or {@code Unknown}. Blocks for
-   * some seconds at most.
+   * Shuts down gracefully: transfers leadership if this node is the leader, applies the committed
+   * entries, and stops. Undecided commands complete as {@code NotProposed} or {@code Unknown}.
+   * Blocks for a few seconds at most.
    */
   @Override
   public void close() {
@@ -365,9 +368,9 @@ public final class ConsensusNode implements AutoCloseable {
   }
 
   /**
-   * Hands leadership over if this node has it. The node goes on serving as a follower, but refuses
-   * calls that would have to wait for a leader. This is the first step of an orderly stop. Blocks
-   * for the settings' handover timeout at most.
+   * Transfers leadership if this node is the leader. The node continues to serve as a follower, but
+   * rejects calls that would have to wait for a leader. This is the first step of a graceful
+   * shutdown. Blocks for at most the handover timeout in the settings.
    */
   public void handOver() {
     if (closed.get()) {
@@ -382,9 +385,10 @@ public final class ConsensusNode implements AutoCloseable {
   }
 
   /**
-   * Answers everybody who waits for this node to apply more of the log. To be called before the
-   * node closes to open again on another node's state: the log does not give it what they wait for,
-   * so the listener would wait for calls that wait for the node to be open again.
+   * Completes all calls that are waiting for this node to apply more of the log. Call this before
+   * the node closes to reopen on a downloaded snapshot. The log cannot supply the entries that
+   * those calls need, so the listener would wait for calls that are themselves waiting for the
+   * reopen.
    */
   public void endReads() {
     reads.end();
@@ -395,7 +399,7 @@ public final class ConsensusNode implements AutoCloseable {
     return raft::renounce;
   }
 
-  /** The voters whose majority decides. */
+  /** The voter sets that determine the quorum. */
   public VoterSets electorates() {
     return () -> {
       RaftView.Voters voters = raft.view().voters();

@@ -4,10 +4,9 @@ package dev.stele.server.consensus;
 import dev.stele.server.port.Receiver;
 
 /**
- * Receives a copy of another node's state, when the log can't bring this node up to date any more.
+ * Receives a snapshot from a peer when this node can no longer catch up from the log.
  *
- * @param whole runs when the copy is complete: the node then closes its parts and opens them again,
- *     to use the copy. Must not block
+ * @param whole runs when the snapshot is complete, to reopen the node on it. Must not block
  */
 public record CopyTarget(Receiver intake, Runnable whole) {
   /** Accepts no copy. */

@@ -35,7 +35,7 @@ final class JoinCheck {
   private final Ticker ticker;
 
   /**
-   * @param cluster its name
+   * @param cluster the cluster name
    */
   JoinCheck(
       String cluster,
@@ -83,8 +83,8 @@ final class JoinCheck {
   }
 
   /**
-   * Has the process at the given address prove that it is {@code node} and knows the cluster's
-   * secret, before this node tells it anything.
+   * Requires the process at the given address to prove that it is {@code node} and knows the
+   * cluster secret, before this node discloses anything to it.
    */
   private Optional<Refused> introduced(NodeAddress node) {
     String challenge = Introduction.challenge();

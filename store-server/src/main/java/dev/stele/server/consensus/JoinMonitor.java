@@ -76,9 +76,9 @@ final class JoinMonitor {
   }
 
   /**
-   * Whether the node has lately needed only one short round to commit what the leader had. A count
-   * of entries cannot tell that: on a slow link, a few large ones take minutes, and writes would
-   * wait that long if the quorum needed the new voter.
+   * Whether the node recently needed only one short round to reach the leader's commit index. An
+   * entry count cannot show that: on a slow link, a few large entries take minutes, and writes
+   * would stall that long if the quorum needed the new voter.
    */
   boolean isCaughtUp() {
     return caughtUp;

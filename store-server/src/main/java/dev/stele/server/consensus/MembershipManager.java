@@ -48,22 +48,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Changes which nodes the cluster has. The leader does it, step by step, one change at a time. Only
- * the configuration itself is stored. So when the leader is lost, the next one continues from there
- * once it is asked again.
+ * Changes the cluster's membership. The leader performs one change at a time, step by step. Only
+ * the configuration itself is stored, so after a leader failure the next leader continues from it
+ * when the request is retried.
  *
  * <p>A change that waits for a node to catch up fails when its {@link JoinMonitor} gives up,
- * whether or not a caller is waiting. Removing that node cancels it.
+ * whether or not a caller is waiting. Removing that node cancels the change.
  *
- * <p>One thread does all of it, and may block there for some seconds.
+ * <p>All work runs on one thread, which may block for a few seconds.
  */
 public final class MembershipManager implements Membership, AutoCloseable {
-  /** How often a change that waits is looked at. */
+  /** The polling interval for a pending change. */
   private static final long LOOK_EVERY_MILLIS = 50;
 
   /**
-   * How long a change waits before it is refused for a reason that may go away. A node that was
-   * just started needs some time.
+   * How long a change waits before it is rejected for a transient reason. A node that has just
+   * started needs some time.
    */
   private static final Duration GRACE = Duration.ofSeconds(10);
 
@@ -87,7 +87,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
   private final OwnMembership own;
   private final Ticker ticker;
 
-  /** The longest one. A node that was silent for twice as long counts as dead. */
+  /** The maximum election timeout. A node that is silent for twice as long is considered dead. */
   private final Duration electionTimeout;
 
   private final Runnable reopen;
@@ -106,8 +106,8 @@ public final class MembershipManager implements Membership, AutoCloseable {
   private CompletableFuture<RaftClientReply> configuring = CompletableFuture.completedFuture(null);
 
   /**
-   * @param faults told when Ratis ended, and not because this node was removed
-   * @param reopen has the node close its parts and open them again; must not block
+   * @param faults notified when Ratis stops for a reason other than this node's removal
+   * @param reopen makes the node close and reopen its components; must not block
    */
   public MembershipManager(
       ConsensusSettings settings,
@@ -146,7 +146,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
   /** The first and the last attempt to transfer leadership for {@code change}. */
   private record Attempts(Change change, long firstNanos, long lastNanos) {}
 
-  /** Raises {@link Alarm#MEMBERSHIP} there from now on. */
+  /** Sets where {@link Alarm#MEMBERSHIP} is raised. */
   public void reportTo(Alarms nodeAlarms) {
     alarms = nodeAlarms;
   }
@@ -213,7 +213,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
     return ask.outcome;
   }
 
-  /** Ends without waiting for a change that is under way: Ratis completes it or drops it. */
+  /** Closes without waiting for a change in progress: Ratis completes it or drops it. */
   @Override
   public void close() {
     thread.shutdownNow();
@@ -349,7 +349,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
     monitor.failure(ticker.nanos()).ifPresent(cause -> fail(followed, cause));
   }
 
-  /** Whether nothing is left to wait for, in Ratis or for a caller. */
+  /** Whether there is nothing left to wait for, either in Ratis or on behalf of a caller. */
   private boolean isUnwanted(Join followed) {
     if (cluster.members().voters().contains(followed.node())) {
       return true;
@@ -564,7 +564,7 @@ public final class MembershipManager implements Membership, AutoCloseable {
     String waiting = "no other node has taken over as leader yet";
     long firstNanos = ticker.nanos();
     if (transfer != null && transfer.change().equals(ask.change)) {
-      // Writes wait during an attempt, so they get as much time between two.
+      // Writes stall during an attempt, so leave an equally long gap between attempts.
       long restNanos = firstNanos - transfer.lastNanos() - electionTimeout.toNanos();
       if (restNanos < 0) {
         return later(ask, waiting, 0);

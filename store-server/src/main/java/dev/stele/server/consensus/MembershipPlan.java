@@ -23,12 +23,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Decides the next step of a change of the cluster. It is a function of the cluster's situation
- * alone, so any leader can continue a change.
+ * Decides the next step of a membership change. The step depends only on the cluster's current
+ * state, so any leader can continue a change.
  *
- * <p>Each configuration differs from the one before by one voter at most. Ratis 3.3.0 needs that: a
- * leader that is elected between the two entries of a change forgets the older configuration, and
- * the majorities of both must still have a node in common.
+ * <p>Consecutive configurations differ by at most one voter. Ratis 3.3.0 requires that: a leader
+ * elected between the two entries of a change forgets the older configuration, so the quorums of
+ * both must still overlap.
  */
 final class MembershipPlan {
   /** A learner may become a voter once it is no further behind than this. */
@@ -43,12 +43,12 @@ final class MembershipPlan {
   }
 
   /**
-   * The situation of the cluster as its leader sees it, while no change is under way.
+   * The leader's view of the cluster while no change is in progress.
    *
    * @param self the leader
-   * @param alive ids of those that answered lately, the leader too
-   * @param behind by id, how many entries each other node is behind
-   * @param gone ids of nodes that were removed, as far as the leader has seen
+   * @param alive ids of the nodes that responded recently, including the leader
+   * @param behind the lag of each other node in entries, by id
+   * @param gone ids of removed nodes, as far as the leader knows
    */
   record Situation(
       String self,
@@ -89,16 +89,16 @@ final class MembershipPlan {
     }
   }
 
-  /** Hand leadership over first, to one of these nodes; the best comes first. */
+  /** Transfer leadership first, to one of these nodes, listed in order of preference. */
   record HandOver(List<String> successors) implements Step {}
 
-  /** Look again in a moment. */
+  /** Check again shortly. */
   record Wait(String why, long lagEntries) implements Step {}
 
   /**
-   * Refuse it.
+   * Reject the change.
    *
-   * @param mayPass whether the reason may be gone in a moment
+   * @param mayPass whether the reason may be transient
    */
   record Refuse(Refused refusal, boolean mayPass) implements Step {}
 

@@ -16,19 +16,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Helps a follower that is stuck behind an idle log (decision 009).
+ * Unblocks a follower that is stuck behind an idle log (decision 009).
  *
- * <p>When the first appends to a node that is just starting are lost in a certain order, Ratis
- * 3.3.0 sends only heartbeats from then on. The node answers them with INCONSISTENCY until there is
- * a new entry to send. So when the log is idle and a node lags behind, the leader proposes an entry
- * that changes nothing. The pause between two such entries doubles, because the node may simply be
- * down. One thread.
+ * <p>When the first appends to a starting node are lost in a certain order, Ratis 3.3.0 sends only
+ * heartbeats from then on. The node responds with INCONSISTENCY until there is a new entry to send.
+ * So when the log is idle and a node lags, the leader proposes a no-op entry. It does so with
+ * exponential backoff, because the node may simply be down. One thread.
  */
 final class NoOpProposer {
-  /** How long the log must be idle before the first such entry. */
+  /** How long the log must be idle before the first no-op entry. */
   static final Duration FIRST_PAUSE = Duration.ofSeconds(1);
 
-  /** A node that is down costs an idle log one entry in this time. */
+  /** The maximum backoff. While a node is down, an idle log grows by one entry per interval. */
   static final Duration LONGEST_PAUSE = Duration.ofMinutes(1);
 
   private static final Duration DEADLINE = Duration.ofSeconds(5);
@@ -60,7 +59,7 @@ final class NoOpProposer {
     this.ticker = ticker;
   }
 
-  /** Called now and then; never blocks. */
+  /** Called periodically; never blocks. */
   void tend() {
     Leadership.Standing standing = leadership.standing();
     long commit = standing.commitIndex();

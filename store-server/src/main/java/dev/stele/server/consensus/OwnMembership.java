@@ -23,20 +23,21 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Finds out whether this node belongs to the cluster.
+ * Determines whether this node is a member of the cluster.
  *
- * <p>A node that is removed mostly does not hear of it, because the leader stops sending to it
- * before it writes the configuration without it. So a node that hears from no leader, or whose
- * Ratis has ended, asks the others. One thread calls {@link #tend}; any thread may call the rest.
+ * <p>A removed node is usually not notified, because the leader stops replicating to it before
+ * writing the configuration that removes it. So a node asks its peers when it has no contact with a
+ * leader, or when its Ratis has stopped. One thread calls {@link #tend}; any thread may call the
+ * rest.
  */
 public final class OwnMembership {
-  /** A node that heard from no leader for so long asks whether it was removed. */
+  /** After this long without contact with a leader, a node asks whether it was removed. */
   static final Duration SILENCE = Duration.ofSeconds(3);
 
   /**
-   * How long the others are asked once Ratis has ended. A node that was removed while it was down
-   * learns that in its first election. It has only just started then, and may need time to reach
-   * the others.
+   * How long to keep asking peers after Ratis has stopped. A node that was removed while it was
+   * down finds out in its first election. At that point it has only just started, and may need time
+   * to reach its peers.
    */
   static final Duration PATIENCE = Duration.ofSeconds(20);
 
@@ -60,8 +61,8 @@ public final class OwnMembership {
   private boolean ended;
 
   /**
-   * @param belongs whether the cluster had this node already when it was stopped last
-   * @param faults told when Ratis ended and nobody says that this node was removed
+   * @param belongs whether this node was already a member when it last stopped
+   * @param faults notified when Ratis has stopped and no peer reports that this node was removed
    */
   OwnMembership(
       String self,
@@ -89,7 +90,10 @@ public final class OwnMembership {
     return added.minimalCompletionStage();
   }
 
-  /** Completes when this node was removed: it must end, and never vote again on its data. */
+  /**
+   * Completes when this node has been removed. It must then stop, and never vote again with its
+   * data.
+   */
   public CompletionStage<Void> removed() {
     return removed.minimalCompletionStage();
   }
@@ -110,7 +114,7 @@ public final class OwnMembership {
         .collect(Collectors.toUnmodifiableSet());
   }
 
-  /** Called now and then; never blocks. */
+  /** Called periodically; never blocks. */
   public void tend() {
     if (removed.isDone()) {
       return;
@@ -199,9 +203,9 @@ public final class OwnMembership {
   }
 
   /**
-   * Whether another node knows a later configuration that lacks this node. A node that ended before
-   * its first flush does not know its cluster's id. Then it is enough that the other one belongs to
-   * the same Raft group.
+   * Whether a peer has a later configuration without this node. A node that stopped before its
+   * first flush does not know its cluster id. In that case it is enough that the peer is in the
+   * same Raft group.
    */
   private boolean isWithoutThis(Members now, BelongingResponse answer) {
     Optional<String> cluster = raft.meta().identity().map(ClusterIdentity::clusterId);

@@ -45,19 +45,19 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A node whose state may be copied. It has a connection of its own, so that other questions between
- * the nodes don't wait behind the copy.
+ * A peer from which a snapshot can be downloaded. It has a dedicated connection, so that other peer
+ * requests don't queue behind the download.
  */
 final class RemoteCheckpoint implements AutoCloseable {
-  /** Without a report of progress. Older releases send none. */
+  /** The timeout without a progress report. Older releases send none. */
   private static final long OPEN_SECONDS = 60;
 
-  /** How a node is takes it no time to say. */
+  /** A node can answer a status request immediately. */
   static final Duration STATUS_TIMEOUT = Duration.ofSeconds(5);
 
   private static final long KEEP_ALIVE_SECONDS = 10;
 
-  /** A node that is behind a cut link must not be waited for much longer than that. */
+  /** A partitioned node must be detected in not much more than this time. */
   private static final long KEEP_ALIVE_TIMEOUT_SECONDS = 3;
 
   private static final int MANIFEST_MAX_BYTES = 4 << 20;
@@ -87,12 +87,11 @@ final class RemoteCheckpoint implements AutoCloseable {
             .build();
   }
 
-  /** Which node it is. */
   NodeAddress source() {
     return source;
   }
 
-  /** Asks how the node is; the future fails when it does not say so in time. */
+  /** Requests the node's status. The future fails on timeout. */
   CompletableFuture<NodeStatus> status() {
     CompletableFuture<NodeStatus> status = new CompletableFuture<>();
     PeerGrpc.newStub(channel)
@@ -120,11 +119,11 @@ final class RemoteCheckpoint implements AutoCloseable {
   }
 
   /**
-   * Refuses a node whose state may be wrong; blocks until {@code asked} is answered. Nodes of older
-   * releases would give theirs all the same.
+   * Rejects a node whose state may be corrupt; blocks until {@code asked} completes. Nodes of older
+   * releases would serve their state regardless.
    *
-   * @throws RefusedException when it may be wrong
-   * @throws IOException when the node does not say
+   * @throws RefusedException if the state may be corrupt
+   * @throws IOException if the node does not report its status
    */
   static void requireSound(CompletableFuture<NodeStatus> asked)
       throws IOException, RefusedException {
@@ -145,10 +144,10 @@ final class RemoteCheckpoint implements AutoCloseable {
   }
 
   /**
-   * Asks for a state that includes entry {@code index}; blocks.
+   * Requests a snapshot that includes entry {@code index}; blocks.
    *
    * @return empty if the node is still creating it, and has made progress since the last call
-   * @throws IOException when the node gives none; the message has its reason
+   * @throws IOException if the node provides none; the message has its reason
    */
   Optional<Offer> open(long index) throws IOException {
     OpenCheckpointRequest request =
@@ -207,40 +206,40 @@ final class RemoteCheckpoint implements AutoCloseable {
     return pieces;
   }
 
-  /** Closes the connection. Whoever waits for an answer gets a failure. Any thread. */
+  /** Closes the connection. Pending requests fail. Any thread. */
   @Override
   public void close() {
     channel.shutdownNow();
   }
 
   /**
-   * A state that another node gives.
+   * A snapshot offered by a peer.
    *
-   * @param configuration Raft's entry of the configuration that goes with it; may be empty
+   * @param configuration the matching Raft configuration entry; may be empty
    */
   record Offer(Manifest manifest, Bytes configuration) {}
 
   /**
-   * A file that arrives in pieces. The other node sends a few pieces ahead, and waits until they
-   * are read. One thread reads them.
+   * A file that arrives in chunks. The peer sends a few chunks ahead, and waits until they are
+   * read. One thread reads them.
    */
   static final class ChunkStream
       implements ClientResponseObserver<ReadCheckpointRequest, ReadCheckpointResponse>,
           AutoCloseable {
-    /** Pieces that are on their way or wait here. */
+    /** The maximum number of chunks in flight or buffered here. */
     static final int AHEAD = 8;
 
-    /** A node that sends nothing for so long is given up. */
+    /** The stream times out if the peer sends nothing for this long. */
     static final Duration SILENCE_MAX = Duration.ofSeconds(20);
 
-    /** One more place than pieces, for the end of the file. */
+    /** One extra slot for the end-of-file marker. */
     private final BlockingQueue<Piece> arrived = new ArrayBlockingQueue<>(AHEAD + 1);
 
     private volatile @Nullable ClientCallStreamObserver<ReadCheckpointRequest> call;
 
     /**
-     * @param bytes empty at the end
-     * @param failure why it ended too early
+     * @param bytes empty at the end of the file
+     * @param failure why the stream ended early
      */
     private record Piece(Optional<byte[]> bytes, Optional<Throwable> failure) {}
 
@@ -272,9 +271,9 @@ final class RemoteCheckpoint implements AutoCloseable {
     }
 
     /**
-     * The next bytes; empty at the file's end.
+     * The next bytes; empty at the end of the file.
      *
-     * @throws IOException when the stream broke, or nothing comes
+     * @throws IOException if the stream fails or times out
      */
     Optional<byte[]> next() throws IOException, InterruptedException {
       Piece piece = arrived.poll(SILENCE_MAX.toMillis(), TimeUnit.MILLISECONDS);

@@ -19,10 +19,11 @@ public enum Alarm {
    */
   DISK_LOW,
   /**
-   * A certificate expires soon, or new ones can't be used. The node goes on with those that it has.
+   * A certificate expires soon, or new ones can't be used. The node keeps using its current
+   * certificates.
    */
   CERTIFICATE,
-  /** The file of the cluster's secrets can't be used. The node goes on with those that it has. */
+  /** The cluster's secrets file can't be used. The node keeps using its current secrets. */
   SECRET,
 
   /** At the leader: a node that is being added or promoted is stalled, or the change has failed. */

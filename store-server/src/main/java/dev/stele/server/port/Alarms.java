@@ -14,7 +14,7 @@ public final class Alarms {
   private volatile Map<Alarm, String> raised = Map.of();
 
   /**
-   * @param listener told of each change, in order
+   * @param listener notified of each change, in order
    */
   public Alarms(Listener listener) {
     this.listener = listener;
@@ -65,7 +65,7 @@ public final class Alarms {
     listener.cleared(alarm);
   }
 
-  /** The alarms that are raised now, with their reasons for people. */
+  /** The alarms that are currently raised, with human-readable reasons. */
   public Map<Alarm, String> raised() {
     return raised;
   }

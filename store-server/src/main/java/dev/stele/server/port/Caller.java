@@ -10,14 +10,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Who makes a call.
+ * The identity of a caller.
  *
  * @param name the only URI in the caller's certificate, such as {@code spiffe://prod/client/alice};
- *     or {@code token:NAME}, or {@code jwt:ISSUER/SUBJECT}. A node that only proves to know the
- *     cluster's secret is called {@code node:ID}. Never empty
+ *     or {@code token:NAME}, or {@code jwt:ISSUER/SUBJECT}. A node that authenticates only with the
+ *     cluster secret is named {@code node:ID}. Never empty
  * @param fingerprint SHA-256 of the certificate or the token in hexadecimal; empty without one
- * @param groups further names that the caller's JWT gives it
- * @param issuedAtMillis when that was issued, since 1970; 0 without one
+ * @param groups additional names from the caller's JWT
+ * @param issuedAtMillis when the JWT was issued, since the Unix epoch; 0 without one
  * @param publicKey SHA-256 of the certificate's public key in hexadecimal; empty without one
  */
 public record Caller(
@@ -27,10 +27,10 @@ public record Caller(
     List<String> groups,
     long issuedAtMillis,
     String publicKey) {
-  /** Whoever shows nothing that tells who it is. */
+  /** A caller that presents no credentials. */
   public static final Caller ANONYMOUS = new Caller("anonymous", Kind.ANONYMOUS, "");
 
-  /** What calls. */
+  /** The type of caller. */
   public enum Kind {
     /** A node of this cluster. */
     NODE,
@@ -44,7 +44,7 @@ public record Caller(
     }
   }
 
-  /** Somebody without a JWT. */
+  /** A caller without a JWT. */
   public Caller(String name, Kind kind, String fingerprint) {
     this(name, kind, fingerprint, List.of(), 0);
   }
@@ -60,7 +60,7 @@ public record Caller(
     return new Caller(name, kind, fingerprint, groups, issuedAtMillis, sha256);
   }
 
-  /** The node {@code id}, which has proved to know the cluster's secret. */
+  /** The node {@code id}, authenticated with the cluster secret. */
   public static Caller nodeWithSecret(String id) {
     return new Caller("node:" + id, Kind.NODE, "");
   }

@@ -6,16 +6,15 @@ import dev.stele.server.core.model.StoreMeta;
 import java.util.List;
 
 /**
- * Learns of the changes of every log entry, in order, right after the commit that made them
- * visible.
+ * Receives the changes of every log entry, in order, right after the commit that made them visible.
  */
 @FunctionalInterface
 public interface ChangeListener {
   /**
-   * Runs on the thread that applies entries, so it must neither block nor throw.
+   * Runs on the apply thread, so it must neither block nor throw.
    *
    * @param changes in the order of their positions; may be empty
-   * @param meta the store's numbers after them
+   * @param meta the store's metadata after them
    */
   void committed(List<Change> changes, StoreMeta meta);
 

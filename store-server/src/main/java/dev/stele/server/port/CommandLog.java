@@ -56,8 +56,8 @@ public interface CommandLog {
   }
 
   /**
-   * Whom a command belongs to, for a fair order: one connection of one client. Commands of one
-   * origin stay in the order of their arrival. Between origins, those that ask for little go first.
+   * The source of a command, for fair queueing: one connection of one client. Commands of one
+   * origin stay in arrival order. Across origins, those with little load go first.
    *
    * @param name identifies the origin across all nodes; empty for the store's own commands
    */

@@ -16,7 +16,7 @@ public interface DiskCheck {
    */
   Optional<String> damage(Pace pace);
 
-  /** Slows a reader down. */
+  /** Throttles a reader. */
   @FunctionalInterface
   interface Pace {
     /**

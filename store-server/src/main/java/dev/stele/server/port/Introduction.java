@@ -8,15 +8,15 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * How a node that waits to be added introduces itself to a leader: its id, its addresses, and an
- * HMAC over these and a random number from the leader. So the leader only talks to nodes that know
- * the secret. If somebody passes the leader's question on to a real node, the answer has that
+ * How a node that is waiting to be added introduces itself to a leader: its id, its addresses, and
+ * an HMAC over these and the leader's nonce. So the leader only talks to nodes that know the
+ * secret. If a third party relays the leader's challenge to a real node, the response has that
  * node's addresses.
  *
- * @param node as its own configuration has it
+ * @param node the address from the node's own configuration
  */
 public record Introduction(NodeAddress node, String proof) {
-  /** Call metadata with the leader's random number. */
+  /** Call metadata with the leader's nonce. */
   public static final String CHALLENGE_HEADER = "stele-peer-challenge";
 
   /** Response metadata with the answer, next to the refusal of the call. */
@@ -28,7 +28,7 @@ public record Introduction(NodeAddress node, String proof) {
   private static final Pattern CHALLENGE = Pattern.compile("[0-9a-f]{64}");
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  /** Draws a random number. */
+  /** Generates a nonce. */
   public static String challenge() {
     byte[] random = new byte[32];
     RANDOM.nextBytes(random);
@@ -36,8 +36,8 @@ public record Introduction(NodeAddress node, String proof) {
   }
 
   /**
-   * Whether {@code text} looks like a random number from {@link #challenge}. A node signs nothing
-   * else for strangers.
+   * Whether {@code text} looks like a nonce from {@link #challenge}. A node signs nothing else for
+   * unauthenticated callers.
    */
   public static boolean isChallenge(String text) {
     return CHALLENGE.matcher(text).matches();

@@ -7,7 +7,7 @@ import java.util.concurrent.CompletableFuture;
 
 /** What this node knows about the cluster's leader. */
 public interface Leadership {
-  /** The present standing. Cheap; any thread. */
+  /** This node's current Raft status. Cheap; any thread. */
   Standing standing();
 
   /** Only the role of {@link #standing}. Every write asks for it, and most ask for nothing else. */
@@ -42,7 +42,7 @@ public interface Leadership {
       long contactAgeMillis,
       long commitIndex,
       long stateAgeMillis) {
-    /** The standing of a node that has applied everything that it heard of. */
+    /** The status of a node that has applied everything that it knows to be committed. */
     public Standing(
         Role role,
         long term,

@@ -73,9 +73,9 @@ public interface Membership {
   record Done() implements Outcome {}
 
   /**
-   * The change takes longer than the deadline.
+   * The change did not finish before the deadline.
    *
-   * @param why for people
+   * @param why a human-readable reason
    * @param lagEntries how many log entries a joining node is behind
    */
   record Waiting(String why, long lagEntries) implements Outcome {}

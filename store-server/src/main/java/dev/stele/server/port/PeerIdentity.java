@@ -19,13 +19,13 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Proves to other nodes that this node belongs to the cluster, on calls that nobody else may make.
- * The caller sends an HMAC, made with the cluster's secret, over its own id and the id of the node
- * that it calls. The proof is useless at any other node.
+ * Proves to other nodes that this node belongs to the cluster, on peer-only calls. The caller sends
+ * an HMAC, keyed with the cluster secret, over its own id and the id of the called node. The proof
+ * is useless at any other node.
  *
  * <p>Nodes of the first release expect the secret itself. Such nodes can't run at feature level
- * {@link FeatureLevels#SECRET_STAYS_HERE}, so the level in this node's state tells whether one may
- * exist. No node is asked about that, because it could lie. Any thread.
+ * {@link FeatureLevels#SECRET_STAYS_HERE}, so the level in this node's state shows whether one may
+ * exist. Peers are not asked, because they could lie. Any thread.
  */
 public final class PeerIdentity {
   /** Call metadata that carries the caller's id. */
@@ -44,11 +44,11 @@ public final class PeerIdentity {
   private volatile boolean neverTells;
 
   /**
-   * The secrets of the cluster, and what was made with them.
+   * The cluster's secrets, and the proofs derived from them.
    *
    * @param secrets this node uses the first one, and accepts all
-   * @param proofs of this node, by the node that is called
-   * @param believed proofs of other nodes, by their ids
+   * @param proofs this node's proofs, by called node
+   * @param believed verified proofs of other nodes, by their ids
    */
   private record Known(
       List<String> secrets, Map<String, String> proofs, Map<String, String> believed) {
@@ -74,8 +74,8 @@ public final class PeerIdentity {
   }
 
   /**
-   * Replaces the secrets. This node uses the first one from now on, and accepts all. Connections
-   * that exist go on. Tells whether that changes anything.
+   * Replaces the secrets. This node uses the first one from now on, and accepts all. Existing
+   * connections stay open. Returns whether anything changed.
    */
   public boolean renew(List<String> secrets) {
     if (known.secrets().equals(secrets)) {
@@ -111,7 +111,7 @@ public final class PeerIdentity {
     neverTells = true;
   }
 
-  /** The headers that prove to the node {@code called} who calls it. */
+  /** The headers that authenticate this node to the node {@code called}. */
   public Map<String, String> shownTo(String called) {
     if (!neverTells && mayMeetFirstRelease()) {
       return Map.of(MEMBER_HEADER, memberId, SECRET_HEADER, secret());
@@ -159,7 +159,7 @@ public final class PeerIdentity {
     for (String secret : now.secrets()) {
       String right = proof(secret, member, memberId);
       if (Hmac.equal(right, shown)) {
-        // Only proved names are kept, so strangers can't fill the map.
+        // Only authenticated names are cached, so outsiders can't fill the map.
         now.believed().put(member, right);
         return true;
       }
@@ -176,7 +176,7 @@ public final class PeerIdentity {
     return "PeerIdentity[memberId=" + memberId + "]";
   }
 
-  /** Proofs that their author knows a secret (HMAC, RFC 2104, with SHA-256). */
+  /** Proofs of knowledge of a secret (HMAC, RFC 2104, with SHA-256). */
   static final class Hmac {
     private static final int BLOCK_BYTES = 64;
     private static final int INNER = 0x36;
@@ -221,7 +221,7 @@ public final class PeerIdentity {
       return padded;
     }
 
-    /** Compares two texts in a time that reveals nothing about them. */
+    /** Compares two strings in a way that leaks nothing about them through timing. */
     static boolean equal(String right, @Nullable String shown) {
       // The digests have equal lengths, so the lengths of the texts are not revealed either.
       return MessageDigest.isEqual(sha256(right), sha256(shown == null ? "" : shown))

@@ -2,8 +2,8 @@
 package dev.stele.server.port;
 
 /**
- * Keeps history that somebody still reads from being deleted at this node. The floor rises all the
- * same. Any thread.
+ * Keeps history that is still being read from being deleted at this node. The compaction revision
+ * advances regardless. Any thread.
  */
 @FunctionalInterface
 public interface ReclaimHolds {

@@ -31,8 +31,8 @@ public interface StateStore extends AutoCloseable {
   Snapshot snapshot();
 
   /**
-   * The store's replicated numbers. They include at least every commit that returned before this
-   * call. Every response contains some of them, so this is cheap and never waits for the disk. Any
+   * The store's replicated metadata. It includes at least every commit that returned before this
+   * call. Every response contains some of it, so this is cheap and never waits for the disk. Any
    * thread.
    */
   StoreMeta meta();
@@ -44,8 +44,8 @@ public interface StateStore extends AutoCloseable {
   LogPosition durable();
 
   /**
-   * Makes the outcome of one log entry visible in one step: facts, history, sessions, lease states,
-   * the store's numbers and the applied position.
+   * Atomically makes the outcome of one log entry visible: facts, history, sessions, lease states,
+   * the store's metadata and the applied position.
    *
    * @param entry must be after {@link #applied}
    */
@@ -71,15 +71,15 @@ public interface StateStore extends AutoCloseable {
   LogPosition flush();
 
   /**
-   * Deletes some history that nobody may read any more. Each call handles the next deletes in the
+   * Deletes some history that may no longer be read. Each call handles the next deletes in the
    * order of their positions, and removes their tombstones. After the last one, history is
-   * reclaimed through {@code through}: its changes are no longer shown, and their disk space is
-   * freed later, in large pieces. One atomic write also records how far this got. It becomes
-   * durable no later than the entries that are applied after it. Any thread but the writing one.
+   * reclaimed through {@code through}: its changes are no longer visible, and their disk space is
+   * freed later, in large pieces. One atomic write also records the progress. It becomes durable no
+   * later than the entries that are applied after it. Any thread except the writer.
    *
-   * @param through a revision, at most the floor
-   * @param maxDeletes the most deletes to handle in this call, at least 1; a revision may take
-   *     several calls
+   * @param through a revision, at most the compaction revision
+   * @param maxDeletes the maximum number of deletes to handle in this call, at least 1; a revision
+   *     may take several calls
    * @return whether there may be more to do through {@code through}
    */
   boolean reclaim(long through, int maxDeletes);
@@ -123,8 +123,8 @@ public interface StateStore extends AutoCloseable {
     }
 
     /**
-     * Shows the client sessions with ids after {@code after} to {@code visitor}, in the order of
-     * their ids, until it returns false.
+     * Passes the client sessions with ids after {@code after} to {@code visitor}, in id order,
+     * until it returns false.
      */
     void scanSessions(Optional<SessionId> after, Predicate<Session> visitor);
 

@@ -36,10 +36,10 @@ import org.jspecify.annotations.Nullable;
  * until the store is opened and has reached the same position by itself.
  */
 final class CheckpointReceiver implements Receiver {
-  /** This part of the disk stays free for the node that is still running: */
+  /** The free space reserved for the running node is the disk size divided by this value. */
   private static final int SPARE_PART = 20;
 
-  /** one part in {@link #SPARE_PART}, but no more than this. */
+  /** The cap on the free space reserved by {@link #SPARE_PART}. */
   private static final long MAX_SPARE_BYTES = 1L << 30;
 
   private final RocksStateStore store;
@@ -88,8 +88,8 @@ final class CheckpointReceiver implements Receiver {
   }
 
   /**
-   * Changes from one checkpoint to another and keeps the files that are identical in both. When one
-   * node makes two checkpoints, most files are.
+   * Switches from one checkpoint to another and keeps the files that are identical in both. Most
+   * files are identical if both checkpoints come from the same node.
    */
   private void turn(Manifest before, Manifest manifest) throws IOException {
     if (before.equals(manifest)) {

@@ -101,7 +101,7 @@ final class CheckpointWriter implements Checkpoints {
   }
 
   private Manifest manifest(String id, Path folder, Runnable progress) throws IOException {
-    // The position of the copy. The store itself may already be further.
+    // The position of the copy. The store itself may already be ahead of it.
     MetaCodec.Standing standing = CopiedState.standing(folder);
     ClusterIdentity identity =
         standing
@@ -205,7 +205,7 @@ final class CheckpointWriter implements Checkpoints {
   }
 
   /**
-   * Reads a copy of a database that nobody has open, without changing its files. RocksDB notices
+   * Reads a copy of a database that is not open, without changing its files. RocksDB detects
    * missing files and files of the wrong size.
    */
   static final class CopiedState {
@@ -220,7 +220,7 @@ final class CheckpointWriter implements Checkpoints {
     private CopiedState() {}
 
     /**
-     * The position and the numbers that the copy contains.
+     * The position and metadata of the copy.
      *
      * @throws IOException if it is damaged, incomplete, or of another format
      */
@@ -229,11 +229,11 @@ final class CheckpointWriter implements Checkpoints {
     }
 
     /**
-     * Reads the whole copy and checks the checksums that were made when the rows were written. The
-     * hashes in the manifest are not enough: they are correct even for rows that were damaged
-     * before they were copied.
+     * Reads the whole copy and verifies the checksums that were computed when the rows were
+     * written. The hashes in the manifest are not enough: they are correct even for rows that were
+     * damaged before they were copied.
      *
-     * @return the position and the numbers that the copy contains
+     * @return the position and metadata of the copy
      * @throws IOException if it is damaged, incomplete, or of another format
      */
     static MetaCodec.Standing verified(Path copy) throws IOException {

@@ -16,12 +16,12 @@ enum ColumnFamily {
   /** From names of leases to their states. */
   LEASES("leases"),
   /**
-   * From pairs of a lease's name and the key of a fact that is bound to it to nothing. Also holds
-   * the heads of etcd keys: see {@link HeadCodec}.
+   * Keys only: a lease's name and the key of a fact that is bound to it. Also holds the heads of
+   * etcd keys: see {@link HeadCodec}.
    */
   BINDINGS("bindings"),
   /**
-   * One row with the format, the applied position and the store's numbers; another one with the
+   * One row with the format, the applied position and the store's metadata; another with the
    * position through which history is reclaimed.
    */
   META("meta");

@@ -29,8 +29,8 @@ final class FileHash {
   }
 
   /**
-   * Rests after each part for as long as reading it took, so that at least half of a processor and
-   * of the disk's time is left to others.
+   * Sleeps after each chunk for as long as reading it took, which leaves at least half of a CPU and
+   * of the disk's time to other work.
    */
   static FileHash resting(Ticker ticker) {
     return new FileHash(ticker, true);

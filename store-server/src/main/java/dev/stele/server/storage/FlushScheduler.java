@@ -40,7 +40,7 @@ public final class FlushScheduler implements AutoCloseable {
    * Starts the thread. Call this before the first commit, because earlier commits are not counted.
    *
    * @param settings decide when a flush begins
-   * @param faults told when a flush or the listener fails; no flush follows
+   * @param faults notified when a flush or the listener fails; no flush follows
    * @param durableListener receives each position that a flush made durable, in order, on the
    *     thread of this scheduler
    */

@@ -50,12 +50,12 @@ final class FlushTrigger {
     }
   }
 
-  /** A write-back of everything that was committed before this call begins. */
+  /** Marks the start of a write-back of everything committed before this call. */
   synchronized void writingBack() {
     unwrittenBytes = 0;
   }
 
-  /** A flush of everything that was committed before this call begins. */
+  /** Marks the start of a flush of everything committed before this call. */
   synchronized void flushing() {
     commands = 0;
     bytes = 0;

@@ -73,17 +73,17 @@ final class HistoryPruner {
   }
 
   /**
-   * Deletes history in whole files. Positions only grow, so the files of history follow one
-   * another, and RocksDB moves them to its last level unchanged. A file that is older than anybody
-   * needs is deleted without reading it.
+   * Deletes history in whole files. Positions only grow, so history files do not overlap, and
+   * RocksDB moves them to its last level unchanged. A file that is too old to be needed is deleted
+   * without being read.
    *
-   * <p>The deletion takes effect at once and for ever, even for RocksDB's snapshots and after a
-   * crash. So neither the durable state nor any open state may need the file.
+   * <p>The deletion is immediate and permanent, even for RocksDB snapshots and after a crash. So
+   * neither the durable state nor any open state may need the file.
    *
    * <p>One thread at a time uses it.
    */
   static final class HistoryFiles {
-    /** It looks for files once this many more revisions may be deleted than the last time. */
+    /** Files are checked again once this many more revisions have become deletable. */
     static final long STRIDE_REVISIONS = HistoryDistance.REVISIONS / 4;
 
     private static final Logger LOG = LoggerFactory.getLogger(HistoryFiles.class);

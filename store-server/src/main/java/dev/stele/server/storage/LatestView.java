@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * the state, so nothing changes while it reads.
  */
 final class LatestView implements View {
-  /** Callers whose rights are kept. */
+  /** The maximum number of callers whose rights are cached. */
   private static final int RIGHTS_MAX = 10_000;
 
   private final RowCache<Key, Row> rows;
@@ -230,8 +230,8 @@ final class LatestView implements View {
   }
 
   /**
-   * Asks the present state. A flush or a reclaim may replace that state at any moment, so it is
-   * marked as in use meanwhile.
+   * Queries the current state. A flush or a reclaim may replace that state at any moment, so it is
+   * pinned during the query.
    */
   private <T> T ask(Function<MergedView, T> question) {
     StateVersion pinned = memTables.use();

@@ -81,8 +81,8 @@ final class MemTable {
    * Adds the changes of a log entry.
    *
    * @param stamp of the entry
-   * @param onlyLatestIsRead whether nobody reads, or will read, the state as of an earlier stamp
-   *     than that of the last entry
+   * @param onlyLatestIsRead whether no current or future reader uses a stamp earlier than that of
+   *     the last entry
    * @return approximate heap bytes that were added
    */
   long lay(EntryEffects effects, long stamp, boolean onlyLatestIsRead) {
@@ -95,7 +95,7 @@ final class MemTable {
     for (SessionChange session : effects.sessions()) {
       Optional<Session> before =
           sessions.put(session.id(), session.after(), stamp, onlyLatestIsRead);
-      // A replaced row stays in memory as long as somebody may read it.
+      // A replaced row stays in memory as long as a reader may need it.
       boolean isGone = before != null && onlyLatestIsRead;
       taken += sizeBytes(session.after()) - (isGone ? sizeBytes(before) : 0);
       namesReplies |= session.after().isPresent() && session.after().get().hasRepliesApart();
@@ -145,10 +145,10 @@ final class MemTable {
   }
 
   /**
-   * Ends the writing.
+   * Makes the memtable read-only.
    *
    * @param applied the last entry in this memtable
-   * @param meta the store's numbers after it
+   * @param meta the store's metadata after it
    */
   void seal(LogPosition applied, StoreMeta meta) {
     sealedAt = applied;
@@ -174,7 +174,7 @@ final class MemTable {
     return sealedAt;
   }
 
-  /** The store's numbers after the last entry. Only after {@link #seal}. */
+  /** The store's metadata after the last entry. Only after {@link #seal}. */
   StoreMeta sealedMeta() {
     return sealedMeta;
   }
@@ -242,8 +242,8 @@ final class MemTable {
      * Stores {@code value} as the version of {@code key} from {@code stamp} on.
      *
      * @param stamp not lower than that of any earlier put
-     * @param onlyLatestIsRead whether nobody reads, or will read, the state as of an earlier stamp
-     *     than that of the last entry
+     * @param onlyLatestIsRead whether no current or future reader uses a stamp earlier than that of
+     *     the last entry
      * @return the replaced value; null if there was none here
      */
     @Nullable V put(K key, V value, long stamp, boolean onlyLatestIsRead) {

@@ -151,7 +151,7 @@ final class MemTables {
       replacing.unlock();
     }
     if (bytes >= maxBytes) {
-      // The next entry may be as large, and is decided before it comes here.
+      // The next entry may be just as large, and is decided before it reaches this method.
       makeRoom();
     }
     return bytes;
@@ -175,7 +175,7 @@ final class MemTables {
     }
   }
 
-  /** Writes the memtables back, unless a write-back that was in progress already made room. */
+  /** Writes the memtables back, unless a write-back in progress has already freed enough memory. */
   private void makeRoom() {
     waits.increment();
     synchronized (writingBack) {

@@ -268,7 +268,7 @@ final class MergedView {
       this.sink = sink;
     }
 
-    /** Adds the next row of the base. Returns whether more are wanted. */
+    /** Adds the next row of the base. Returns whether the scan should continue. */
     boolean below(K key, V value) {
       if (reaches(key)) {
         wantsMore = sink.visit(key, value);
@@ -277,8 +277,8 @@ final class MergedView {
     }
 
     /**
-     * Shows the rows of the memtables through {@code key}. Returns whether the base's row of that
-     * key is to be shown next.
+     * Emits the memtables' rows through {@code key}. Returns whether the base's row for that key
+     * should be emitted next.
      */
     private boolean reaches(K key) {
       Source<K, V> next = next();

@@ -34,15 +34,15 @@ final class MetaCodec {
   static final int FORMAT = 4;
 
   /**
-   * The format of a store that has ever had replies stored apart from their sessions: see {@link
+   * The format of a store that has ever stored replies separately from their sessions: see {@link
    * SessionCodec}. The store keeps this format even when it no longer has such replies.
    */
   static final int FORMAT_APART = 5;
 
   /**
-   * The format of a store that has ever had rows with names of callers: see {@link RowCodec}. Only
-   * callers with names change what callers may do, so older formats need no revision of that. This
-   * format may have replies apart too.
+   * The format of a store that has ever had rows with caller names: see {@link RowCodec}. Only
+   * named callers change permissions, so older formats need no permissions revision. This format
+   * may also have separately stored replies.
    */
   static final int FORMAT_NAMED = 6;
 
@@ -218,7 +218,7 @@ final class MetaCodec {
     private MetaRows() {}
 
     /**
-     * The position and the numbers of the store.
+     * The position and metadata of the store.
      *
      * @throws StoreFault if this build does not know the format, or if the row is damaged
      */
@@ -228,7 +228,7 @@ final class MetaCodec {
       }
     }
 
-    /** The position and the numbers of the store as of the snapshot in {@code options}. */
+    /** The position and metadata of the store as of the snapshot in {@code options}. */
     static MetaCodec.Standing standing(RocksDatabase database, ReadOptions options) {
       try {
         byte[] row = database.get(ColumnFamily.META, options, MetaCodec.key());

@@ -75,15 +75,15 @@ public final class NativeLibrary {
       try (InputStream in = jar.getInputStream()) {
         Files.copy(in, unpacked, StandardCopyOption.REPLACE_EXISTING);
       }
-      // In one step: if the process ends before it, the old file is still there.
+      // An atomic move: if the process exits before it, the old file is still there.
       Files.move(unpacked, file, StandardCopyOption.ATOMIC_MOVE);
     }
     return true;
   }
 
   /**
-   * Whether the right library is there. Its content is compared too: a damaged library of the same
-   * length would end the process without a message.
+   * Whether the correct library is present. Its content is compared too: a corrupt library of the
+   * same length would crash the process without a message.
    */
   private static boolean isThere(Path file, JarEntry entry) throws IOException {
     if (!Files.isRegularFile(file) || Files.size(file) != entry.getSize()) {

@@ -249,8 +249,8 @@ final class RocksDatabase implements AutoCloseable {
   }
 
   /**
-   * Whether somebody reads a state from before the write {@code number}. Merges then keep the rows
-   * of that state.
+   * Whether a reader uses a state from before sequence number {@code number}. Compactions then keep
+   * the rows of that state.
    */
   boolean isReadBefore(long number) {
     try {

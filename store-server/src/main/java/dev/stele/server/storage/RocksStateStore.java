@@ -38,10 +38,13 @@ import java.util.function.LongSupplier;
 public final class RocksStateStore implements StateStore {
   static final String NAME = "the store";
 
-  /** A memtable may take this part of RocksDB's write buffers: half of what one family may. */
+  /**
+   * A memtable may use RocksDB's write buffer size divided by this value: half of one family's
+   * share.
+   */
   private static final int BUFFERS_SHARE = 18;
 
-  /** A memtable may take this part of the heap. */
+  /** A memtable may use the heap size divided by this value. */
   private static final int HEAP_SHARE = 64;
 
   /**
@@ -374,8 +377,7 @@ public final class RocksStateStore implements StateStore {
   }
 
   /**
-   * Whether somebody reads an older state than the one that {@link #giveBack} returned a number
-   * for.
+   * Whether a reader uses a state older than the one that {@link #giveBack} returned a number for.
    */
   boolean isReadBefore(long number) {
     uses.beginOrThrow(NAME);
@@ -437,8 +439,8 @@ public final class RocksStateStore implements StateStore {
   }
 
   /**
-   * Waits until nobody uses the store. An interrupt does not end the wait, because RocksDB crashes
-   * the process if it is closed while somebody reads.
+   * Waits until the store is unused. An interrupt does not end the wait, because RocksDB crashes
+   * the process if it is closed during a read.
    */
   private void awaitUnused() {
     boolean interrupted = false;
@@ -465,14 +467,14 @@ public final class RocksStateStore implements StateStore {
     flushTrigger = Optional.of(trigger);
   }
 
-  /** Reports commits and flushes to nobody any more. */
+  /** Stops reporting commits and flushes. */
   void stopCounting() {
     flushTrigger = Optional.empty();
   }
 
   /**
-   * Sets a listener that the writing thread calls when the floor has risen. It must be quick and
-   * never throw.
+   * Sets a listener that the writing thread calls when the compaction revision advances. It must be
+   * fast and never throw.
    */
   void onFloor(Runnable listener) {
     floorListener = listener;

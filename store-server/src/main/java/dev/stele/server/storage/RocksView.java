@@ -116,7 +116,9 @@ final class RocksView {
     return damaged(ColumnFamily.SESSIONS, id + " reply " + sequence, e);
   }
 
-  /** Shows the sessions with ids after {@code after} to {@code visitor}, until it returns false. */
+  /**
+   * Passes the sessions with ids after {@code after} to {@code visitor}, until it returns false.
+   */
   void scanSessions(Optional<SessionId> after, Predicate<Session> visitor) {
     try (RocksIterator iterator = database.iterator(ColumnFamily.SESSIONS, options)) {
       BinaryWriter from = new BinaryWriter(SessionId.BYTES + 1);
@@ -177,7 +179,10 @@ final class RocksView {
     return database.get(ColumnFamily.HISTORY, options, key.toBytes());
   }
 
-  /** Shows changes from {@code from} on. Returns whether the visitor wants more than there are. */
+  /**
+   * Visits changes from {@code from} on. Returns whether the visitor still wanted more after the
+   * last one.
+   */
   boolean scanChanges(Position from, History.ChangeVisitor visitor) {
     BinaryWriter key = new BinaryWriter(12);
     ChangeCodec.writeKey(from, key);
@@ -199,7 +204,7 @@ final class RocksView {
     }
   }
 
-  /** Shows tombstones from {@code from} on, until the visitor returns false. */
+  /** Visits tombstones from {@code from} on, until the visitor returns false. */
   void scanTombstones(Position from, Predicate<Tombstone> visitor) {
     BinaryWriter key = new BinaryWriter(12);
     TombstoneCodec.writeKey(from, key);
@@ -236,7 +241,7 @@ final class RocksView {
   }
 
   /**
-   * Shows the heads in {@code range}, which has an upper bound, until the visitor returns false.
+   * Visits the heads in {@code range}, which has an upper bound, until the visitor returns false.
    */
   void scanHeads(KeyRange range, Predicate<EtcdHead> visitor) {
     try (Slice end = new Slice(HeadCodec.key(range.to().orElseThrow()));
@@ -265,7 +270,7 @@ final class RocksView {
     return value == null ? LeaseState.NONE : decodeLeaseState(name, value);
   }
 
-  /** Shows the states of leases with the leases' names, until the visitor returns false. */
+  /** Visits the lease states with their names, until the visitor returns false. */
   void scanLeaseStates(BiPredicate<String, LeaseState> visitor) {
     try (RocksIterator iterator = database.iterator(ColumnFamily.LEASES, options)) {
       boolean wantsMore = true;

@@ -15,29 +15,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the store's files from growing with age, on a thread of its own: it frees the space of
- * history below the floor, and merges small files ({@link FileMerger}).
+ * Keeps the store's files from growing with age, on a dedicated thread: it frees the space of
+ * history below the compaction revision, and merges small files ({@link FileMerger}).
  *
- * <p>It deletes history in small steps with rests between them, so that writes hardly notice. After
- * a restart it continues where it was. Large revisions are also pruned from their files ({@link
- * RowPruner}).
+ * <p>It deletes history in small steps with pauses between them, so that writes are barely
+ * affected. After a restart it resumes where it stopped. Large revisions are also pruned from their
+ * files ({@link RowPruner}).
  *
  * <p>RocksDB keeps deleted rows in its files until it has a reason to rewrite them, and without
- * writes it has none. So while the disk is low, this thread rewrites the files too, and deletes
- * more history between two of them. Rows that somebody still reads in an older state stay; the
- * files are rewritten again once nobody does. A rewrite needs some free space itself, and is
- * retried with backoff if there is too little.
+ * writes it has none. So while disk space is low, this thread also rewrites the files, and deletes
+ * more history between files. Rows that a reader of an older state still needs are kept; the files
+ * are rewritten again once no reader does. A rewrite itself needs some free space, and is retried
+ * with backoff if there is too little.
  *
- * <p>Close it before the store. Closing waits for the present step.
+ * <p>Close it before the store. Closing waits for the current step.
  */
 public final class SpaceReclaimer implements AutoCloseable {
-  /** Deletes that one step goes over. A write-back may have to wait for one step. */
+  /** The number of deletes per step. A write-back may have to wait for one step. */
   static final int STEP_DELETES = 256;
 
-  /** A rest takes so many times as long as the step before: a quarter of one thread's time. */
+  /**
+   * A pause lasts this many times as long as the preceding step, so the work uses a quarter of one
+   * thread's time.
+   */
   static final int REST_FACTOR = 3;
 
-  /** How soon it tries again when a reader has held it back. */
+  /** The retry delay when a reader has blocked reclaiming. */
   static final Duration HELD_PAUSE = Duration.ofMillis(500);
 
   /** How often it checks whether the disk is low. */
@@ -65,7 +68,7 @@ public final class SpaceReclaimer implements AutoCloseable {
   /** The revision through which history was reclaimed when the files were last rewritten. */
   private long rewrittenThrough = -1;
 
-  /** What {@link RocksStateStore#isReadBefore} is asked for if readers kept rows in the files. */
+  /** The argument for {@link RocksStateStore#isReadBefore}, if readers kept rows in the files. */
   private OptionalLong keptForReaders = OptionalLong.empty();
 
   /** The durable position at which there was last nothing to merge. */
@@ -101,10 +104,10 @@ public final class SpaceReclaimer implements AutoCloseable {
   /**
    * Starts the thread.
    *
-   * @param holds who still reads history below the floor
-   * @param keepBytes the size limit for history above the floor; 0 if there is none
-   * @param diskIsLow cheap; asked about once a second
-   * @param faults told when a step fails; no step follows
+   * @param holds the readers that still need history below the compaction revision
+   * @param keepBytes the size limit for history above the compaction revision; 0 if there is none
+   * @param diskIsLow cheap; polled about once a second
+   * @param faults notified when a step fails; no step follows
    */
   public static SpaceReclaimer start(
       RocksStateStore store,
@@ -140,7 +143,8 @@ public final class SpaceReclaimer implements AutoCloseable {
     stepBeganNanos = ticker.nanos();
     store.limitReclaimed(allowanceBytes, this::betweenFiles);
     mergeFiles();
-    // A reader that has let go meanwhile did so after the last step, so the pause is short anyway.
+    // If a reader has released its hold meanwhile, it did so after the last step, so the pause is
+    // short anyway.
     boolean isBehind = store.reclaimed() < store.meta().floor();
     return (isBehind ? HELD_PAUSE : DISK_PAUSE).toNanos();
   }
@@ -153,8 +157,8 @@ public final class SpaceReclaimer implements AutoCloseable {
   }
 
   /**
-   * Reclaims as far as readers allow, and no further than {@code floor}: if the floor rises
-   * meanwhile, the files still get their turn.
+   * Reclaims as far as readers allow, and no further than {@code floor}, so that file maintenance
+   * still runs if the compaction revision advances meanwhile.
    */
   private void reclaimThrough(long floor) {
     long from = store.reclaimed();
@@ -218,7 +222,7 @@ public final class SpaceReclaimer implements AutoCloseable {
     backoffNanos = Math.min(RETRY_MAX.toNanos(), Math.max(DISK_PAUSE.toNanos(), 2 * backoffNanos));
   }
 
-  /** Takes half of one thread's time for the files. Returns false when the thread is to end. */
+  /** Limits file work to half of one thread's time. Returns false when the thread must stop. */
   private boolean betweenFiles() {
     rest(1);
     reclaim();

@@ -122,9 +122,9 @@ final class StateVersion {
      * contains no rows of later entries.
      *
      * @param applied the last entry whose rows are in RocksDB
-     * @param floor after that entry
+     * @param floor the compaction revision after that entry
      * @param reclaimed how far history is reclaimed
-     * @param open told of this snapshot and of its release
+     * @param open notified of this snapshot and of its release
      */
     BaseSnapshot(
         RocksDatabase database,
@@ -238,7 +238,7 @@ final class StateVersion {
       }
     }
 
-    /** Lets no further use begin. Later calls do nothing. */
+    /** Prevents new uses. Idempotent. */
     void end() {
       if (state.getAndUpdate(seen -> seen | ENDED) == 0) {
         whenUnused.run();
@@ -251,15 +251,15 @@ final class StateVersion {
   }
 
   /**
-   * What callers may do by the newest state that somebody asked about. Reads ask all the time, and
-   * the answer seldom changes. Thread-safe.
+   * Caches the permissions of the newest state that was queried. Reads query them constantly, and
+   * they rarely change. Thread-safe.
    */
   static final class PermissionsCache {
     private record Known(long revision, Permissions permissions) {}
 
     private volatile Known newest = new Known(0, Permissions.NONE);
 
-    /** The permissions that stand since {@code revision}; {@code read} finds them in the store. */
+    /** The permissions in effect since {@code revision}; {@code read} loads them from the store. */
     Permissions at(long revision, Supplier<Permissions> read) {
       Known known = newest;
       if (known.revision() == revision) {

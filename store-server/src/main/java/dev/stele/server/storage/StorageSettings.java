@@ -46,7 +46,7 @@ public record StorageSettings(
     require("flushIntervalMillis", flushIntervalMillis, 1, 3_600_000);
   }
 
-  /** The settings if the configuration says nothing. */
+  /** The default settings. */
   public static StorageSettings defaults() {
     return new StorageSettings(
         96 * MIB, 32 * MIB, 8 * MIB, Compression.LZ4, 2, 30_000, 32 * MIB, 10_000);

@@ -132,7 +132,7 @@ public final class StoreBuilder implements AutoCloseable {
           batch.put(database.id(ColumnFamily.LEASES), key, value);
         });
     value.clear();
-    // Readers of history must learn that it is missing, and not that nothing happened.
+    // Readers must see that history is missing, rather than conclude that nothing happened.
     ReclaimedCodec.write(Position.endOf(meta.floor()), value);
     batch.put(database.id(ColumnFamily.META), ReclaimedCodec.key(), value);
     value.clear();

@@ -107,7 +107,7 @@ final class StoreDirectory {
         return number(Files.readString(pointer, StandardCharsets.ISO_8859_1).strip());
       }
     } catch (NoSuchFileException absent) {
-      // No database is named.
+      // No file names a database.
     }
     return OptionalInt.empty();
   }
@@ -298,7 +298,8 @@ final class StoreDirectory {
         StoreDirectory layout, int number, StorageSettings settings) throws IOException {
       LiveDatabase live = new LiveDatabase(openThere(layout, number, settings), number);
       try {
-        // Not before the database is open: only then no other process can be using these files.
+        // Only after the database is open, which guarantees that no other process is using these
+        // files.
         OptionalInt next = layout.next();
         if (next.isPresent()) {
           live = live.replacedBy(next.getAsInt(), layout, settings);
@@ -344,9 +345,9 @@ final class StoreDirectory {
     }
 
     /**
-     * Opens the copy if it is further than this node. The log may have been purged up to this
-     * node's position, so an older copy would leave a gap. A copy that can't be opened does no
-     * harm, because this node still has its own state.
+     * Opens the copy if it is ahead of this node. The log may have been purged up to this node's
+     * position, so an older copy would leave a gap. A copy that can't be opened does no harm,
+     * because this node still has its own state.
      */
     private static Optional<RocksDatabase> copyBeyond(
         LogPosition applied, int next, StoreDirectory layout, StorageSettings settings) {

@@ -5,9 +5,9 @@ package dev.stele.server.storage;
 @FunctionalInterface
 interface Throttle {
   /**
-   * Is called between two steps. Returns when the next one may begin.
+   * Called between two steps. Returns when the next one may begin.
    *
-   * @return false if there is to be none
+   * @return false if the work must stop
    */
   boolean next() throws InterruptedException;
 }

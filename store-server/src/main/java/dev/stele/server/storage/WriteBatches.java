@@ -277,7 +277,7 @@ final class WriteBatches {
       batch.put(sessionsId, key, value);
     }
 
-    /** Says that the batch has something that formats below {@code least} do not have. */
+    /** Records that the batch contains data that requires at least format {@code least}. */
     private void needFormat(int least) {
       if (format < least) {
         format = least;

@@ -42,11 +42,11 @@ final class CallerCodec {
   private static final int CALLERS_FIELD = 4;
   private static final int ENTRY_FIELD = 5;
 
-  /** By the numbers that stand for them. Never change the order. */
+  /** Indexed by their encoded numbers. Never change the order. */
   private static final List<Kind> KINDS =
       List.of(Kind.STORE, Kind.NODE, Kind.CLIENT, Kind.ANONYMOUS);
 
-  /** The number of clients with a JWT. */
+  /** The encoded kind of a client with a JWT. */
   private static final int WITH_JWT = 4;
 
   /** The length of a SHA-256 in hexadecimal. */

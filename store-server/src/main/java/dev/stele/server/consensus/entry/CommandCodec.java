@@ -685,7 +685,7 @@ final class CommandCodec {
         .build();
   }
 
-  /** Needs no copy, because nobody writes to {@link Bytes}. */
+  /** Needs no copy, because {@link Bytes} is never modified. */
   static ByteString bytes(Bytes bytes) {
     return UnsafeByteOperations.unsafeWrap(bytes.unsafeArray());
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.entry;
 
-/** The bytes are no log entry of any release: damaged on the way, or never one. */
+/** The bytes are not a log entry of any release: they were corrupted, or never were an entry. */
 public final class CorruptEntryException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a log entry says.
+ * The content of a log entry.
  *
  * @param traces by the index of the command; they never affect the state
  */

@@ -30,19 +30,19 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The commands that wait to be proposed. Their order is fair to all origins by bytes: self-clocked
- * fair queueing (S. J. Golestani, "A Self-Clocked Fair Queueing Scheme for Broadband Applications",
- * INFOCOM 1994). Each command gets a turn: the queue's present turn, or that of its origin's last
- * command if that is later, plus the command's bytes. So the commands of one origin stay in order,
- * and a small command does not wait behind a flood of large ones. When the queue is full, the
- * commands with the latest turns are refused. So a flood is refused before anyone who asks for
- * little.
+ * The commands waiting to be proposed. The order is fair across origins by bytes, using
+ * self-clocked fair queueing (S. J. Golestani, "A Self-Clocked Fair Queueing Scheme for Broadband
+ * Applications", INFOCOM 1994). Each command gets a turn: the queue's current turn, or that of its
+ * origin's last command if that is later, plus the command's bytes. So the commands of one origin
+ * stay in order, and a small command does not wait behind a flood of large ones. When the queue is
+ * full, the commands with the latest turns are rejected, so a flooding origin is rejected before a
+ * light one.
  *
- * <p>Any thread adds commands, one thread gathers them for entries, and the deadline sweeper
- * removes late ones. The lock is only held for moments.
+ * <p>Any thread adds commands, one thread gathers them into entries, and the deadline sweeper
+ * removes expired ones. The lock is held only briefly.
  */
 final class ProposalQueue {
-  /** Commands that may wait. The memory budget bounds their bytes. */
+  /** The maximum number of queued commands. The memory budget bounds their bytes. */
   static final int MAX_COMMANDS = 8_192;
 
   /**
@@ -136,15 +136,16 @@ final class ProposalQueue {
   }
 
   /**
-   * Takes the commands of the next entry, as many as fit. Their answers must fit too, because all
-   * answers of an entry are in memory at the same time. Late commands, and those whose callers are
-   * gone, are put into {@code dropped} instead.
+   * Takes as many commands as fit into the next entry. Their responses must fit too, because all
+   * responses of an entry are in memory at the same time. Expired and cancelled commands go into
+   * {@code dropped} instead.
    *
-   * <p>An entry ends where its next command might be deferred, because only then can others follow
-   * it at once. Heavy commands would get an entry each that way, so a short entry continues.
+   * <p>An entry ends where its next command might be deferred, because only then can other entries
+   * be pipelined behind it. That would give each heavy command its own entry, so a short entry
+   * continues past that point.
    *
-   * @param maxBytes of the entry; a first command that is larger goes alone
-   * @param maxWeight the entry ends with the command that reaches it
+   * @param maxBytes the entry's size limit; a first command that is larger goes alone
+   * @param maxWeight the entry ends with the command that reaches this weight
    */
   List<Pending> gather(long nowNanos, int maxBytes, long maxWeight, List<Pending> dropped) {
     synchronized (lock) {
@@ -214,7 +215,7 @@ final class ProposalQueue {
     }
   }
 
-  /** A waiting command, and also the future that its caller holds: one object saves another. */
+  /** A queued command. It is also the future that its caller holds, which saves an allocation. */
   static final class Pending extends CompletableFuture<Proposal> {
     /** Orders commands by their turns. No two commands of a queue are equal. */
     static final Comparator<Pending> BY_TURN = Pending::byTurn;
@@ -229,14 +230,14 @@ final class ProposalQueue {
     /** Goes into the log with the command. Set before it is queued. */
     @Nullable TraceContext trace;
 
-    /** Set by the queue, before anybody else sees it there. */
+    /** Set by the queue before the command is visible to other threads there. */
     private long turn;
 
     private long arrival;
 
     /**
-     * @param bytes that it adds to an entry, at most
-     * @param decidedBefore how many entries had been decided when it came
+     * @param bytes an upper bound on the bytes that it adds to an entry
+     * @param decidedBefore how many entries had been decided when it arrived
      */
     Pending(
         Command command,
@@ -254,8 +255,8 @@ final class ProposalQueue {
     }
 
     /**
-     * Written out, because the queue compares a command some ten times, and a comparator that is
-     * put together of two makes ten calls each time.
+     * Written by hand, because the queue compares each command about ten times, and a composed
+     * comparator makes ten calls per comparison.
      */
     private static int byTurn(Pending one, Pending other) {
       return one.turn != other.turn
@@ -302,11 +303,11 @@ final class ProposalQueue {
   }
 
   /**
-   * Limits the size of the next entry, so that large entries in flight don't hold up everybody else
-   * for long. An entry that takes long, and also longer than is usual on this machine, halves the
-   * limit. A quick entry that fills more than half of the limit doubles it. Even the lowest limit
-   * leaves room for {@value Limits#ENTRY_MAX_COMMANDS} small commands, so only large bodies are
-   * affected. Thread-safe.
+   * Limits the size of the next entry, so that large entries in flight don't delay other writes for
+   * long. An entry that is slow, and also slower than usual on this machine, halves the limit. A
+   * fast entry that fills more than half of the limit doubles it. Even the lowest limit fits
+   * {@value Limits#ENTRY_MAX_COMMANDS} small commands, so only large bodies are affected.
+   * Thread-safe.
    */
   static final class EntrySize {
     /** The lowest limit, in bytes. */
@@ -325,8 +326,8 @@ final class ProposalQueue {
     private static final int TIMES_USUAL = 2;
 
     /**
-     * The usual time is that of the quickest recent entry. It grows by one part in this many with
-     * each entry, so that old ones are forgotten.
+     * The usual latency is that of the fastest recent entry. It grows by 1/N with each entry, where
+     * N is this value, so that old samples age out.
      */
     private static final int FORGET_PART = 64;
 
@@ -351,28 +352,28 @@ final class ProposalQueue {
   }
 
   /**
-   * Lets an entry wait for more commands while many callers write. Those who write in a loop come
-   * back within moments of their answers, and an entry for all of them costs hardly more than one
-   * for the first few: most of its cost is the way through the threads of all nodes. While few
-   * write, nobody waits. Thread-safe.
+   * Delays an entry to batch more commands while many clients are writing. Clients that write in a
+   * loop send again right after each response. An entry for all of them costs little more than one
+   * for the first few, because most of its cost is the path through the threads of all nodes. With
+   * few writers there is no delay. Thread-safe.
    */
   static final class Linger {
-    /** With fewer commands under way than this, entries do not wait. */
+    /** With fewer commands queued or in flight, entries are not delayed. */
     static final int MANY = 16;
 
     /** The longest wait, counted from when the last entry was sent or decided. */
     static final long MAX_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     /**
-     * A wait also ends after this many times the time that entries take until they are decided. So
-     * it is short where the nodes are quick.
+     * The delay is also capped at this multiple of the commit latency, so it is short on fast
+     * nodes.
      */
     private static final int TIMES_COMMIT = 2;
 
-    /** The average time of a commit changes by one part in this many with each entry. */
+    /** Each entry has a weight of 1/N in the average commit latency, where N is this value. */
     private static final int AVERAGE_PART = 8;
 
-    /** The usual number of commands falls by one part in this many with each entry. */
+    /** The usual number of commands decays by 1/N with each entry, where N is this value. */
     private static final int FORGET_PART = 16;
 
     private int usual;

@@ -56,7 +56,7 @@ public final class ProposedEntry {
   }
 
   /**
-   * What became of the entry; completes once. Callbacks run on the thread that completes it, and
+   * The outcome of the entry; completes once. Callbacks run on the thread that completes it, and
    * must not block.
    */
   public CompletableFuture<Outcome> outcome() {
@@ -64,10 +64,10 @@ public final class ProposedEntry {
   }
 
   /**
-   * Says that Raft is about to append the entry in {@code term}. From now on, what happened is
-   * certain only once the entry is applied. An entry that was stamped in an earlier term must not
-   * be appended: the clocks of that leadership decided what is in it, and they say nothing about
-   * this one.
+   * Records that Raft is about to append the entry in {@code term}. From now on, the outcome is
+   * certain only once the entry is applied. An entry stamped in an earlier term must not be
+   * appended: its content was decided by the clocks of that term's leadership, which say nothing
+   * about this term.
    *
    * @return whether it may be appended
    */
@@ -89,12 +89,12 @@ public final class ProposedEntry {
     outcome.complete(new Decided(results, applyNanos));
   }
 
-  /** Raft gave up on it. */
+  /** Raft reported a failure for the entry. */
   public void failed(String message) {
     outcome.complete(mayHaveReachedLog ? new Lost(message) : new NotAppended(message));
   }
 
-  /** What became of an entry. */
+  /** The outcome of an entry. */
   public sealed interface Outcome {}
 
   public record Decided(List<Result> results, long applyNanos) implements Outcome {}

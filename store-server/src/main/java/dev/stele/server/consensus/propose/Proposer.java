@@ -49,29 +49,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Proposes commands to the log. One thread packs all commands that wait into entries, because an
- * entry costs much more than its bytes.
+ * Proposes commands to the log. One thread batches all queued commands into entries, because an
+ * entry has a high fixed cost.
  *
- * <p>What is in flight decides how many commands share an entry. With nothing in flight, waiting
- * commands are sent at once, so a single client never waits for others. While the pipeline is full,
- * commands collect. In between, an entry is sent once it is at least as large as those in flight
- * are on average. Otherwise, commands that arrive one by one would fill the pipeline with entries
- * of one command. While many write, an entry also waits some moments for all of them ({@link
- * Linger}).
+ * <p>The entries in flight determine the batch size. With nothing in flight, queued commands are
+ * sent at once, so a single client never waits for others. While the pipeline is full, commands
+ * accumulate. In between, an entry is sent once it is at least as large as the average entry in
+ * flight. Otherwise, commands that arrive one by one would fill the pipeline with single-command
+ * entries. With many writers, an entry also waits briefly for all of them ({@link Linger}).
  *
  * <p>An entry that may defer commands is the last in flight until it is decided. Otherwise, a later
  * command could overtake a deferred one of the same origin.
  *
- * <p>A command that still waits at its deadline is dropped, and nothing has happened. Its caller
- * gets NO_QUORUM if no entry was decided since the command arrived (the log is stuck), and
- * OVERLOADED if some were (too many commands came before it). If a command was handed to the log
- * and is not decided by its deadline, its outcome is unknown. Its entry keeps its place in the
- * pipeline until Raft tells what became of it.
+ * <p>A command that is still queued at its deadline is dropped, with no effect. Its caller gets
+ * NO_QUORUM if no entry was decided since the command arrived (the log is stuck), and OVERLOADED
+ * otherwise (too many commands were ahead of it). If a command was submitted to the log and is not
+ * decided by its deadline, its outcome is unknown. Its entry keeps its pipeline slot until Raft
+ * reports the outcome.
  */
 public final class Proposer implements CommandLog, AutoCloseable {
   /**
-   * Entries that may be in flight; with {@link Command#maxEntryBytes} this bounds their bytes as
-   * well. More entries than fit into a round trip would only be smaller ones.
+   * The maximum number of entries in flight; with {@link Command#maxEntryBytes} this also bounds
+   * their bytes. Allowing more entries than fit into a round trip would only make them smaller.
    */
   public static final int MAX_IN_FLIGHT = 4;
 
@@ -277,9 +276,9 @@ public final class Proposer implements CommandLog, AutoCloseable {
           continue;
         }
         asleep.set(true);
-        // So no wake-up is lost: others first make a step possible and then check whether this
-        // thread sleeps. This thread first says that it sleeps and then checks for a step once
-        // more.
+        // Avoids a lost wake-up: other threads first make a step possible and then check whether
+        // this thread is asleep. This thread first marks itself asleep and then checks for a step
+        // again.
         if (!step() && !closed) {
           pause();
         }
@@ -399,7 +398,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
       entrySize.decided(entry.bytes(), nanos);
       linger.decided(now, nanos);
     }
-    // First the next entry, then the answers: the pipeline does not wait for callbacks.
+    // Send the next entry before the responses, so that the pipeline does not wait for callbacks.
     if (!queue.isEmpty()) {
       wake();
     }
@@ -410,7 +409,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
     queue.takeOut(pending -> pending.isDone() || pending.isLate(nowNanos)).forEach(this::drop);
     inFlight.forEach(entry -> entry.expire(nowNanos));
     if (!queue.isEmpty()) {
-      // Nobody may have told the proposer of a change of leadership.
+      // The proposer may not have been notified of a leadership change.
       wake();
     }
     return !queue.isEmpty() || !inFlight.isEmpty();
@@ -418,7 +417,7 @@ public final class Proposer implements CommandLog, AutoCloseable {
 
   private void drop(Pending late) {
     if (late.isDone()) {
-      // Its caller went away: nothing else completes a command that waits.
+      // The caller cancelled it: nothing else completes a queued command.
       cancelled.increment();
       return;
     }

@@ -28,9 +28,8 @@ public final class StoreClock {
   private long timeNanos;
 
   /**
-   * @param storeTimeMillis where the store's clock stands at this node, after the last applied
-   *     entry
-   * @param wallClockMillis for people; decides nothing
+   * @param storeTimeMillis the store time at this node after the last applied entry
+   * @param wallClockMillis informational only; never affects a decision
    */
   public StoreClock(Ticker ticker, LongSupplier storeTimeMillis, LongSupplier wallClockMillis) {
     this.ticker = ticker;
@@ -41,9 +40,9 @@ public final class StoreClock {
   /**
    * The stamp of the next entry.
    *
-   * @param leaderTerm one in which this node leads and is ready. Only then has it applied all that
-   *     earlier leaders stamped, so that the base, taken at the first stamp of a term, is not
-   *     behind theirs
+   * @param leaderTerm a term in which this node is a ready leader. Only then has it applied
+   *     everything that earlier leaders stamped, so that the base, taken at the first stamp of a
+   *     term, is not behind their stamps
    */
   public Stamp next(long leaderTerm) {
     long now = ticker.nanos();

@@ -33,16 +33,16 @@ import org.apache.ratis.server.RaftServer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The nodes of the cluster as Raft's configuration has them, and how it is changed. Any thread.
+ * Reads and changes the cluster's nodes in the Raft configuration. Any thread.
  *
- * <p>If this node's own settings have another address for one of them, that one counts. So a
- * cluster can move to other addresses by a restart.
+ * <p>An address in this node's own settings overrides the one in the configuration, so a cluster
+ * can move to new addresses with a restart.
  */
 public final class ClusterConfiguration implements Nodes {
   /**
-   * Begins the list of ids that were removed from the cluster. The list is kept in a field of Ratis
-   * for a peer's administration address, which is not used otherwise. So the list is in the log and
-   * in each copy of the state, and the next leader knows it.
+   * The prefix of the list of removed node ids. The list is stored in Ratis's otherwise unused
+   * field for a peer's admin address. So it is in the log and in every snapshot, and the next
+   * leader knows it.
    */
   private static final String REMOVED = "removed:";
 
@@ -74,7 +74,7 @@ public final class ClusterConfiguration implements Nodes {
       List<NodeAddress> all,
       Set<String> removed) {}
 
-  /** By id, how far each node has committed the log, and for how long it has not answered. */
+  /** The commit index of each node and the time since its last response, by id. */
   public record Progress(Map<String, Long> commits, Map<String, Long> silentMillis) {}
 
   /** The raft peers of {@code nodes}, for a cluster that begins with them. */
@@ -148,8 +148,8 @@ public final class ClusterConfiguration implements Nodes {
   }
 
   /**
-   * Whether a change of the configuration is under way: its entries are written and not committed,
-   * or two configurations count.
+   * Whether a configuration change is in progress: its entries are written but not committed, or a
+   * joint configuration is in effect.
    */
   public boolean isChanging() {
     RaftConfiguration configuration = division.getRaftConf();
@@ -157,7 +157,7 @@ public final class ClusterConfiguration implements Nodes {
         || configuration.getLogEntryIndex() > division.getRaftLog().getLastCommittedIndex();
   }
 
-  /** What the leader knows of the others; empty at another node. */
+  /** The leader's view of the other nodes' progress; empty if this node is not the leader. */
   public Progress progress() {
     Map<String, Long> commits = new HashMap<>();
     for (CommitInfoProto info : division.getCommitInfos()) {
@@ -173,10 +173,10 @@ public final class ClusterConfiguration implements Nodes {
   }
 
   /**
-   * Replaces the configuration {@code from} by another one, at the leader. The future completes
-   * once the new one is committed, or with why it was not.
+   * Replaces the configuration {@code from}, at the leader. The future completes once the new
+   * configuration is committed, or with the reason why it was not.
    *
-   * @param removed ids that must not return
+   * @param removed ids that must not rejoin
    */
   public CompletableFuture<RaftClientReply> configure(
       Members from, List<NodeAddress> voters, List<NodeAddress> learners, Set<String> removed) {

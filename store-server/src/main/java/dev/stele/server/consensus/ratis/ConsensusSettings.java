@@ -16,31 +16,30 @@ import java.util.SortedMap;
 import java.util.stream.Collectors;
 
 /**
- * How this node takes part in consensus. A value that can't work is refused with an {@link
+ * This node's consensus settings. An invalid value is rejected with an {@link
  * IllegalArgumentException} that names the setting.
  *
- * @param clusterName the same at every node; nodes of different names don't talk to each other
+ * @param clusterName the same at every node; nodes with different cluster names don't communicate
  * @param selfId this node's id, one of {@code nodes}
- * @param nodes the voters that a new cluster begins with; a cluster that was formed before keeps
- *     the ones that its log names
- * @param place how this node came to the cluster
- * @param raftListen {@code host:port} that the Raft listener binds; the others reach it at the
- *     node's address in {@code nodes}
- * @param raftDirectory where the log and this node's votes are kept; the state is kept elsewhere
- * @param electionTimeoutMin a follower that hears nothing for this long may call an election; a
- *     leader sends heartbeats at half of it
- * @param electionTimeoutMax the longest of the random election timeouts; a leader without a
- *     majority for this long steps down
- * @param segmentBytes of one file of the log; the log is purged by whole files
- * @param laggardLogBytes of closed files of the log that are kept for members that are behind
- * @param minFreeBytes a start is refused on a disk with less
- * @param handoverTimeout the longest that a stopping leader looks for a successor
- * @param kinds policies of kinds that a new cluster begins with; what the leader has counts
- * @param authMode what a new cluster does with calls that no permission allows: the body of {@code
- *     stele-auth/mode}; empty for none; what the leader has counts
- * @param maxFeatureLevel the highest feature level that this node knows the rules of; a new cluster
- *     begins with what the leader has
- * @param tls how connections to other nodes are encrypted
+ * @param nodes the initial voters of a new cluster; an existing cluster keeps the voters in its log
+ * @param place how this node joined the cluster
+ * @param raftListen {@code host:port} that the Raft listener binds; peers connect to the node's
+ *     address in {@code nodes}
+ * @param raftDirectory holds the log and this node's votes; the state is stored elsewhere
+ * @param electionTimeoutMin a follower that hears nothing for this long may start an election; the
+ *     heartbeat interval is half of it
+ * @param electionTimeoutMax the maximum randomized election timeout; a leader without a quorum for
+ *     this long steps down
+ * @param segmentBytes the size of a log segment; the log is purged in whole segments
+ * @param laggardLogBytes bytes of closed segments retained for lagging members
+ * @param minFreeBytes the node refuses to start with less free disk space
+ * @param handoverTimeout how long a stopping leader tries to transfer leadership, at most
+ * @param kinds the initial kind policies of a new cluster; the leader's value applies
+ * @param authMode how a new cluster treats calls that no permission allows: the body of {@code
+ *     stele-auth/mode}; empty for none; the leader's value applies
+ * @param maxFeatureLevel the highest feature level that this node supports; a new cluster starts at
+ *     the leader's value
+ * @param tls how peer connections are encrypted
  */
 public record ConsensusSettings(
     String clusterName,
@@ -59,7 +58,7 @@ public record ConsensusSettings(
     String authMode,
     int maxFeatureLevel,
     NodeTls tls) {
-  /** Most nodes that a cluster can have, learners too. */
+  /** The maximum number of nodes in a cluster, including learners. */
   public static final int MAX_NODES = 9;
 
   private static final Duration SHORTEST_ELECTION = Duration.ofMillis(50);
@@ -104,7 +103,7 @@ public record ConsensusSettings(
         "must be between 1 and " + Limits.FEATURE_LEVEL_MAX + ", but is " + maxFeatureLevel);
   }
 
-  /** What fits a cluster whose nodes stand close to each other. */
+  /** Defaults for a cluster whose nodes are close to each other. */
   public static ConsensusSettings of(
       String clusterName, String selfId, List<NodeAddress> nodes, Path raftDirectory) {
     return new ConsensusSettings(
@@ -147,7 +146,7 @@ public record ConsensusSettings(
         tls);
   }
 
-  /** The same with other files of the log, and another least space on its disk. */
+  /** A copy with a different segment size and minimum free disk space. */
   public ConsensusSettings withLog(long newSegmentBytes, long newMinFreeBytes) {
     return new ConsensusSettings(
         clusterName,
@@ -168,7 +167,7 @@ public record ConsensusSettings(
         tls);
   }
 
-  /** The same with other kinds and another mode of permissions for a new cluster. */
+  /** A copy with different initial kinds and authorization mode for a new cluster. */
   public ConsensusSettings beginningWith(
       SortedMap<String, KindPolicy> newKinds, String newAuthMode) {
     return new ConsensusSettings(
@@ -190,7 +189,7 @@ public record ConsensusSettings(
         tls);
   }
 
-  /** How a node came to its cluster. */
+  /** How a node joined its cluster. */
   public enum Place {
     /** It formed the cluster, with the other nodes of its settings. */
     FOUNDER,
@@ -200,7 +199,7 @@ public record ConsensusSettings(
     ADDED
   }
 
-  /** Where these settings say that nodes listen for Raft's messages, by id. */
+  /** The Raft addresses in these settings, by node id. */
   public Map<String, String> raftAddresses() {
     return nodes.stream().collect(Collectors.toMap(NodeAddress::id, NodeAddress::raft));
   }

@@ -27,7 +27,10 @@ public final class DamagedLogException extends IOException {
         "the Raft log is damaged in " + file + " at offset " + offset + ": " + problem);
   }
 
-  /** Each file of {@code directory} is whole, but they don't fit together, or to the store. */
+  /**
+   * Each file in {@code directory} is intact, but the files are inconsistent with each other or
+   * with the store.
+   */
   static DamagedLogException in(Path directory, String problem) {
     return new DamagedLogException("the Raft log in " + directory + " is incomplete: " + problem);
   }

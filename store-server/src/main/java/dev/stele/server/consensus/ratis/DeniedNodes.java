@@ -7,8 +7,8 @@ import dev.stele.server.port.StateStore;
 import java.util.function.Predicate;
 
 /**
- * Who may take no part in consensus, by the permissions that this node has applied. It asks nobody,
- * so that nodes can elect a leader without one.
+ * The nodes that are barred from consensus, according to the permissions that this node has
+ * applied. The check is local, so that nodes can hold an election while there is no leader.
  */
 final class DeniedNodes implements Predicate<Principal> {
   private final StateStore store;
@@ -20,7 +20,7 @@ final class DeniedNodes implements Predicate<Principal> {
     refresh();
   }
 
-  /** Reads the permissions again if they have changed. One thread calls this now and then. */
+  /** Reloads the permissions if they have changed. One thread calls this periodically. */
   void refresh() {
     if (store.meta().authRevision() == revision) {
       return;

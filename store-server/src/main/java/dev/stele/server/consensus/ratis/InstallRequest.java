@@ -5,12 +5,11 @@ import dev.stele.server.port.NodeAddress;
 import java.util.List;
 
 /**
- * What a leader says to a node that is too far behind.
+ * A leader's notification that this node is too far behind.
  *
- * @param index of the last entry that the leader's log no longer has: a copied state must include
- *     it
- * @param leader who says so
- * @param nodes whom the leader knows to belong to the cluster; empty when it did not say
+ * @param index the last entry that the leader has purged; the snapshot must include it
+ * @param leader the sender
+ * @param nodes the cluster's members according to the leader; empty if it sent none
  */
 public record InstallRequest(long index, String leader, List<NodeAddress> nodes) {
   public InstallRequest {

@@ -25,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hands leadership over to another node before this one stops, so that nobody waits for an election
- * timeout. Ratis accepts any voter as the next leader when none has a higher priority, refuses new
- * writes meanwhile, and tells the chosen one to call an election once it has the whole log.
+ * Transfers leadership before this node stops, so that the cluster need not wait for an election
+ * timeout. Ratis accepts any voter as the next leader when none has a higher priority, rejects new
+ * writes meanwhile, and tells the target to start an election once it has the whole log.
  */
 final class LeadershipTransfer {
   private static final Logger LOG = LoggerFactory.getLogger(LeadershipTransfer.class);
@@ -40,7 +40,7 @@ final class LeadershipTransfer {
   private final Duration attemptTimeout;
 
   /**
-   * @param attemptTimeout for one successor; an election without contenders takes less
+   * @param attemptTimeout the timeout for one successor; an uncontested election takes less
    */
   LeadershipTransfer(
       RaftServer server,
@@ -79,7 +79,9 @@ final class LeadershipTransfer {
     }
   }
 
-  /** Tries one successor; blocks for {@code timeout} at most. Whether it leads then. */
+  /**
+   * Tries one successor; blocks for at most {@code timeout}. Returns whether it became the leader.
+   */
   boolean to(RaftPeerId successor, Duration timeout) throws InterruptedException {
     return division.getInfo().isLeader() && transfer(successor, timeout.toMillis());
   }
@@ -95,7 +97,7 @@ final class LeadershipTransfer {
     }
   }
 
-  /** Followers that answered lately, the one that is furthest first. */
+  /** Followers that responded recently, the most up-to-date first. */
   private List<RaftPeerId> successors() {
     Map<RaftPeerId, Long> commits = new HashMap<>();
     for (CommitInfoProto info : division.getCommitInfos()) {
@@ -113,7 +115,7 @@ final class LeadershipTransfer {
   }
 
   /**
-   * @param successor null: whoever is elected next
+   * @param successor null to leave the choice to the next election
    */
   private boolean transfer(@Nullable RaftPeerId successor, long millis)
       throws InterruptedException {
@@ -122,7 +124,7 @@ final class LeadershipTransfer {
         new TransferLeadershipRequest(
             client, server.getId(), group, callIds.getAsLong(), successor, millis);
     try {
-      // Ratis gives up by itself after the same time; the rest is for its answer.
+      // Ratis times out by itself after the same time; the extra time is for its response.
       RaftClientReply reply =
           server.transferLeadershipAsync(request).get(millis + 100, TimeUnit.MILLISECONDS);
       if (reply.isSuccess()) {

@@ -67,7 +67,7 @@ final class LogPurger {
   private long considered = -1;
 
   /**
-   * @param laggardBytes of files that are kept for nodes that are behind
+   * @param laggardBytes bytes of segments retained for lagging nodes
    */
   LogPurger(RaftServer.Division division, long laggardBytes, CopyHolds holds) {
     this.division = division;
@@ -102,8 +102,8 @@ final class LogPurger {
   }
 
   /**
-   * The last entry of the files that go beyond either limit, counted from the newest file; -1 if
-   * none does.
+   * The last entry of the segments that exceed either limit, counting from the newest segment; -1
+   * if none does.
    */
   static long lastBeyond(List<ClosedFile> files, long mostBytes, long mostEntries) {
     long bytes = 0;
@@ -118,7 +118,10 @@ final class LogPurger {
     return -1;
   }
 
-  /** The commit index of the slowest member, as far as it is known here; -1 when one is not. */
+  /**
+   * The commit index of the slowest member, as known to this node; -1 if any member's index is
+   * unknown.
+   */
   private long slowestCommit() {
     Map<RaftPeerId, Long> commits = new HashMap<>();
     for (CommitInfoProto info : division.getCommitInfos()) {
@@ -165,15 +168,15 @@ final class LogPurger {
   }
 
   /**
-   * Keeps entries that nodes which copy a state will need after it: in the log of the leader, and
-   * in that of the node that gives the state. That ends when the node that copies is silent or
-   * makes no progress. One thread reports for each follower; any thread may call the rest.
+   * Retains the entries that a node will need after it installs a snapshot, in the logs of both the
+   * leader and the snapshot's source. The hold ends when the downloading node is silent or makes no
+   * progress. One thread reports for each follower; any thread may call the rest.
    */
   static final class CopyHolds {
-    /** For how long entries are kept for a copy that makes no progress. */
+    /** How long entries are retained for a download that makes no progress. */
     static final Duration LONGEST = Duration.ofMinutes(15);
 
-    /** Longer than a node takes to open its parts again. */
+    /** Longer than a node takes to reopen. */
     static final Duration SILENCE_MAX = Duration.ofMinutes(1);
 
     private static final Logger LOG = LoggerFactory.getLogger(CopyHolds.class);
@@ -191,7 +194,10 @@ final class LogPurger {
      */
     private record Hold(long first, long progress, long sinceNanos, long heardNanos) {}
 
-    /** {@code follower} says that it is copying, and will need entry {@code first}. */
+    /**
+     * {@code follower} reports that it is downloading a snapshot, and will need entry {@code
+     * first}.
+     */
     void copying(String follower, long first, long progress) {
       long now = ticker.nanos();
       Hold before = holds.get(follower);
@@ -206,7 +212,10 @@ final class LogPurger {
       }
     }
 
-    /** Changes while {@code follower} advances with its copy. An older release is assumed to. */
+    /**
+     * Changes while the download of {@code follower} makes progress. An older release is assumed to
+     * make progress.
+     */
     long progress(String follower) {
       Hold hold = holds.get(follower);
       if (hold == null) {
@@ -216,10 +225,9 @@ final class LogPurger {
     }
 
     /**
-     * Takes a copy of this node's state for another node, and keeps the entries from {@code first}
-     * on while the copy is read, and for {@link #SILENCE_MAX} afterwards. The other node will need
-     * them, and this node may lead by then: without them, the other one would have to copy a state
-     * again.
+     * Takes a checkpoint for a peer, and retains the entries from {@code first} on while it is
+     * being read and for {@link #SILENCE_MAX} afterwards. The peer will need those entries, and
+     * this node may be the leader by then. Without them, the peer would need another snapshot.
      */
     Checkpoint take(Checkpoints store, long first, Runnable progress) throws IOException {
       Object copy = new Object();
@@ -264,7 +272,7 @@ final class LogPurger {
       }
     }
 
-    /** The first entry that is to be kept; the greatest number when there is none. */
+    /** The first entry to retain; {@code Long.MAX_VALUE} if there is none. */
     long first() {
       long now = ticker.nanos();
       holds.values().removeIf(hold -> now - hold.heardNanos() > SILENCE_MAX.toNanos());

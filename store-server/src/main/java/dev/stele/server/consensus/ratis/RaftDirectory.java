@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  * history back.
  */
 public final class RaftDirectory {
-  /** The name of a group's folder. */
+  /** The name of a group's directory. */
   static final Pattern FOLDER = Pattern.compile("\\p{XDigit}+(-\\p{XDigit}+){4}");
 
   private static final String FILE = "group";
@@ -89,28 +89,28 @@ public final class RaftDirectory {
   }
 
   /**
-   * A note that the store's state may be a copy of another node's, so that the log need not have
-   * the entries that led to it. The note is written before the store may use the copy. It is a file
-   * {@code installed_TERM_INDEX} beside Ratis's files, with Raft's configuration entry for the
-   * copy.
+   * A marker that the store's state may be a snapshot from a peer, so the log need not contain the
+   * entries that led to it. The marker is written before the store may use the snapshot. It is a
+   * file {@code installed_TERM_INDEX} next to Ratis's files, and contains the snapshot's Raft
+   * configuration entry.
    *
-   * @param position where the copy stands
-   * @param configuration empty when the cluster is still the one that it began as
+   * @param position the snapshot's log position
+   * @param configuration empty if the cluster still has its initial configuration
    */
   record Installed(Path file, LogPosition position, Bytes configuration) {
     private static final Pattern NAME = Pattern.compile("installed_(\\d+)_(\\d+)");
 
-    /** Saves a note for a store that is still empty. */
+    /** Writes a marker for a store that is still empty. */
     static void write(Path raft, LogPosition position, Bytes configuration) throws IOException {
       write(raft, position, configuration, LogPosition.NONE);
     }
 
     /**
-     * Saves a note; returns when it would survive a power loss. Removes earlier notes.
+     * Writes a marker, and returns once it is durable. Removes earlier markers.
      *
-     * @param standing up to where the store is on the disk. That may be a copy too, with an empty
-     *     log after it, and the new copy may never be completed: so the note about that position
-     *     stays
+     * @param standing the store's durable position. That state may also be a snapshot, followed by
+     *     an empty log, and the new download may never complete, so the marker for that position is
+     *     kept
      */
     static void write(Path raft, LogPosition position, Bytes configuration, LogPosition standing)
         throws IOException {
@@ -124,12 +124,12 @@ public final class RaftDirectory {
       DurableFiles.REAL.sync(raft);
     }
 
-    /** The note about a copy up to {@code position}. */
+    /** The marker for a snapshot at {@code position}. */
     static Optional<Installed> at(Path raft, LogPosition position) throws IOException {
       return all(raft).stream().filter(note -> note.position().equals(position)).findFirst();
     }
 
-    /** Removes the notes for positions before {@code position}, which the store has reached. */
+    /** Removes the markers for positions before {@code position}, which the store has reached. */
     static void forgetBefore(Path raft, LogPosition position) throws IOException {
       for (Installed note : all(raft)) {
         if (note.position().index() < position.index()) {

@@ -20,23 +20,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks the log before Ratis opens it. It repairs what a crash can leave behind: an incomplete
- * last record, and an incomplete purge. Any other damage is refused. Ratis would silently accept
- * some of it, such as a closed file that is too short, or a length so wrong that the file seems to
- * end within the record.
+ * Checks the log before Ratis opens it. It repairs what a crash can leave behind: a torn last
+ * record and an incomplete purge. Any other corruption is rejected. Ratis would silently accept
+ * some of it, such as a closed segment that is too short, or a length so wrong that the file seems
+ * to end within the record.
  *
- * <p>The open file is also written and synced once more. What is read from it may be in the
- * machine's memory only, because the process ended before a sync, or after a failed one. But Ratis
- * assumes that everything it finds was synced.
+ * <p>The open segment is also rewritten and synced. Its content may be only in the page cache,
+ * because the process exited before a sync or after a failed one, but Ratis assumes that everything
+ * it finds was synced.
  *
- * <p>Removing an incomplete last record loses nothing that this node acknowledged: it neither
- * acknowledges nor applies an entry before it has synced it. For the same reason, a log that ends
- * before what the store has applied is damaged. {@link LogTail} tells whether a record was never
+ * <p>Removing a torn last record loses nothing that this node acknowledged: the node neither
+ * acknowledges nor applies an entry before syncing it. For the same reason, a log that ends before
+ * the store's applied position is corrupt. {@link LogTail} determines whether a record was never
  * complete.
  *
- * <p>If the store's state is a copy of another node's, as {@link Installed} tells, the log need not
- * have the entries that led to it. Then the whole old log is removed. It lacks a committed entry,
- * or has another one in its place, and nothing after such an entry was ever promised to anybody.
+ * <p>If the store's state is a snapshot from a peer, as marked by {@link Installed}, the log need
+ * not contain the entries that led to it. In that case the whole old log is removed. It lacks a
+ * committed entry or has a conflicting one, and nothing after such an entry was ever promised to
+ * anyone.
  */
 public final class RaftLogChecker {
   /** Where Ratis keeps the last configuration that it applied. */
@@ -53,9 +54,9 @@ public final class RaftLogChecker {
   private final LogPosition durable;
 
   /**
-   * @param raft folder with all of Ratis's files; may be empty
+   * @param raft the directory with all of Ratis's files; may be empty
    * @param group id of the Raft group
-   * @param durable how far the store is on the disk
+   * @param durable the store's durable position
    */
   RaftLogChecker(String node, Path raft, String group, LogPosition durable) {
     this.node = node;
@@ -121,7 +122,7 @@ public final class RaftLogChecker {
     return List.of();
   }
 
-  /** Whether the last entry that the store has on the disk is in the log. */
+  /** Whether the log contains the store's last durable entry. */
   private boolean leadsToDurable(List<Segment> segments) throws IOException {
     for (Segment segment : segments) {
       boolean mayHold = segment.open() || segment.last() >= durable.index();
@@ -270,10 +271,10 @@ public final class RaftLogChecker {
   }
 
   /**
-   * Completes a purge. Ratis deletes the files of a purge one by one, from the first on. Files that
-   * it could not delete stay, a power loss may bring others back, and the next purge leaves a gap
-   * after them. Nobody needs the entries before a gap. If the store has applied what was in the
-   * gap, a purge has caused it; otherwise the log is damaged.
+   * Completes a purge. Ratis deletes purged files one by one, oldest first. Files that it failed to
+   * delete remain, a power loss may bring others back, and the next purge leaves a gap after them.
+   * The entries before a gap are not needed. If the store has applied the entries in the gap, a
+   * purge caused it; otherwise the log is corrupt.
    */
   private List<Segment> finishPurge(List<Segment> segments) throws IOException {
     List<Segment> kept = segments;

@@ -12,9 +12,9 @@ import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLogFormat;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedOutputStream;
 
 /**
- * One file of Ratis's log, read as bytes: 8 bytes of header, then records, then zeros up to where
- * the file was made ready in advance. A record is the length of its entry as a varint, the entry, a
- * protobuf message that begins with term and index, and the CRC32C of both, 4 bytes big-endian. One
+ * One segment of Ratis's log, read as bytes: an 8-byte header, then records, then zeros up to the
+ * preallocated size. A record consists of the entry's length as a varint, the entry (a protobuf
+ * message that begins with term and index), and the CRC32C of both as 4 big-endian bytes. One
  * thread.
  */
 final class RaftLogSegment implements AutoCloseable {
@@ -50,16 +50,16 @@ final class RaftLogSegment implements AutoCloseable {
   }
 
   /**
-   * A record whose checksum is right.
+   * A record with a valid checksum.
    *
-   * @param end offset of what follows
+   * @param end the offset after the record
    */
   record Whole(long index, long end) {}
 
   /**
-   * What the length of a record says.
+   * A record's length prefix.
    *
-   * @param lengthBytes of the length itself
+   * @param lengthBytes the size of the prefix itself
    * @param end where the record should end, which may be beyond the end of the file
    */
   record Stated(int lengthBytes, long end) {}
@@ -81,7 +81,7 @@ final class RaftLogSegment implements AutoCloseable {
     return bytes(offset, 1).get();
   }
 
-  /** The record that begins at {@code offset}, if a whole one does. */
+  /** The intact record at {@code offset}, if there is one. */
   Optional<Whole> whole(long offset) throws IOException {
     Optional<Stated> stated = stated(offset);
     if (stated.isEmpty() || stated.get().end() > size) {
@@ -95,7 +95,7 @@ final class RaftLogSegment implements AutoCloseable {
     return Optional.of(new Whole(index, stated.get().end()));
   }
 
-  /** The term of the whole record that begins at {@code offset}. */
+  /** The term of the intact record at {@code offset}. */
   long term(long offset) throws IOException {
     Stated stated = stated(offset).orElseThrow();
     long entryEnd = stated.end() - CHECKSUM_BYTES;
@@ -104,7 +104,7 @@ final class RaftLogSegment implements AutoCloseable {
     return varint(start);
   }
 
-  /** What the length at {@code offset} says; empty when there is none that a record can have. */
+  /** The length prefix at {@code offset}; empty if it is not a valid record length. */
   Optional<Stated> stated(long offset) throws IOException {
     ByteBuffer start = bytes(offset, (int) Math.min(MAX_LENGTH_BYTES, size - offset));
     long length = varint(start);
@@ -117,7 +117,7 @@ final class RaftLogSegment implements AutoCloseable {
   }
 
   /**
-   * Whether a record from {@code offset} to {@code end} would be whole if its length were right.
+   * Whether a record from {@code offset} to {@code end} would be intact if its length were correct.
    */
   boolean wholeButForItsLength(long offset, long end) throws IOException {
     for (int lengthBytes = 1; lengthBytes <= MAX_LENGTH_BYTES; lengthBytes++) {
@@ -132,7 +132,7 @@ final class RaftLogSegment implements AutoCloseable {
     return false;
   }
 
-  /** Offset behind the last byte that is not zero, {@code offset} when there is none from there. */
+  /** The offset after the last non-zero byte, or {@code offset} if only zeros follow it. */
   long contentEnd(long offset) throws IOException {
     long end = offset;
     for (long at = offset; at < size; at += WINDOW_BYTES) {
@@ -166,15 +166,15 @@ final class RaftLogSegment implements AutoCloseable {
     return bytes(offset, CHECKSUM_BYTES).getInt();
   }
 
-  /** Cuts off what begins at {@code offset}; returns when a power loss can't undo it. */
+  /** Truncates the file at {@code offset}, and returns once that is durable. */
   void cut(long offset) throws IOException {
     channel.truncate(offset);
     channel.force(true);
   }
 
   /**
-   * Writes everything before {@code end} again, as it is, and returns when it is on the disk. A
-   * sync alone may do nothing: after a failed write, the system takes the data for written.
+   * Rewrites everything before {@code end} unchanged, and returns once it is durable. A sync alone
+   * may do nothing: after a failed write, the OS treats the data as written.
    */
   void writeAgain(long end) throws IOException {
     for (long at = 0; at < end; at += WINDOW_BYTES) {
@@ -205,7 +205,7 @@ final class RaftLogSegment implements AutoCloseable {
     return (int) checksum.getValue();
   }
 
-  /** The index of the entry at {@code offset}; -1 when it begins like no entry. */
+  /** The index of the entry at {@code offset}; -1 if the bytes do not start like an entry. */
   private long index(long offset, Stated stated) throws IOException {
     long entryEnd = stated.end() - CHECKSUM_BYTES;
     ByteBuffer start = bytes(offset, (int) Math.min(MAX_START_BYTES, entryEnd - offset));
@@ -221,7 +221,7 @@ final class RaftLogSegment implements AutoCloseable {
     return varint(start);
   }
 
-  /** A varint in its shortest form; -1 when there is none. Stands behind it afterwards. */
+  /** Reads a varint in its shortest form and advances past it; -1 if there is none. */
   private static long varint(ByteBuffer from) {
     long value = 0;
     for (int shift = 0; from.hasRemaining() && shift < Long.SIZE; shift += 7) {
@@ -234,7 +234,7 @@ final class RaftLogSegment implements AutoCloseable {
     return -1;
   }
 
-  /** A view of bytes within the file; good until the next call. */
+  /** A view of bytes in the file; valid until the next call. */
   private ByteBuffer bytes(long offset, int length) throws IOException {
     if (offset < windowStart || offset + length > windowStart + window.limit()) {
       load(offset, length);
@@ -250,7 +250,7 @@ final class RaftLogSegment implements AutoCloseable {
     window.clear();
     windowStart = offset;
     while (window.hasRemaining() && channel.read(window, offset + window.position()) >= 0) {
-      // A read may return less than there is.
+      // A read may return fewer bytes than are available.
     }
     window.flip();
     if (window.limit() < length) {
@@ -259,23 +259,23 @@ final class RaftLogSegment implements AutoCloseable {
   }
 
   /**
-   * Tells a record that was being written when the machine or the process died from one that was
-   * whole once.
+   * Distinguishes a torn write, left by a machine or process crash, from a record that was once
+   * intact.
    *
-   * <p>Records are written over zeros and synced before they are acknowledged. So what was never
-   * acknowledged may lack any of its disk sectors, which read as the zeros before it, or everything
-   * from some byte on; and nothing that was acknowledged can follow it. A record that was whole
-   * once lacks nothing: bits that changed in it leave no empty sector behind. Only where something
-   * is missing like that, and nothing whole follows, may the record be cut off.
+   * <p>Records are written over zeros and synced before they are acknowledged. So an unacknowledged
+   * record may lack any of its disk sectors, which then read as zeros, or everything from some byte
+   * on, and no acknowledged record can follow it. A record that was once intact lacks nothing:
+   * flipped bits leave no empty sector. The record may be truncated only if data is missing in that
+   * way and no intact record follows.
    *
-   * <p>What can't be told apart: a record that a disk has lost sectors of, or the whole end of,
-   * although it had synced them.
+   * <p>One case is indistinguishable from a torn write: the disk lost sectors of a record, or its
+   * whole end, after syncing them.
    */
   static final class LogTail {
-    /** Disks write at least this much as one. */
+    /** The smallest unit that a disk writes atomically. */
     static final int SECTOR_BYTES = 512;
 
-    /** How far ahead of the last whole entry one may be that was lost with what is before it. */
+    /** The maximum index gap between the last intact entry and an entry found after lost data. */
     private static final long MAX_INDEXES_AHEAD = 1 << 20;
 
     private final RaftLogSegment file;
@@ -284,7 +284,7 @@ final class RaftLogSegment implements AutoCloseable {
     private final long nextIndex;
 
     /**
-     * @param from where the record begins that is not whole
+     * @param from the offset of the invalid record
      * @param nextIndex the index that it should have
      */
     LogTail(RaftLogSegment file, long from, long nextIndex) throws IOException {
@@ -294,17 +294,17 @@ final class RaftLogSegment implements AutoCloseable {
       this.contentEnd = file.contentEnd(from);
     }
 
-    /** Whether there is nothing but zeros, as behind the last record of a log that is whole. */
+    /** Whether there are only zeros, as after the last record of an intact log. */
     boolean isEmpty() {
       return contentEnd == from;
     }
 
-    /** How many bytes there are that are no zeros, or are before such ones. */
+    /** The number of bytes up to and including the last non-zero byte. */
     long length() {
       return contentEnd - from;
     }
 
-    /** Why this may be a record that was whole once; empty when it never was. */
+    /** Why this record may once have been intact; empty if it never was. */
     Optional<String> damage() throws IOException {
       Optional<Long> whole = wholeBehind();
       if (whole.isPresent()) {
@@ -338,7 +338,10 @@ final class RaftLogSegment implements AutoCloseable {
       return Optional.of("the record is complete, but its checksum is wrong");
     }
 
-    /** Only zeros, or the end of the file, behind what may be the first bytes of a length. */
+    /**
+     * Whether only zeros, or the end of the file, follow what may be the first bytes of a length
+     * prefix.
+     */
     private boolean endsWithinLength() throws IOException {
       for (long at = from; at < contentEnd; at++) {
         if (file.at(at) >= 0) {
@@ -380,8 +383,8 @@ final class RaftLogSegment implements AutoCloseable {
       if (contentEnd == end) {
         return false;
       }
-      // The part of the checksum that is there must be right. One that just ends with zeros was not
-      // cut off.
+      // The part of the checksum that is present must be correct. A checksum that merely ends in
+      // zeros was not truncated.
       int missingBits = (int) (end - contentEnd) * Byte.SIZE;
       return file.checksum(from, checksumAt) >>> missingBits
           == file.checksumIn(checksumAt) >>> missingBits;

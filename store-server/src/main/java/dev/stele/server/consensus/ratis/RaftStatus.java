@@ -28,8 +28,8 @@ import org.slf4j.LoggerFactory;
  */
 final class RaftStatus implements RaftView, Leadership {
   /**
-   * How often Ratis is asked when it heard from the leader, because it builds a message each time.
-   * In between, the age is computed from its last answer.
+   * How often Ratis is polled for its last leader contact, because each poll builds a message. In
+   * between, the age is computed from the last sample.
    */
   private static final long CONTACT_SAMPLE_NANOS = 50_000_000;
 
@@ -46,7 +46,7 @@ final class RaftStatus implements RaftView, Leadership {
     this.ticker = ticker;
   }
 
-  /** Ratis has opened its log; before this there is nothing to tell. */
+  /** Ratis has opened its log; no status is available before this. */
   void started() {
     started = true;
   }
@@ -175,9 +175,9 @@ final class RaftStatus implements RaftView, Leadership {
   private record KnownVoters(RaftConfiguration configuration, Voters voters) {}
 
   /**
-   * Writes to the node's log who leads in which term, a line for each change. One thread.
+   * Logs the leader and term, one line per change. One thread.
    *
-   * <p>During a change of leadership, a node may show the new term together with the old leader. So
+   * <p>During a leadership change, a node may report the new term together with the old leader. So
    * a leader is logged only once it has been seen twice.
    */
   static final class LeaderLog {
@@ -213,13 +213,13 @@ final class RaftStatus implements RaftView, Leadership {
   }
 
   /**
-   * Tells how old the state is that this node has applied. Contact with a leader says nothing of
-   * that: the node may lag, or copy a state for hours. So when a leader says what is committed, the
-   * time is noted, and the age counts from there once this node has applied all of that. Any
-   * thread.
+   * Tracks the staleness of this node's applied state. Contact with a leader says nothing about
+   * that: the node may lag, or download a snapshot for hours. So the time is recorded when a leader
+   * reports its commit index, and the age counts from that time once this node has applied that
+   * index. Any thread.
    *
-   * <p>A new leader may not know everything that is committed until an entry of its own term is. So
-   * what it says counts only once this node has applied an entry of that term.
+   * <p>A new leader may not know the full commit index until an entry of its own term is committed.
+   * So its report counts only once this node has applied an entry of that term.
    */
   static final class StateAge {
     private final Supplier<TermIndex> applied;
@@ -229,7 +229,7 @@ final class RaftStatus implements RaftView, Leadership {
       this.applied = applied;
     }
 
-    /** What a leader said to be committed, and when. */
+    /** A commit index reported by a leader, and when. */
     private record Word(long term, long index, long atNanos) {}
 
     /**

@@ -22,14 +22,14 @@ import org.apache.ratis.metrics.Timekeeper;
 import org.apache.ratis.util.TimeDuration;
 
 /**
- * Receives what Ratis measures of itself. Ratis finds this class as a service. The times of its
- * log's syncs become {@code stele.fsync} of their node, and everything else is dropped. Ratis's own
- * implementation samples some hundred timers, has no histograms, and makes each entry slower.
+ * Receives Ratis's internal metrics. Ratis loads this class as a service. Log sync latencies become
+ * the node's {@code stele.fsync}, and everything else is dropped. Ratis's own implementation
+ * samples about a hundred timers, has no histograms, and slows down every entry.
  *
- * <p>One for the JVM, as Ratis has it; nodes are told apart by member and group.
+ * <p>Ratis uses one instance per JVM; nodes are distinguished by member and group.
  */
 public final class RatisMetrics extends MetricRegistries {
-  /** As {@code SegmentedRaftLogMetrics} calls it: the force of the log's file alone. */
+  /** The name used by {@code SegmentedRaftLogMetrics}. It times only the fsync of the log file. */
   private static final String SYNC_TIME = "syncTime";
 
   private static final Map<String, List<Timer>> SYNCS = new ConcurrentHashMap<>();
@@ -49,7 +49,7 @@ public final class RatisMetrics extends MetricRegistries {
     return timer;
   }
 
-  /** Undoes what {@link #bind} did, unless another node of this name came since. */
+  /** Undoes {@link #bind}, unless another node with this name has been bound since. */
   static void unbind(String member, Timer timer) {
     SYNCS.computeIfPresent(member, (any, timers) -> timers.get(0) == timer ? null : timers);
   }

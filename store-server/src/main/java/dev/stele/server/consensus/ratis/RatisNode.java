@@ -70,7 +70,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs Ratis at this node: starts and stops it, hands entries to its log, and tells what it knows.
+ * Runs Ratis at this node: starts and stops it, submits entries to its log, and reports its status.
  */
 public final class RatisNode implements EntryLog {
   private static final Logger LOG = LoggerFactory.getLogger(RatisNode.class);
@@ -102,16 +102,16 @@ public final class RatisNode implements EntryLog {
   private volatile boolean renounced;
 
   /**
-   * Prepares Ratis without joining the cluster yet. The store belongs to the caller, who closes it
-   * after this node.
+   * Prepares Ratis without joining the cluster yet. The caller owns the store, and closes it after
+   * this node.
    *
-   * @param identity what this node proves to its peers
-   * @param onLeadership run when a leader was elected, became ready or was lost. Runs on threads of
-   *     Ratis, sometimes while they hold its locks, so it must neither block nor call Ratis
-   * @param copyNeeded told when a leader no longer has the entries that this node needs. Returns
+   * @param identity authenticates this node to its peers
+   * @param onLeadership runs when a leader is elected, becomes ready or is lost. Runs on Ratis
+   *     threads, sometimes while they hold its locks, so it must neither block nor call Ratis
+   * @param copyNeeded called when a leader no longer has the entries that this node needs. Returns
    *     the download's progress
    * @param hooks for tests
-   * @throws IOException when the directory can't be used
+   * @throws IOException if the directory is unusable
    */
   public RatisNode(
       ConsensusSettings settings,
@@ -175,8 +175,9 @@ public final class RatisNode implements EntryLog {
   }
 
   /**
-   * Keeps Ratis from changing the process. It would end the process when its port is taken, and
-   * replaces the process's handler of uncaught exceptions as soon as {@code ExitUtils} is loaded.
+   * Keeps Ratis from affecting the whole process. It would exit the process when its port is in
+   * use, and it replaces the process's uncaught exception handler as soon as {@code ExitUtils} is
+   * loaded.
    */
   private static void leaveTheProcessAlone() {
     Thread.UncaughtExceptionHandler before = Thread.getDefaultUncaughtExceptionHandler();
@@ -240,7 +241,7 @@ public final class RatisNode implements EntryLog {
     started = true;
   }
 
-  /** Raft's state, for confirm rounds. */
+  /** Raft's state, for quorum checks. */
   public RaftView view() {
     return status;
   }
@@ -267,7 +268,7 @@ public final class RatisNode implements EntryLog {
     return cluster;
   }
 
-  /** What the store's meta says after the last applied entry. Any thread. */
+  /** The store's metadata after the last applied entry. Any thread. */
   public StoreMeta meta() {
     return stateMachine.meta();
   }
@@ -323,7 +324,9 @@ public final class RatisNode implements EntryLog {
     }
   }
 
-  /** Whether Ratis ended by itself: it does when it failed, and when this node was removed. */
+  /**
+   * Whether Ratis stopped by itself, which it does after a failure or when this node is removed.
+   */
   public boolean closedItself() {
     return started
         && LifeCycle.States.CLOSING_OR_CLOSED_OR_EXCEPTION.contains(
@@ -343,8 +346,8 @@ public final class RatisNode implements EntryLog {
   }
 
   /**
-   * Raft's entry of the last configuration that was applied here, for a node that copies this one's
-   * state; empty when none was.
+   * The last Raft configuration entry applied here, for a peer that downloads a snapshot; empty if
+   * there is none.
    */
   public Bytes configuration() {
     Path file = settings.raftDirectory().resolve(groupId.getUuid().toString());
@@ -357,10 +360,7 @@ public final class RatisNode implements EntryLog {
     }
   }
 
-  /**
-   * Takes a copy of this node's state for another node. While the copy is open, the log keeps the
-   * entries after it.
-   */
+  /** Takes a checkpoint for a peer. While it is open, the log retains the entries after it. */
   public Checkpoint checkpoint(Checkpoints checkpoints, Runnable progress) throws IOException {
     return holds.take(checkpoints, store.durable().index(), progress);
   }
@@ -370,7 +370,7 @@ public final class RatisNode implements EntryLog {
     return holds.progress(follower);
   }
 
-  /** Saves a note that the store may be a copy of another node's state when it is opened next. */
+  /** Writes a marker that the store may be a snapshot from a peer when it is next opened. */
   public void noteCopy(LogPosition position, Bytes configuration) throws IOException {
     Installed.write(settings.raftDirectory(), position, configuration, store.durable());
   }
@@ -390,17 +390,18 @@ public final class RatisNode implements EntryLog {
   }
 
   /**
-   * Hands leadership over to {@code successor} if this node has it; blocks for {@code timeout} at
-   * most.
+   * Transfers leadership to {@code successor} if this node is the leader; blocks for at most {@code
+   * timeout}.
    *
-   * @return whether it was taken
+   * @return whether the transfer succeeded
    */
   public boolean handOverTo(String successor, Duration timeout) throws InterruptedException {
     return started && !closing && transfer.to(RaftPeerId.valueOf(successor), timeout);
   }
 
   /**
-   * Hands leadership over if this node has it; blocks for the settings' handover timeout at most.
+   * Transfers leadership if this node is the leader; blocks for at most the handover timeout in the
+   * settings.
    */
   public void handOver() throws InterruptedException {
     if (started && !closing) {
@@ -457,8 +458,9 @@ public final class RatisNode implements EntryLog {
   }
 
   /**
-   * Ratis 3.3.0 closes without its lock, and ends the follower's thread first. A node that becomes
-   * a follower just then starts another one, which would run for ever and keep the node in memory.
+   * Ratis 3.3.0 closes without its lock, and stops the follower thread first. A node that becomes a
+   * follower at that moment starts another thread, which would run forever and keep the node in
+   * memory.
    */
   private void endLateFollower() throws IOException {
     synchronized (division) {
@@ -481,7 +483,7 @@ public final class RatisNode implements EntryLog {
     /** Changes nothing. */
     public static final Hooks NONE = over(Network.REAL);
 
-    /** Takes the place of the network, and changes nothing else. */
+    /** Replaces only the network. */
     public static Hooks over(Network network) {
       return new Hooks(properties -> {}, network, DurableFiles.REAL);
     }

@@ -45,21 +45,21 @@ final class RatisProperties {
     RaftServerConfigKeys.setStorageDir(properties, List.of(settings.raftDirectory().toFile()));
     RaftServerConfigKeys.setRemovedGroupsDir(
         properties, settings.raftDirectory().resolve("removed").toFile());
-    // A full disk stops the log for good; better not to start on one. Only looked at then.
+    // A full disk stops the log permanently, so refuse to start on one. Checked only at startup.
     RaftServerConfigKeys.setStorageFreeSpaceMin(
         properties, SizeInBytes.valueOf(settings.minFreeBytes()));
   }
 
   private static void transport(RaftProperties properties) {
-    // Ratis makes the transport by the name of its class.
+    // Ratis instantiates the transport by class name.
     RaftConfigKeys.Rpc.setType(properties, new TransportType());
   }
 
   private static void elections(RaftProperties properties, ConsensusSettings settings) {
-    // Ratis's 150/300 ms call elections under pauses and slow disks.
+    // Ratis's default of 150/300 ms triggers elections during pauses and on slow disks.
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, time(settings.electionTimeoutMin()));
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, time(settings.electionTimeoutMax()));
-    // Also the pause of the whole process after which a leader steps down: 10 s is long.
+    // Also the process pause after which a leader steps down; 10 s is too long.
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(
         properties, TimeDuration.valueOf(2, TimeUnit.SECONDS));
     // A node that returns from a partition must not depose the leader by its high term.
@@ -73,8 +73,8 @@ final class RatisProperties {
   }
 
   private static void reads(RaftProperties properties) {
-    // Ratis's LINEARIZABLE reads are not linearizable: after one acknowledged read, it answers
-    // without asking anyone until the next commit. Reads are confirmed by our own rounds.
+    // Ratis's LINEARIZABLE reads are not linearizable: after one acknowledged read, it responds
+    // without a quorum check until the next commit. Stele runs its own quorum checks.
     RaftServerConfigKeys.Read.setOption(properties, RaftServerConfigKeys.Read.Option.DEFAULT);
     RaftServerConfigKeys.Read.setLeaderLeaseEnabled(properties, false);
   }
@@ -119,7 +119,7 @@ final class RatisProperties {
     Log.setWriteBufferSize(properties, SizeInBytes.valueOf(LARGEST_APPEND.getSize() + 8));
     // The proposer's own queue is bounded below this, so that Ratis never has to refuse.
     RaftServerConfigKeys.Write.setByteLimit(properties, SizeInBytes.valueOf("32MB"));
-    // No request is retried under its Ratis id, so that remembering replies only costs heap.
+    // No request is retried under its Ratis id, so caching replies only wastes heap.
     RaftServerConfigKeys.RetryCache.setExpiryTime(
         properties, TimeDuration.valueOf(10, TimeUnit.SECONDS));
   }

@@ -13,17 +13,17 @@ import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.apache.ratis.server.storage.StorageImplUtils;
 import org.apache.ratis.util.SizeInBytes;
 
-/** What Raft finds at a node whose state was restored: an empty log, and where it begins. */
+/** The Raft files of a restored node: an empty log, and its start position. */
 public final class RestoredLog {
   private RestoredLog() {}
 
   /**
-   * Creates these files, as if the node had copied another one's state and had no log yet. Blocks
-   * on the disk.
+   * Creates these files as if the node had installed a snapshot and had no log yet. Blocks on the
+   * disk.
    *
-   * @param raft folder for all of Ratis's files; it is created
+   * @param raft the directory for all of Ratis's files; it is created
    * @param group see {@link RaftDirectory#restored}
-   * @param position the last entry that the state includes. The node begins in that entry's term,
+   * @param position the last entry that the state includes. The node starts in that entry's term,
    *     so that the first leader has a later one
    */
   public static void create(Path raft, String group, LogPosition position) throws IOException {

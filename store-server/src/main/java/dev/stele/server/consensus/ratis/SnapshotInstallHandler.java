@@ -17,11 +17,11 @@ import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
 
 /**
- * Answers a leader whose log no longer has the entries that this node needs.
+ * Responds to a leader whose log no longer has the entries that this node needs.
  *
- * <p>This replaces what Ratis does. Ratis would refuse all appends until the copy is complete, even
- * those of a new leader that has all entries, and would use a configuration that this node's log
- * has not reached. Here the node stays a normal follower, and copies at the same time.
+ * <p>This replaces Ratis's handling. Ratis would reject all appends until the snapshot is
+ * installed, even from a new leader that has all entries, and would use a configuration that this
+ * node's log has not reached. Here the node remains a normal follower during the download.
  */
 public final class SnapshotInstallHandler implements SnapshotInstalls {
   private final Supplier<RaftServer.Division> division;
@@ -29,8 +29,9 @@ public final class SnapshotInstallHandler implements SnapshotInstalls {
   private final ToLongFunction<InstallRequest> copyNeeded;
 
   /**
-   * @param division known by the time at which somebody asks
-   * @param copyNeeded told of each notice; returns the progress of the download, and must not block
+   * @param division available by the time the first request arrives
+   * @param copyNeeded called for each notification; returns the progress of the download, and must
+   *     not block
    */
   SnapshotInstallHandler(
       Supplier<RaftServer.Division> division,

@@ -52,15 +52,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Applies committed entries to the store, in order, on Ratis's one updater thread.
+ * Applies committed entries to the store, in order, on Ratis's single updater thread.
  *
- * <p>Each entry becomes one commit of the store, unless {@link EntryRun} splits it. Whatever goes
- * wrong in between is fatal: a replica that went on past an entry that it could not apply would
- * differ from the others.
+ * <p>Each entry becomes one store commit, unless {@link EntryRun} splits it. Any failure along the
+ * way is fatal: a replica that skipped an entry that it could not apply would diverge from the
+ * others.
  *
- * <p>The store itself is Ratis's snapshot: Ratis is told that everything up to the store's durable
- * position is in a snapshot. So after a restart it replays the log from there, and entries that the
- * store has applied already are skipped.
+ * <p>The store itself is Ratis's snapshot: it reports to Ratis that everything up to the store's
+ * durable position is in a snapshot. So after a restart Ratis replays the log from there, and
+ * entries that the store has already applied are skipped.
  */
 final class StoreStateMachine extends BaseStateMachine {
   private static final Logger LOG = LoggerFactory.getLogger(StoreStateMachine.class);
@@ -83,7 +83,7 @@ final class StoreStateMachine extends BaseStateMachine {
   private volatile boolean broken;
 
   /**
-   * @param division this node's; there before the first entry is appended
+   * @param division this node's division; available before the first entry is appended
    */
   StoreStateMachine(
       StateStore store,
@@ -111,7 +111,7 @@ final class StoreStateMachine extends BaseStateMachine {
     after.begunAt(store.applied(), meta, store.progress());
   }
 
-  /** What the store's meta says after the last applied entry. Any thread. */
+  /** The store's metadata after the last applied entry. Any thread. */
   StoreMeta meta() {
     return meta;
   }
@@ -263,7 +263,10 @@ final class StoreStateMachine extends BaseStateMachine {
         });
   }
 
-  /** Nobody here waits for the results, and all of an entry's may be large: none is kept. */
+  /**
+   * Discards the result: no caller on this node is waiting for it, and an entry's results together
+   * may be large.
+   */
   private static void answeredElsewhere(Result result) {}
 
   private void commit(LogPosition position, EntryEffects effects) {
@@ -291,7 +294,7 @@ final class StoreStateMachine extends BaseStateMachine {
     applyTimer.record(ticker.nanos() - startNanos, TimeUnit.NANOSECONDS);
   }
 
-  /** Never flushes: this runs on the thread that applies. */
+  /** Never flushes, because this runs on the apply thread. */
   @Override
   public long takeSnapshot() {
     return store.durable().index();
@@ -320,8 +323,7 @@ final class StoreStateMachine extends BaseStateMachine {
   @Override
   public void notifyLeaderChanged(RaftGroupMemberId self, RaftPeerId leader) {
     if (self.getPeerId().equals(leader)) {
-      // A node that is the only voter asked nobody for a vote, so its own vote may not be synced
-      // yet.
+      // A sole voter requests no votes, so its own vote may not be synced yet.
       votes.beforeTelling();
     }
     onLeadership.run();
@@ -366,7 +368,7 @@ final class StoreStateMachine extends BaseStateMachine {
 
     private EntryBytes() {}
 
-    /** What {@code data} says; see {@link EntryCodec#decode(byte[])}. */
+    /** Decodes {@code data}; see {@link EntryCodec#decode(byte[])}. */
     static DecodedEntry decode(ByteString data) {
       EntryBytes bytes = new EntryBytes();
       try {

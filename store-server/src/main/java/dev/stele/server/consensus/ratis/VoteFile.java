@@ -11,11 +11,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The file in which Ratis keeps this node's term and vote, and a second name for it.
+ * The file in which Ratis stores this node's term and vote, and a hard link to it.
  *
- * <p>Ratis writes a new file and renames it to the old one's name. If the disk is full, it renames
- * the new file although that is empty. The old one would be gone then, and the node could never
- * start again. So the file has a second name, which needs no room on the disk.
+ * <p>Ratis writes a new file and renames it over the old one. If the disk is full, it renames the
+ * new file even though it is empty. The old file would then be lost, and the node could never start
+ * again. So the file has a hard link, which needs no disk space.
  */
 final class VoteFile {
   /** Ratis's name for it. */
@@ -27,14 +27,14 @@ final class VoteFile {
   private VoteFile() {}
 
   /**
-   * Gives the present file its second name, before another node is told of what is in it. The
-   * caller syncs {@code current} afterwards. Some file systems have no second names: then there is
-   * none.
+   * Creates the hard link to the current file, before its content is sent to another node. The
+   * caller syncs {@code current} afterwards. No link is created if the file system does not support
+   * hard links.
    */
   static void keep(Path current) throws IOException {
     Path kept = current.resolve(KEPT);
     Path next = current.resolve(KEPT + DurableFiles.UNFINISHED);
-    // Left by a crash, or by a rename of a file to its own second name, which does nothing.
+    // Left by a crash, or by renaming a file onto its own hard link, which does nothing.
     Files.deleteIfExists(next);
     try {
       Files.createLink(next, current.resolve(NAME));
@@ -50,11 +50,12 @@ final class VoteFile {
   }
 
   /**
-   * If the file is empty, puts back what other nodes were told last. Returns whether it did.
+   * If the file is empty, restores the term and vote last sent to other nodes. Returns whether it
+   * did.
    *
-   * @param durable the last entry that the store has on the disk
-   * @throws DamagedLogException if that is not known. An earlier release may have voted after the
-   *     second name was given, and a vote is never older than the log
+   * @param durable the store's last durable entry
+   * @throws DamagedLogException if they are unknown. An earlier release may have voted after the
+   *     hard link was created, and a vote is never older than the log
    */
   static boolean restore(Path current, LogPosition durable) throws IOException {
     Path file = current.resolve(NAME);

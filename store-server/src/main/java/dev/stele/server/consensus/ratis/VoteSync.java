@@ -14,15 +14,16 @@ import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes this node's term and vote durable before anybody is told of them.
+ * Makes this node's term and vote durable before they are sent to another node.
  *
- * <p>Ratis writes both to a temporary file, syncs that, and renames it. But it never syncs the
- * folder, which holds the new name. After a power loss the old file may be back, and a node that
- * forgot its vote may vote twice in one term.
+ * <p>Ratis writes both to a temporary file, syncs it, and renames it, but never syncs the directory
+ * that holds the new name. After a power loss the old file may reappear, and a node that forgot its
+ * vote may vote twice in one term.
  *
- * <p>So every message that another node relies on passes here first. Ratis renames the file before
- * it makes such a message, and keeps the content of the last file in memory. If that has been
- * synced already, nothing is done. So a vote costs one sync, and a heartbeat none. Any thread.
+ * <p>So every message that another node relies on passes through here first. Ratis renames the file
+ * before it builds such a message, and keeps the content of the latest file in memory. If that
+ * content is already synced, nothing is done. So a vote costs one sync, and a heartbeat none. Any
+ * thread.
  */
 final class VoteSync {
   private final DurableFiles disk;
@@ -32,21 +33,21 @@ final class VoteSync {
   private volatile @Nullable StoreFault failed;
 
   /**
-   * @param faults told when the disk fails. From then on nothing is sent to other nodes, because
-   *     another sync may succeed without having written anything
+   * @param faults notified when the disk fails. After that nothing is sent to other nodes, because
+   *     a later sync may succeed without having written anything
    */
   VoteSync(DurableFiles disk, FaultPolicy faults) {
     this.disk = disk;
     this.faults = faults;
   }
 
-  /** What was renamed last. */
+  /** The content of the most recently renamed file. */
   @FunctionalInterface
   interface Written {
     RaftStorageMetadata last() throws IOException;
   }
 
-  /** Ratis has its storage; before this there is no vote to tell of. */
+  /** Ratis has opened its storage; there is no vote to send before this. */
   void opened(RaftStorage storage, Path raftDirectory) {
     Path current = storage.getStorageDir().getCurrentDir().toPath();
     Path group = storage.getStorageDir().getRoot().toPath();
@@ -56,31 +57,31 @@ final class VoteSync {
         List.of(current, group, raftDirectory));
   }
 
-  /** Keeps the present file of votes, in case the next one can't be written. */
+  /** Preserves the current vote file, in case the next one can't be written. */
   @FunctionalInterface
   interface Keeper {
     void keep() throws IOException;
   }
 
   /**
-   * @param folders the one that is renamed in, and those above it, which may be new as well
+   * @param folders the directory of the rename, and its ancestors, which may also be new
    */
   void opened(Written written, Keeper keeper, List<Path> folders) {
     opened = new Opened(written, keeper, List.copyOf(folders));
   }
 
   /**
-   * Returns when the term and the vote that this node has now would survive a power loss.
+   * Returns once this node's current term and vote are durable.
    *
-   * @throws StoreFault if they would not: then the message must not be sent
+   * @throws StoreFault if they cannot be made durable; the message must then not be sent
    */
   void beforeTelling() {
     beforeTelling(0);
   }
 
   /**
-   * The same for a message that says that this node has reached {@code term}. If Ratis fails to
-   * write a term, it continues with it all the same, and does not try to write it again.
+   * The same for a message that reports that this node has reached {@code term}. If Ratis fails to
+   * write a term, it uses the term anyway and does not retry the write.
    */
   void beforeTelling(long term) {
     StoreFault earlier = failed;
@@ -143,7 +144,7 @@ final class VoteSync {
   }
 
   private synchronized void sync(Opened storage) throws IOException {
-    // Read before the sync: what is renamed while it runs may not be in it.
+    // Read before the sync, which may not cover a rename that happens while it runs.
     RaftStorageMetadata last = storage.written().last();
     if (last.equals(durable)) {
       return;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Ratis: its settings, files and state machine, and what it gets wrong. */
+/** The Ratis integration: settings, files, the state machine, and workarounds for its bugs. */
 @NullMarked
 package dev.stele.server.consensus.ratis;
 

@@ -21,17 +21,16 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.LongFunction;
 
 /**
- * Knows how far this node has applied the log. Reads wait here until it has applied enough.
+ * Tracks this node's applied index. Reads wait here until the node has applied enough of the log.
  *
- * <p>Waiting reads cost the thread that applies entries next to nothing. It only compares with the
- * lowest number that a read waits for. Reads whose wait is over are handed to an executor, all at
- * once.
+ * <p>Waiting reads cost the apply thread almost nothing: it only compares against the lowest number
+ * that any read waits for. Released reads are passed to an executor in one batch.
  */
 public final class AppliedIndex {
-  /** Reads that may wait for an index; as many again may wait for a revision. */
+  /** The maximum number of reads waiting for an index. The same number may wait for a revision. */
   public static final int MAX_WAITING = 65_536;
 
-  /** What those are told who wait for a state that this node will not reach before it closes. */
+  /** The response to reads that wait for a state that this node will not reach before it closes. */
   static final Denied ENDED =
       new Denied(Reason.NO_QUORUM, "this node is shutting down; try another node");
 
@@ -43,8 +42,7 @@ public final class AppliedIndex {
   private volatile boolean ended;
 
   /**
-   * @param releases runs what reads do after their wait, so that the thread that applies entries
-   *     need not
+   * @param releases continues reads after their wait, off the apply thread
    */
   public AppliedIndex(Executor releases, DeadlineSweeper sweeper) {
     this.sweeper = sweeper;
@@ -116,7 +114,7 @@ public final class AppliedIndex {
     if (thresholds.enlist(at, reads)) {
       sweeper.arm();
       if (ended) {
-        // They may have come behind the back of end().
+        // They may have been added concurrently with end().
         thresholds.deny(ENDED);
       }
       return;
@@ -195,8 +193,8 @@ public final class AppliedIndex {
     }
 
     /**
-     * Has {@code reads} wait for {@code at}; false when there is no room for all of them.
-     * Afterwards the caller must call {@link #reached} with the present number.
+     * Makes {@code reads} wait for {@code at}; false if there is no capacity for all of them.
+     * Afterwards the caller must call {@link #reached} with the current number.
      */
     boolean enlist(long at, List<Waiting<Admission>> reads) {
       if (reads.isEmpty()) {
@@ -213,7 +211,9 @@ public final class AppliedIndex {
       return true;
     }
 
-    /** The number is {@code at} now: ends the wait of all reads that it is enough for. */
+    /**
+     * The number has reached {@code at}: releases all reads that wait for it or for a lower one.
+     */
     void reached(long at) {
       if (at < least) {
         return;
@@ -224,7 +224,7 @@ public final class AppliedIndex {
       }
     }
 
-    /** Tells all who wait that they wait in vain. */
+    /** Denies all waiting reads. */
     void deny(Denied denied) {
       take(Long.MAX_VALUE).forEach(read -> read.complete(denied));
     }
@@ -245,7 +245,7 @@ public final class AppliedIndex {
       try {
         releases.execute(() -> admit(released));
       } catch (RejectedExecutionException e) {
-        // The node is stopping. The reads are answered all the same, on this thread.
+        // The node is stopping. Complete the reads anyway, on this thread.
         admit(released);
       }
     }

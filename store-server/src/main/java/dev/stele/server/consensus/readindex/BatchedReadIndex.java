@@ -15,20 +15,23 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Confirms linearizable reads at any node. All reads that wait share one question to the leader,
- * for a confirmed index r. If this node leads, it runs a confirm round instead. Then the reads wait
- * until this node has applied r. One question is under way at a time; reads that come meanwhile
- * share the next one.
+ * Confirms linearizable reads at any node. All waiting reads share one ReadIndex request to the
+ * leader, which returns a confirmed index r. If this node is the leader, it runs a quorum check
+ * instead. The reads then wait until this node has applied r. One request is in flight at a time;
+ * reads that arrive meanwhile share the next one.
  *
- * <p>While there is no leader, or it does not answer, the question is asked again until the reads'
- * deadlines. So an election delays a read but does not make it fail. Any thread; the futures
- * complete on the thread that knew first, or on the releases of {@link AppliedIndex}.
+ * <p>While there is no leader, or it does not respond, the request is retried until the reads'
+ * deadlines. So an election delays a read but does not fail it. Any thread; the futures complete on
+ * the first thread that knows the outcome, or on the release executor of {@link AppliedIndex}.
  */
 public final class BatchedReadIndex implements ReadIndex {
-  /** Reads that may wait to be confirmed; as many again may wait for this node to apply. */
+  /**
+   * The maximum number of reads awaiting confirmation. The same number may wait for this node to
+   * apply.
+   */
   public static final int MAX_WAITING = RequestCoalescer.MAX_WAITING;
 
-  /** When a question is asked again: after a round at the leader, and the way there and back. */
+  /** The timeout before a request is retried: a quorum check at the leader plus the round trip. */
   public static final long QUESTION_TIMEOUT_MILLIS = 2 * LeadershipConfirmer.ROUND_TIMEOUT_MILLIS;
 
   private static final long ANSWER_TIMEOUT_NANOS =
@@ -98,17 +101,17 @@ public final class BatchedReadIndex implements ReadIndex {
   }
 
   /**
-   * From now on a read that can't be confirmed at the first try is told so, and so is one that
-   * waits for a later state while no leader is known. This node stops, and may never hear of a
-   * leader again, while another one serves the caller at once.
+   * From now on, denies a read that can't be confirmed on the first attempt, or that waits for a
+   * later state while no leader is known. This node is stopping and may never reach a leader again,
+   * while another node can serve the client immediately.
    */
   public void leave() {
     leaving = true;
   }
 
   /**
-   * Denies all reads that wait, and from now on each that comes: this node applies nothing more
-   * before it has opened again, and the caller is served elsewhere.
+   * Denies all waiting and future reads. This node applies nothing more until it has reopened, and
+   * another node serves the client.
    */
   public void end() {
     ended = true;
@@ -170,7 +173,7 @@ public final class BatchedReadIndex implements ReadIndex {
   @FunctionalInterface
   public interface LeaderQuestions {
     /**
-     * Asks {@code leader} for an index that is confirmed by a round that began after this call;
+     * Asks {@code leader} for an index confirmed by a quorum check that started after this call;
      * never blocks. The future never completes exceptionally, and may never complete at all.
      *
      * @param deadlineNanos on the node's ticker

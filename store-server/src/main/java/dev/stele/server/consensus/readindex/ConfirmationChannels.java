@@ -41,8 +41,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One channel to each other node's API listener, for the questions of confirm rounds and of
- * followers' reads. Any thread; nothing blocks but {@link #close}.
+ * One channel to each peer's API listener, for quorum checks and followers' ReadIndex requests. Any
+ * thread; only {@link #close} blocks.
  */
 public final class ConfirmationChannels implements TermQuestions, LeaderQuestions, AutoCloseable {
   private static final Metadata.Key<String> INTRODUCTION =
@@ -65,15 +65,15 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
     this.ticker = ticker;
   }
 
-  /** From now on the nodes of the cluster can be asked, also when the cluster changes. */
+  /** Makes the cluster's nodes reachable from now on, and follows membership changes. */
   public void follow(Nodes belonging) {
     roster = belonging;
     keepUp();
   }
 
   /**
-   * Follows changes of the cluster, and of how its nodes are called. That is cheap: the list is the
-   * same object until it changes.
+   * Follows changes to the membership and to the nodes' connection settings. This is cheap: the
+   * list is the same object until it changes.
    */
   private void keepUp() {
     Nodes source = roster;
@@ -192,9 +192,9 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
   }
 
   /**
-   * Asks the process at the address of {@code node} to introduce itself, and tells it nothing but
-   * {@code challenge}. Empty when the process does not know this question; fails when it can't be
-   * reached.
+   * Asks the process at the address of {@code node} to introduce itself, and sends it nothing but
+   * {@code challenge}. Empty if the process does not support this request; fails if it is
+   * unreachable.
    */
   public CompletableFuture<Optional<String>> introduction(
       NodeAddress node, String challenge, long deadlineNanos) {
@@ -230,7 +230,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
         .whenComplete((answer, failure) -> link.drop());
   }
 
-  /** Closes all connections; questions under way fail. Calls after the first do nothing. */
+  /** Closes all connections; requests in flight fail. Idempotent. */
   @Override
   public synchronized void close() {
     closed = true;
@@ -243,7 +243,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
     /** A dead connection with a call on it is noticed after twice this time at most. */
     static final long KEEP_ALIVE_MILLIS = 10_000;
 
-    /** At most this long after a peer is back the next call connects to it again. */
+    /** After a peer comes back, the next call reconnects within this time. */
     static final long RECONNECT_MILLIS = 250;
 
     private static final long RECONNECT_NANOS = TimeUnit.MILLISECONDS.toNanos(RECONNECT_MILLIS);
@@ -279,7 +279,7 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
       void start(PeerStub peer, StreamObserver<R> observer);
     }
 
-    /** Whether it leads to {@code node}, in the way in which that is called now. */
+    /** Whether this link matches the current address and TLS settings for {@code node}. */
     boolean fits(NodeAddress node, NodeTls tls) {
       return target.equals(node.api())
           && secured == tls.to(node.api()).isPresent()
@@ -292,15 +292,15 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
       CompletableFuture<R> answer = new CompletableFuture<>();
       long nanos = deadlineNanos - ticker.nanos();
       PeerStub peer = stub.withDeadlineAfter(nanos, TimeUnit.NANOSECONDS);
-      // A round serves many reads. In the gRPC context of the read that began it, the round would
-      // be cancelled together with that read.
+      // A quorum check serves many reads. In the gRPC context of the read that started it, the
+      // check would be cancelled together with that read.
       Context.ROOT.run(() -> call.start(peer, new Answer<>(answer)));
       return answer;
     }
 
     /**
-     * Connects again soon after a failure. gRPC would wait longer and longer, up to two minutes.
-     * But a peer that is back can vote again, and reads need its answer.
+     * Reconnects soon after a failure. gRPC would back off for up to two minutes, but a peer that
+     * is back can vote again, and reads need its response.
      */
     private void reconnectIfDue() {
       if (channel.getState(false) != ConnectivityState.TRANSIENT_FAILURE) {

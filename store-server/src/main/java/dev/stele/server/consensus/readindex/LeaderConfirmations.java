@@ -9,7 +9,7 @@ import dev.stele.server.port.ReadIndex.Admission;
 import dev.stele.server.port.ReadIndex.Denied;
 import java.util.concurrent.CompletableFuture;
 
-/** Confirms this node's leadership by the rounds that confirm reads. Any thread. */
+/** Confirms this node's leadership with the same quorum checks that confirm reads. Any thread. */
 public final class LeaderConfirmations implements Confirmer {
   private final LeadershipConfirmer rounds;
   private final AppliedIndex applied;

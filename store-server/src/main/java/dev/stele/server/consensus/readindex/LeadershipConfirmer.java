@@ -20,23 +20,27 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Confirms that this node still leads: a round asks the other voters for their terms, until a
- * majority has answered with this node's. One round serves all who waited when it began. One round
- * is under way at a time, and those who come meanwhile share the next one. {@link
- * LeadershipConfirmer.RoundRule} proves why a round's answer can be trusted.
+ * Confirms that this node is still the leader. A round (quorum check) asks the other voters for
+ * their terms until a quorum has responded with this node's term. A round serves all callers that
+ * were waiting when it started. One round is in flight at a time, and callers that arrive meanwhile
+ * share the next one. {@link LeadershipConfirmer.RoundRule} proves why a round's result can be
+ * trusted.
  *
- * <p>No clock is needed for safety, only to end a round. One that gets no majority within {@link
- * #ROUND_TIMEOUT_MILLIS} is followed by the next one. Those who waited in it wait for that one, or
- * for a late majority in their own, until their deadlines. Any thread.
+ * <p>Safety does not depend on a clock, which is only used to end a round. If a round has no quorum
+ * within {@link #ROUND_TIMEOUT_MILLIS}, the next one starts. Its callers wait for that next round,
+ * or for a late quorum in their own, until their deadlines. Any thread.
  */
 public final class LeadershipConfirmer {
   /** The most callers that may wait for a round. */
   public static final int MAX_WAITING = RequestCoalescer.MAX_WAITING;
 
-  /** How long the next round waits for a round. Longer than a round trip around the earth. */
+  /**
+   * How long a round may run before the next one starts. Longer than a network round trip around
+   * the earth.
+   */
   public static final long ROUND_TIMEOUT_MILLIS = 500;
 
-  /** How long a peer has to answer, which may wait in the queue of a saturated link. */
+  /** The timeout for a peer's response, which may be queued on a saturated link. */
   static final long ANSWER_TIMEOUT_MILLIS = 5_000;
 
   private final String memberId;
@@ -172,7 +176,7 @@ public final class LeadershipConfirmer {
         .register(meters);
   }
 
-  /** The count of one confirm round: who was asked, who said yes. Any thread. */
+  /** The tally of one quorum check: which voters were asked, and which confirmed. Any thread. */
   static final class Round {
     private final RoundRule rule;
     private final RoundRule.Start start;
@@ -185,7 +189,9 @@ public final class LeadershipConfirmer {
     private int outstanding;
     private boolean deposed;
 
-    /** {@code memberId} is this node, which said yes when its term was noted. */
+    /**
+     * {@code memberId} is this node, which counts as confirming from when its term was recorded.
+     */
     Round(RoundRule rule, RoundRule.Start start, String memberId, String groupId) {
       this.rule = rule;
       this.start = start;
@@ -197,13 +203,13 @@ public final class LeadershipConfirmer {
       outstanding = asked.size();
     }
 
-    /** Where the count stands. */
+    /** The state of the tally. */
     enum State {
       OPEN,
       CARRIED,
-      /** Somebody is in a later term. */
+      /** A peer is in a later term. */
       DEPOSED,
-      /** All have answered or can't be asked, and it is not enough. */
+      /** Every voter has responded or is unreachable, and there is no quorum. */
       FAILED
     }
 
@@ -227,8 +233,8 @@ public final class LeadershipConfirmer {
     }
 
     /**
-     * {@code member} was asked and this came back. An answer of another group or from another
-     * member (somebody else may listen at an old address) is no answer.
+     * Records the response of {@code member}. A response from another group or another member is
+     * not valid: a different process may be listening at an old address.
      */
     synchronized State answered(String member, TermAnswer answer) {
       outstanding--;
@@ -268,34 +274,35 @@ public final class LeadershipConfirmer {
    * </ul>
    */
   interface RoundRule {
-    /** The one that is used; others are mutants, which tests must catch. */
+    /** The production rule. Other rules are mutants, which tests must catch. */
     RoundRule STANDARD = new RoundRule() {};
 
-    /** What is noted before anybody is asked. */
+    /** The state recorded before any request is sent. */
     record Start(long term, boolean ready, long index, Voters voters) {}
 
     /** Notes the start of a round. No caller joins the round any more. */
     default Start start(RaftView raft) {
-      // T comes first. Taken after readiness, it could be the term that deposed this node: the
-      // others would gladly confirm that one, and r would be what a deposed leader knew.
+      // Read T first. If read after readiness, it could be the term that deposed this node: the
+      // other voters would confirm that term, and r would come from a deposed leader.
       long term = raft.term();
       // Readiness comes before r: a new leader may not know yet what its predecessors committed, so
       // an index taken before it was ready may be too small, even if it is ready a moment later.
       boolean ready = raft.leaderReady();
-      // r comes after the last read arrived, like all of this. So if a reader has heard that a
-      // write was acknowledged, this leader, if it still leads, has seen that write by now.
+      // Like all these values, r is read after the last read arrived. So if a reader knows that a
+      // write was acknowledged, this node has seen that write by now, provided that it is still the
+      // leader.
       long index = raft.committedIndex();
-      // The voters come last, so that they are at least as new as r: the majority that is asked is
-      // one of a configuration under which nothing up to r was decided without it.
+      // Read the voters last, so that they are at least as new as r: the quorum that is asked
+      // belongs to a configuration under which nothing up to r was decided without it.
       Voters voters = raft.voters();
       return new Start(term, ready, index, voters);
     }
 
     /**
-     * Whether enough of {@code voters} said yes. While a change is under way each of the two sets
-     * needs a majority of its own: an election may be won with either of them, depending on who has
-     * seen the change. A node that is not listed does not count, even if it is the leader itself:
-     * it has no vote in the election that would depose it.
+     * Whether a quorum of {@code voters} confirmed. In a joint configuration each of the two sets
+     * needs its own majority: an election may be won with either set, depending on which nodes have
+     * seen the change. A node that is not listed does not count, even the leader itself: it has no
+     * vote in the election that would depose it.
      */
     default boolean carried(Voters voters, Set<String> yes) {
       return majority(voters.current(), yes)

@@ -13,7 +13,7 @@ import io.grpc.MethodDescriptor;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** Proves to other nodes who calls. */
+/** Authenticates this node to its peers. */
 public final class PeerHeaders {
   private PeerHeaders() {}
 
@@ -23,7 +23,8 @@ public final class PeerHeaders {
   }
 
   /**
-   * Tells nothing about this node, and asks the called one to prove itself if it waits to be added.
+   * Reveals nothing about this node, and asks the called node to authenticate if it is waiting to
+   * be added.
    */
   static ClientInterceptor challenge(String challenge) {
     return new Adding(() -> Map.of(Introduction.CHALLENGE_HEADER, challenge));

@@ -6,7 +6,7 @@ import dev.stele.server.port.PeerQueries.IndexAnswer;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 
-/** What this node answers its peers. Any thread. */
+/** This node's responses to its peers. Any thread. */
 public final class RaftPeerAnswers implements PeerQueries {
   private final String groupId;
   private final RaftView raft;

@@ -5,7 +5,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What a confirm round needs to know of Raft at this node. Every call tells the present; any
+ * The Raft state at this node that a quorum check needs. Every call returns the current value; any
  * thread.
  */
 public interface RaftView {
@@ -24,9 +24,10 @@ public interface RaftView {
   Optional<String> leader();
 
   /**
-   * Ids of those whose word counts.
+   * The ids of the voters.
    *
-   * @param previous of the configuration before, while a change is under way; empty otherwise
+   * @param previous the voters of the previous configuration while a change is in progress; empty
+   *     otherwise
    */
   record Voters(Set<String> current, Set<String> previous) {
     public Voters {

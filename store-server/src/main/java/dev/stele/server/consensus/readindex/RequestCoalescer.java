@@ -14,19 +14,19 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
 /**
- * Combines callers who ask the same question. One batch of them is being answered while the next
- * one collects.
+ * Coalesces callers that make the same request. One batch is in flight while the next one fills.
  *
- * <p>A batch has exactly the callers who came before its question was asked. Later callers wait for
- * the next one, because the answer to an earlier question says nothing of what happened in between.
- * When a batch fails, or takes too long, its callers join the next one, until their own deadlines.
- * They still accept a late answer, or nothing would succeed on a link slower than the timeout.
+ * <p>A batch contains exactly the callers that arrived before its request was sent. Later callers
+ * wait for the next batch, because the response to an earlier request says nothing about what
+ * happened in between. When a batch fails or times out, its callers join the next one, until their
+ * own deadlines. They still accept a late response, or nothing would succeed on a link slower than
+ * the timeout.
  */
 final class RequestCoalescer<T> {
   /** The most callers at a time. */
   static final int MAX_WAITING = 65_536;
 
-  /** The pause after a batch that failed, so that the question is not asked in a tight loop. */
+  /** The delay after a failed batch, so that the request is not retried in a tight loop. */
   static final long RETRY_MILLIS = 20;
 
   private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS);
@@ -44,8 +44,8 @@ final class RequestCoalescer<T> {
   private volatile long restEndNanos;
 
   /**
-   * @param lateAnswer the answer for callers whose deadlines have passed
-   * @param timeoutMillis after which a batch has failed, whatever it still waits for
+   * @param lateAnswer the response for callers whose deadlines have passed
+   * @param timeoutMillis after this time a batch fails, whatever it is still waiting for
    */
   RequestCoalescer(
       Asker<T> asker,
@@ -60,16 +60,19 @@ final class RequestCoalescer<T> {
     this.sweeper = sweeper;
   }
 
-  /** Knows how to ask. */
+  /** Sends the request of a batch. */
   interface Asker<T> {
     /**
-     * Begins to ask, for all callers of {@code batch}; must not block. Ends the batch later, or
+     * Starts the request for all callers of {@code batch}; must not block. Ends the batch later, or
      * leaves that to the timeout.
      */
     void ask(RequestCoalescer<T>.Batch batch);
   }
 
-  /** Waits for an answer to a question that begins after this call; empty when too many wait. */
+  /**
+   * Waits for the response to a request that starts after this call; empty if too many callers are
+   * waiting.
+   */
   Optional<CompletableFuture<T>> add(long deadlineNanos) {
     if (waiting.incrementAndGet() > MAX_WAITING) {
       waiting.decrementAndGet();
@@ -82,9 +85,12 @@ final class RequestCoalescer<T> {
     return Optional.of(one);
   }
 
-  /** Answers late callers, and asks again when that is due; returns whether anybody waits. */
+  /**
+   * Completes expired callers, and retries when that is due. Returns whether any caller is waiting.
+   */
   boolean sweep(long nowNanos) {
-    // Late callers stay in the queue until the next batch collects them: only that counts them.
+    // Expired callers stay queued until the next batch collects them, because only collecting
+    // counts them.
     tellLate(queue.stream().filter(one -> one.isLate(nowNanos) && !one.isDone()).toList());
     Batch batch = current.get();
     if (batch != null && batch.started) {
@@ -134,7 +140,7 @@ final class RequestCoalescer<T> {
     }
   }
 
-  /** One question and those who wait for its answer. */
+  /** One request and the callers waiting for its response. */
   final class Batch {
     private List<Waiting<T>> requests = List.of();
     private long begunNanos;
@@ -146,7 +152,7 @@ final class RequestCoalescer<T> {
     private volatile boolean timedOut;
 
     /**
-     * Takes all callers who wait. This comes before the first step of the question, and nobody
+     * Takes all waiting callers. This happens before the first step of the request, and no caller
      * joins afterwards.
      */
     private void collect() {
@@ -172,12 +178,12 @@ final class RequestCoalescer<T> {
       return begunNanos;
     }
 
-    /** Whether nobody ended it yet. */
+    /** Whether the batch has not ended yet. */
     boolean isOpen() {
       return current.get() == this;
     }
 
-    /** Whether it ended only because it took too long, so that an answer is still of use. */
+    /** Whether the batch ended only by timeout, so that a response is still useful. */
     boolean isOverdue() {
       return timedOut && !isOpen();
     }
@@ -194,12 +200,15 @@ final class RequestCoalescer<T> {
         return timedOut ? requests.stream().filter(one -> !one.isDone()).toList() : List.of();
       }
       waiting.addAndGet(-requests.size());
-      // Ask the next question before the answers of this one are worked on.
+      // Send the next request before processing the responses to this one.
       askIfIdle();
       return requests.stream().filter(one -> !one.isDone()).toList();
     }
 
-    /** Ends it without an answer: its callers wait for the next batch, after a pause. */
+    /**
+     * Ends the batch without a response. Its callers wait for the next batch, which starts after a
+     * delay.
+     */
     void failed() {
       if (!current.compareAndSet(this, null)) {
         return;
@@ -235,7 +244,7 @@ final class RequestCoalescer<T> {
     }
   }
 
-  /** A caller who waits, with a deadline: the future that the caller holds. */
+  /** A waiting caller with its deadline. This is the future that the caller holds. */
   static final class Waiting<T> extends CompletableFuture<T> {
     private final long deadlineNanos;
 

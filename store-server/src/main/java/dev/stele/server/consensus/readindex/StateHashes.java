@@ -22,7 +22,7 @@ import java.util.concurrent.CompletableFuture;
  * <p>One thread records, any thread asks.
  */
 public final class StateHashes {
-  /** Entries that are remembered: some seconds of a busy cluster's, at 24 bytes each. */
+  /** The number of entries retained, at 24 bytes each: a few seconds' worth on a busy cluster. */
   public static final int REMEMBERED = 32_768;
 
   private final AppliedIndex applied;
@@ -88,14 +88,16 @@ public final class StateHashes {
   }
 
   /**
-   * Tells the rest of the node of each applied entry, once its outcome is visible. Callers who wait
-   * for the entry come last, so that everybody else knows of it when they continue.
+   * Notifies the rest of the node of each applied entry, once its outcome is visible. Callers
+   * waiting for the entry are released last, so that all other components know of it when they
+   * continue.
    */
   public record AfterCommit(
       StateHashes hashes, List<ChangeListener> listeners, AppliedIndex applied) {
-    /** Says where the store stands at the start. */
+    /** Reports the store's position at startup. */
     public void begunAt(LogPosition position, StoreMeta meta, EntryProgress progress) {
-      // With a part of the next entry, the state is not what others had at this position.
+      // A state that includes part of the next entry differs from the other replicas' state at this
+      // position.
       if (progress.equals(EntryProgress.NONE)) {
         hashes.record(position.index(), meta);
       }
@@ -105,8 +107,8 @@ public final class StateHashes {
     /**
      * The entry at {@code position} was committed to the store.
      *
-     * @param stored what the store now says of itself: replicas compare that, and not what it was
-     *     told
+     * @param stored the metadata that the store now reports. Replicas compare that, not the values
+     *     that were passed to the store
      */
     public void committed(LogPosition position, EntryEffects effects, StoreMeta stored) {
       hashes.record(position.index(), stored);

@@ -3,17 +3,17 @@ package dev.stele.server.consensus.readindex;
 
 import java.util.concurrent.CompletableFuture;
 
-/** Asks other nodes the question of a confirm round. */
+/** Sends the term requests of a quorum check to peers. */
 @FunctionalInterface
 public interface TermQuestions {
   /**
-   * Asks {@code member} for its term; never blocks. The future completes exceptionally when there
-   * is no answer by {@code deadlineNanos} (on the node's ticker), and may never complete at all.
+   * Asks {@code member} for its term; never blocks. The future completes exceptionally if there is
+   * no response by {@code deadlineNanos} (on the node's ticker), and may never complete at all.
    *
-   * @param term this node's own, which the other node is hoped to have too
+   * @param term this node's term, which the peer is expected to share
    */
   CompletableFuture<TermAnswer> ask(String member, long term, long deadlineNanos);
 
-  /** What a node said of itself. */
+  /** A peer's response: its identity and term. */
   record TermAnswer(String groupId, String member, long term) {}
 }

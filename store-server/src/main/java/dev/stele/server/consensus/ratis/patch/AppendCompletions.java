@@ -11,11 +11,11 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.io.netty.util.concurrent.EventExecutor;
 
 /**
- * Has a follower make its answers to appends on the loop that sends them.
+ * Makes a follower build its append responses on the event loop that sends them.
  *
- * <p>Ratis makes each of them in a pool, which costs an append one hand-over between threads and a
- * heartbeat two. The same pool also runs what may block, such as handing leadership over. That
- * stays there.
+ * <p>Ratis builds each response in a thread pool, which costs one thread handoff per append and two
+ * per heartbeat. The same pool also runs blocking work, such as leadership transfers. That work
+ * stays in the pool.
  */
 public final class AppendCompletions extends AbstractExecutorService {
   /** Ratis finishes appends with {@code whenCompleteAsync}, and nothing else in this pool. */

@@ -8,10 +8,10 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.AwaitForSignal;
 
 /**
- * Tells the thread that applies entries of a commit, even when it is not waiting yet.
+ * Signals a commit to the apply thread, even if the thread is not waiting yet.
  *
- * <p>The signal of Ratis 3.3.0 is lost unless the thread waits already. An entry that is committed
- * between the thread's last look at the log and its wait is applied only when the wait times out,
+ * <p>The signal in Ratis 3.3.0 is lost unless the thread is already waiting. An entry committed
+ * between the thread's last check of the log and its wait is applied only when the wait times out,
  * 100 ms later.
  */
 public final class CommitSignal extends AwaitForSignal {
@@ -42,7 +42,7 @@ public final class CommitSignal extends AwaitForSignal {
   @Override
   public boolean await(long time, TimeUnit unit) throws InterruptedException {
     boolean signaled = given.tryAcquire(time, unit);
-    // The thread looks at the whole log next, so one signal is enough for several commits.
+    // The thread checks the whole log next, so one signal covers several commits.
     given.drainPermits();
     return signaled;
   }

@@ -8,32 +8,30 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends a leader's appends to one follower, several at a time. For one thread.
+ * Pipelines a leader's appends to one follower. For one thread.
  *
  * <p>Each entry is sent once, as soon as it is in the leader's log. After a failure a new run
- * begins: everything in flight counts as lost, sending continues at the first entry that is not
+ * begins: everything in flight is considered lost, sending resumes at the first entry that is not
  * known to have arrived, and only one append is sent until the follower accepts it. A late success
- * of an earlier run still counts, because a leader's log only grows. Late refusals don't count.
+ * from an earlier run still counts, because a leader's log only grows. Late rejections are ignored.
  *
  * <p>The {@link SendWindow} keeps queues short on a slow link. Timeouts count from the last
  * progress, so an append of any size gets through a link of any speed.
  *
- * <p>Heartbeats don't wait for appends. After a commit a heartbeat tells the follower of it, if no
- * append does so within {@link #NOTICE_NANOS}.
+ * <p>Heartbeats don't wait for appends. A heartbeat carries a new commit index to the follower if
+ * no append does so within {@link #NOTICE_NANOS}.
  */
 final class AppendPipeline {
-  /** Appends with entries on their way to one follower. */
+  /** The maximum number of non-empty appends in flight to one follower. */
   static final int MAX_IN_FLIGHT = 16;
 
   /** Appends are sent again after this time without progress on any of them. */
   static final long RESEND_NANOS = 3_000_000_000L;
 
-  /** A commit is told by the next append, or by a message of its own after this. */
+  /** A new commit index is sent with the next append, or in a separate message after this delay. */
   static final long NOTICE_NANOS = 1_000_000;
 
-  /**
-   * So many refusals without progress are answered at once. After more of them there is a pause.
-   */
+  /** This many rejections without progress are retried immediately. Further retries are delayed. */
   static final int QUICK_RETRIES = 5;
 
   private final Leading leading;
@@ -58,8 +56,8 @@ final class AppendPipeline {
   private long openSinceNanos;
 
   /**
-   * @param retryNanos pause before a refused append is sent again
-   * @param silenceNanos after which a peer that leaves everything unanswered is reconnected
+   * @param retryNanos the delay before a rejected append is retried
+   * @param silenceNanos how long a peer may be unresponsive before it is reconnected
    */
   AppendPipeline(Leading leading, Wire wire, long retryNanos, long silenceNanos) {
     this.leading = leading;
@@ -68,7 +66,9 @@ final class AppendPipeline {
     this.silenceNanos = silenceNanos;
   }
 
-  /** What the pipeline needs to know of the leader, and tells it of the follower. */
+  /**
+   * The pipeline's interface to the leader: it reads the leader's state and reports the follower's.
+   */
   interface Leading {
     boolean isLeading();
 
@@ -84,7 +84,7 @@ final class AppendPipeline {
     /** Whether a heartbeat must be sent now. */
     boolean heartbeatDue();
 
-    /** It is about to be sent. */
+    /** The request is about to be sent. */
     void sending(AppendEntriesRequestProto request);
 
     /** The follower has answered a message that was sent at {@code sentNanos}. */
@@ -93,7 +93,7 @@ final class AppendPipeline {
     /** The follower has accepted an append. */
     void taken(AppendEntriesReplyProto reply, boolean heartbeat);
 
-    /** The answer has been handled. */
+    /** The response has been handled. */
     void dealtWith(AppendEntriesReplyProto reply);
 
     /** The follower knows of a later term. */
@@ -103,7 +103,7 @@ final class AppendPipeline {
 
     void next(long index);
 
-    /** Index of the last entry that the follower is known to have on its disk. */
+    /** Index of the last entry that is known to be durable on the follower. */
     long match();
 
     long committed();
@@ -115,21 +115,24 @@ final class AppendPipeline {
 
     boolean isWritable();
 
-    /** Sends; the answer, or its absence, is told to the pipeline together with {@code sent}. */
+    /**
+     * Sends the request. The response, or its absence, is reported to the pipeline together with
+     * {@code sent}.
+     */
     void send(AppendEntriesRequestProto request, Sent sent);
 
     void flush();
 
-    /** Makes another connection. */
+    /** Drops the connection and reconnects. */
     void drop(String why);
 
-    /** Has {@link #pump} called after this time. */
+    /** Schedules a call of {@link #pump} after this delay. */
     void pumpLater(long nanos);
 
     long nowNanos();
   }
 
-  /** One append on its way. */
+  /** An append in flight. */
   static final class Sent {
     private final long run;
     private final long first;
@@ -152,7 +155,7 @@ final class AppendPipeline {
     }
   }
 
-  /** Appends with entries that have not been answered. */
+  /** The number of non-empty appends that await a response. */
   int inFlight() {
     return inFlight.size();
   }
@@ -232,20 +235,20 @@ final class AppendPipeline {
   }
 
   /**
-   * Whether the follower is to be told of a commit. It is told once of each, so that a follower
-   * that can't keep up does not get more and more messages.
+   * Whether a new commit index must be sent to the follower. Each is sent only once, so that a
+   * follower that can't keep up does not receive more and more messages.
    */
   private boolean hasNews() {
     long tellable = tellable();
     return tellable > toldCommit && tellable != noticed;
   }
 
-  /** A follower may only be told of commits that it was sent. */
+  /** The commit index sent to a follower may only cover entries that were sent to it. */
   private long tellable() {
     return Math.min(leading.committed(), leading.next() - 1);
   }
 
-  /** The time of {@link Wire#pumpLater} is over. */
+  /** The delay of {@link Wire#pumpLater} has elapsed. */
   void pumpedLater() {
     noticeDue |= noticeScheduled;
     noticeScheduled = false;
@@ -266,12 +269,12 @@ final class AppendPipeline {
     openSinceNanos = progressNanos;
   }
 
-  /** There is a connection. */
+  /** The connection is up. */
   void up() {
     pump();
   }
 
-  /** There is none any more. */
+  /** The connection is down. */
   void down() {
     startOver();
     heartbeatsOpen = 0;
@@ -317,7 +320,8 @@ final class AppendPipeline {
       lowestRefused = Long.MAX_VALUE;
     }
     if (!sent.heartbeat && reply.getFollowerCommit() < toldCommit && inFlight.isEmpty()) {
-      // The follower heard of the commit before it had the entries on its disk: tell it again.
+      // The follower received the commit index before the entries were on its disk, so send it
+      // again.
       toldCommit = reply.getFollowerCommit();
       noticed = -1;
     }
@@ -327,9 +331,9 @@ final class AppendPipeline {
     if (sent.run != run) {
       return;
     }
-    // Ratis would not go back to entries that the follower once had. But a follower may have lost
-    // its last entries (a disk that lied, an older copy of its data). It would then refuse
-    // heartbeats until the next write.
+    // Ratis would not resend entries that the follower once had. But a follower may have lost its
+    // last entries (a disk that falsely reported a sync, or an older copy of its data). It would
+    // then reject heartbeats until the next write.
     long next =
         followersNext == sent.first && followersNext > 0 ? followersNext - 1 : followersNext;
     startOver();

@@ -16,7 +16,8 @@ import org.apache.ratis.thirdparty.io.netty.channel.Channel;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Refuses connections with nodes that are denied, and ends those that a node has when it is denied.
+ * Refuses connections with denied nodes, and closes a node's existing connections when it is
+ * denied.
  *
  * @param peers all names of the node at the other end
  */
@@ -25,10 +26,10 @@ record DenialCheck(Predicate<Principal> denied, List<Principal> peers) {
   static final long EVERY_NANOS = 1_000_000_000L;
 
   /**
-   * Goes on checking {@code channel} until it is closed.
+   * Keeps checking {@code channel} until it is closed.
    *
    * @param engine of the connection, if it is encrypted
-   * @throws IOException if {@code node} is denied already
+   * @throws IOException if {@code node} is already denied
    */
   static void begin(
       TransportSettings settings, String node, @Nullable SSLEngine engine, Channel channel)
@@ -40,7 +41,7 @@ record DenialCheck(Predicate<Principal> denied, List<Principal> peers) {
     check.repeat(channel);
   }
 
-  /** The certificate tells who it is. Without one, it could be called by either of its names. */
+  /** The certificate identifies the node. Without one, either of its names could refer to it. */
   private static List<Principal> names(NodeTls tls, String node, @Nullable SSLEngine engine) {
     Optional<Peer> shown =
         engine == null

@@ -20,15 +20,15 @@ import org.apache.ratis.thirdparty.io.netty.util.concurrent.EventExecutor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Cuts a connection into frames: a length of four bytes, then as many bytes, of which the first is
- * the {@link FrameCodec.FrameKind} and the next eight are the number of the call. Numbers are
- * big-endian.
+ * Splits a connection's bytes into frames. A frame is a four-byte length followed by that many
+ * bytes: the first is the {@link FrameCodec.FrameKind}, and the next eight are the call number.
+ * Numbers are big-endian.
  */
 final class FrameCodec extends ByteToMessageDecoder {
   /** Largest frame without its length. Ratis puts 4 MiB of entries at most into an append. */
   static final int MAX_BYTES = 8 << 20;
 
-  /** The same for a connection that has not proved yet to be a node's. */
+  /** The same limit for a connection that has not authenticated yet. */
   static final int MAX_HANDSHAKE_BYTES = 1 << 10;
 
   /** Kind and call of each frame. */
@@ -37,7 +37,7 @@ final class FrameCodec extends ByteToMessageDecoder {
   private int maxBytes = MAX_HANDSHAKE_BYTES;
   private Runnable partial = () -> {};
 
-  /** The other side is a node: it may send large frames. */
+  /** The peer has authenticated, and may now send large frames. */
   void proved() {
     maxBytes = MAX_BYTES;
   }
@@ -107,23 +107,23 @@ final class FrameCodec extends ByteToMessageDecoder {
 
   /** What a frame carries. Its code is part of the protocol. */
   enum FrameKind {
-    /** The first frame of a connection, of the node that was called. */
+    /** The first frame of a connection, sent by the called node. */
     CHALLENGE(1),
-    /** The caller's answer to it. */
+    /** The caller's response to the challenge. */
     CLAIM(2),
-    /** The called node's proof; from here on the caller may ask. */
+    /** The called node's proof. After it, the caller may send requests. */
     WELCOME(3),
     VOTE(4),
     ELECTION(5),
     APPEND(6),
     INSTALL(7),
-    /** The answer to one of the four above, or to {@link #TERM}. */
+    /** The response to one of the four requests above, or to {@link #TERM}. */
     ANSWER(8),
-    /** In the place of an answer: a text that says why there is none. */
+    /** An error message, sent instead of a response. */
     FAILURE(9),
     /**
-     * The caller wants TLS, and the called node's answer that it takes it. Then both begin anew
-     * inside of it.
+     * The caller's request for TLS, and the called node's acceptance. Both then restart the
+     * handshake inside TLS.
      */
     TLS(10),
     /** A leader asks for the term of another node, to know whether it still leads. */
@@ -154,7 +154,7 @@ final class FrameCodec extends ByteToMessageDecoder {
     }
   }
 
-  /** What stands in a frame in the place of an answer. */
+  /** The error messages that frames carry instead of a response. */
   static final class Failures {
     /** Longest text. */
     static final int MAX_CHARACTERS = 256;
@@ -173,8 +173,8 @@ final class FrameCodec extends ByteToMessageDecoder {
   }
 
   /**
-   * Steps of Netty whose outcome nobody waits for: a write that fails closes the connection, and
-   * the owner of the connection is told of that.
+   * Fire-and-forget Netty operations. A failed write closes the connection, and the connection's
+   * owner is notified of the close.
    */
   static final class Io {
     private Io() {}

@@ -37,14 +37,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How two nodes prove to each other, at the beginning of a connection, that they know the secret of
- * the cluster, without telling it: each answers the other's random number with an HMAC (RFC 2104)
- * over both numbers, both ids, the group and its own part in it, so that no proof fits anywhere
- * else.
+ * The mutual authentication at the start of a connection. Both nodes prove that they know the
+ * cluster secret without revealing it: each answers the other's nonce with an HMAC (RFC 2104) over
+ * both nonces, both ids, the group and its own role, so that a proof is not valid anywhere else.
  *
- * <p>What follows on the connection is neither signed nor encrypted, unless the two agree on TLS
- * before: the called node offers it in the place of its challenge's call number, which nodes of
- * older releases skip.
+ * <p>Later traffic is neither signed nor encrypted, unless the two nodes first agree on TLS. The
+ * called node offers TLS in the call number of its challenge, which nodes of older releases ignore.
  *
  * @param group id of the Raft group
  */
@@ -52,10 +50,10 @@ record Handshake(PeerIdentity identity, String group) {
   /** Bytes of a nonce. */
   static final int NONCE_BYTES = 32;
 
-  /** Version of everything that nodes say to each other on these connections. */
+  /** The version of the protocol on these connections. */
   static final int VERSION = 1;
 
-  /** The call number of a challenge whose sender takes TLS. */
+  /** The call number of a challenge whose sender accepts TLS. */
   static final long TLS_OFFERED = 1;
 
   /**
@@ -72,16 +70,16 @@ record Handshake(PeerIdentity identity, String group) {
   private static final String ALGORITHM = "HmacSHA256";
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  /** Whose proof it is. So a proof can't be sent back to the node that made it. */
+  /** Which side made a proof. This prevents reflecting a proof back to the node that made it. */
   enum Part {
     CALLER,
     CALLED
   }
 
-  /** Both ids and both random numbers of a connection. */
+  /** Both ids and both nonces of a connection. */
   record Parties(String caller, String called, ByteString callersNonce, ByteString calledNonce) {}
 
-  /** What a caller says of itself. */
+  /** The caller's claimed identity and its proof. */
   record Claim(Parties parties, ByteString proof) {}
 
   static ByteString nonce() {
@@ -90,7 +88,7 @@ record Handshake(PeerIdentity identity, String group) {
     return ByteString.copyFrom(nonce);
   }
 
-  /** The called node's first words. */
+  /** The called node's first message. */
   static byte[] challenge(ByteString nonce) {
     return write(
         out -> {
@@ -123,9 +121,9 @@ record Handshake(PeerIdentity identity, String group) {
   }
 
   /**
-   * Who calls.
+   * The caller's id.
    *
-   * @throws IOException when it is no node of the cluster, or looks for another one
+   * @throws IOException if the caller is not a node of the cluster, or meant to call another node
    */
   String readClaim(byte[] claim, ByteString ownNonce) throws IOException {
     Claim read = parse(claim, ownNonce);
@@ -135,7 +133,7 @@ record Handshake(PeerIdentity identity, String group) {
     return read.parties().caller();
   }
 
-  /** The called node's proof, after it has believed {@code claim}. */
+  /** The called node's proof, sent after it has accepted {@code claim}. */
   byte[] welcome(byte[] claim, ByteString ownNonce) throws IOException {
     Claim read = parse(claim, ownNonce);
     // The caller knows the secret that it has used, and perhaps no other.
@@ -145,12 +143,15 @@ record Handshake(PeerIdentity identity, String group) {
     return proof(shared, Part.CALLED, read.parties());
   }
 
-  /** Whether {@code proof} is that of the part of these parties. */
+  /** Whether {@code proof} is valid for this side and these parties. */
   boolean matches(Part part, Parties parties, byte[] proof) {
     return provedWith(part, parties, proof).isPresent();
   }
 
-  /** The secret that {@code proof} was made with. Its time tells nothing about the secrets. */
+  /**
+   * The secret that {@code proof} was made with. The running time reveals nothing about the
+   * secrets.
+   */
   private Optional<String> provedWith(Part part, Parties parties, byte[] proof) {
     return identity.secrets().stream()
         .filter(secret -> MessageDigest.isEqual(proof(secret, part, parties), proof))
@@ -247,10 +248,11 @@ record Handshake(PeerIdentity identity, String group) {
   }
 
   /**
-   * The caller's end of a connection: proves who it is, checks who answers, then hands answers on.
+   * The caller's side of a connection: authenticates itself, verifies the peer, then passes
+   * responses on.
    */
   static final class CallerHandshake extends ChannelInboundHandlerAdapter {
-    /** A node that accepts the connection and says nothing is given up after this time at least. */
+    /** The minimum handshake timeout, for a node that accepts the connection but sends nothing. */
     static final long HANDSHAKE_NANOS = 2_000_000_000L;
 
     private final Handshake handshake;
@@ -355,7 +357,7 @@ record Handshake(PeerIdentity identity, String group) {
       return tls.mode() == Mode.REQUIRE || (tls.mode() == Mode.ALLOW && offered && !avoidsTls);
     }
 
-    /** Whether TLS kept the two from each other. */
+    /** Whether the connection failed because of TLS. */
     boolean failedInTls() {
       return engine != null && !welcomed;
     }
@@ -377,9 +379,9 @@ record Handshake(PeerIdentity identity, String group) {
     }
   }
 
-  /** The called node's end of a connection: finds out who calls, then hands requests on. */
+  /** The called node's side of a connection: authenticates the caller, then passes requests on. */
   static final class CalledHandshake extends ChannelInboundHandlerAdapter {
-    /** A caller that has not proved to be a node by then is disconnected. */
+    /** A caller that has not authenticated within this time is disconnected. */
     static final long HANDSHAKE_NANOS = 5_000_000_000L;
 
     private static final Logger LOG = LoggerFactory.getLogger(CalledHandshake.class);
@@ -396,8 +398,8 @@ record Handshake(PeerIdentity identity, String group) {
     private @Nullable InboundConnection caller;
 
     /**
-     * @param lost told which node's connection is gone
-     * @param computing runs the costly steps of TLS
+     * @param lost called with the node whose connection was lost
+     * @param computing runs the expensive steps of TLS
      */
     CalledHandshake(
         TransportSettings settings,
@@ -469,7 +471,7 @@ record Handshake(PeerIdentity identity, String group) {
       challenge(context, 0);
     }
 
-    /** Under TLS a node is who its certificate says. */
+    /** With TLS, the certificate determines a node's identity. */
     private void checkCertificate(String node) throws IOException {
       SSLEngine own = engine;
       if (own == null) {

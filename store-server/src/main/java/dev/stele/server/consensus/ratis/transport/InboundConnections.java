@@ -55,14 +55,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Limits the connections to this node. Lives on the loop of {@link TransportThreads#asked}.
+ * Limits inbound connections. Runs on the loop of {@link TransportThreads#asked}.
  *
- * <p>A connection that has not proved to be a node's may be closed to make room for a new one. A
- * node proves itself with a single exchange, so strangers can't keep it out by staying connected.
- * Each node has one connection. A new one replaces the old one, whose other end may be long gone.
+ * <p>An unauthenticated connection may be evicted in favor of a new one. A node authenticates in a
+ * single exchange, so outsiders can't lock it out by holding connections open. Each node has one
+ * connection. A new one replaces the old one, whose other end may be long gone.
  */
 final class InboundConnections {
-  /** Connections that have not proved yet whose they are. */
+  /** The maximum number of unauthenticated connections. */
   static final int MAX_UNPROVED = 32;
 
   /** Nodes that may be connected; a cluster has fewer. */
@@ -71,7 +71,7 @@ final class InboundConnections {
   private final Set<Channel> unproved = new LinkedHashSet<>();
   private final Map<String, Channel> nodes = new HashMap<>();
 
-  /** A connection was opened; it is not known yet by whom. */
+  /** Registers a new, unauthenticated connection. */
   void came(Channel channel) {
     if (unproved.size() >= MAX_UNPROVED) {
       Channel oldest = unproved.iterator().next();
@@ -81,7 +81,7 @@ final class InboundConnections {
     unproved.add(channel);
   }
 
-  /** Whether the node that {@code channel} has proved to be may stay. */
+  /** Whether the node that authenticated on {@code channel} may stay connected. */
   boolean admit(Channel channel, String node) {
     if (!unproved.remove(channel)) {
       return false;
@@ -138,7 +138,10 @@ final class InboundConnections {
               : new Delivery(network, selfId, () -> Optional.of(node), () -> Io.close(channel));
     }
 
-    /** What to answer to {@code call}: a message or a failure's text. Neither reports progress. */
+    /**
+     * The response to {@code call}: a message or an error text. If it has neither, it is a progress
+     * report.
+     */
     private record Outgoing(long call, @Nullable MessageLite message, @Nullable String failure) {}
 
     String node() {
@@ -173,7 +176,7 @@ final class InboundConnections {
       }
     }
 
-    /** Says why there is no answer; any thread. */
+    /** Sends an error instead of a response; any thread. */
     void fail(long call, Throwable why) {
       send(new Outgoing(call, null, why.toString()));
     }
@@ -194,7 +197,7 @@ final class InboundConnections {
       }
     }
 
-    /** One flush for all that waits. */
+    /** Writes everything that is queued, with one flush. */
     private void drain() {
       draining.set(false);
       for (Outgoing next = outgoing.poll(); next != null; next = outgoing.poll()) {
@@ -232,7 +235,7 @@ final class InboundConnections {
    */
   static final class RaftRequestHandler {
     /**
-     * The most appends that may wait while one of them blocks. A node that sends one more is
+     * The maximum number of appends queued behind a blocked one. A node that exceeds it is
      * disconnected.
      */
     static final int MAX_WAITING = 1_024;
@@ -281,12 +284,12 @@ final class InboundConnections {
       MessageLite run() throws IOException;
     }
 
-    /** Has Ratis, which has started, finish appends on this loop. */
+    /** Makes Ratis complete appends on this loop. Ratis must have started. */
     void finishAppendsOnLoop() {
       AppendCompletions.moveTo(loop, division());
     }
 
-    /** Takes the frames of {@code caller}, which has proved who it is. */
+    /** Handles the frames of {@code caller}, which has authenticated. */
     ChannelInboundHandler of(InboundConnection caller) {
       return new ChannelInboundHandlerAdapter() {
         @Override
@@ -328,9 +331,10 @@ final class InboundConnections {
     }
 
     /**
-     * A request has come in, in a frame that its caller releases.
+     * Handles a request. The caller releases the frame.
      *
-     * @throws IOException when it is none that a node may make: then the connection is to be closed
+     * @throws IOException if it is not a request that a node may send; the connection must then be
+     *     closed
      */
     private void arrived(
         InboundConnection caller, @Nullable FrameKind kind, long call, ByteBuf frame)
@@ -371,8 +375,8 @@ final class InboundConnections {
     }
 
     /**
-     * A leader wants to hand over to this node. If this node may not lead, it says so, and the
-     * leader asks another one.
+     * A leader wants to transfer leadership to this node. If this node may not lead, it declines,
+     * and the leader tries another node.
      */
     private MessageLite stand(StartLeaderElectionRequestProto request) throws IOException {
       if (!settings.votes().mayStand()) {
@@ -381,7 +385,10 @@ final class InboundConnections {
       return server.startLeaderElection(request);
     }
 
-    /** Checks that the node speaks for itself, to this one, and in this cluster. */
+    /**
+     * Checks that the request's sender is the caller, its recipient is this node, and it is for
+     * this cluster.
+     */
     private void checkAddresses(InboundConnection caller, RaftRpcRequestProto request)
         throws IOException {
       if (!request.getRequestorId().toStringUtf8().equals(caller.node())
@@ -405,7 +412,7 @@ final class InboundConnections {
       }
     }
 
-    /** Whether Ratis has nothing to write, and nobody to wait for, before it takes this append. */
+    /** Whether Ratis can accept this append without first writing or waiting for anything. */
     private boolean isFollowed(AppendEntriesRequestProto request) {
       DivisionInfo info = division().getInfo();
       RaftPeerId leader = info.getLeaderId();
@@ -416,8 +423,8 @@ final class InboundConnections {
     }
 
     /**
-     * Hands no appends to Ratis any more: while it closes, it would log an error for each. Returns
-     * when it has those from before.
+     * Stops passing appends to Ratis, which would log an error for each while it closes. Returns
+     * once Ratis has received the earlier ones.
      */
     void retire() {
       retired = true;
@@ -478,8 +485,8 @@ final class InboundConnections {
     }
 
     /**
-     * Hands an append to Ratis. Ratis answers at once if it got the same entries before, although
-     * they may not be on the disk yet. So each answer waits for those before it.
+     * Passes an append to Ratis. Ratis responds immediately to entries that it has received before,
+     * although they may not be on disk yet. So each response waits for the earlier ones.
      */
     private void serve(Append append) {
       if (isClosing()) {
@@ -534,8 +541,8 @@ final class InboundConnections {
     }
 
     /**
-     * What the leader knows to be committed. Its own field for that is limited to what this node's
-     * log can have by then, so the others are looked at too.
+     * The leader's commit index. The request's field for it is capped at what this node's log can
+     * contain by then, so the other fields are checked too.
      */
     private static long committed(AppendEntriesRequestProto request) {
       long committed = request.getLeaderCommit();

@@ -25,21 +25,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices that the leader's process has ended, so that nobody has to wait for an election timeout.
+ * Detects that the leader's process has exited, so that the cluster need not wait for an election
+ * timeout.
  *
- * <p>A leader whose connection is gone may be cut off, slow, or about to connect again. But if its
- * host also refuses a new connection, the leader's process has ended. Then the remaining voters
- * call an election in turns, so that they do not split the votes: the first one at once, and each
- * other one a little later, if there is still no leader.
+ * <p>A leader whose connection is lost may be partitioned, slow, or about to reconnect. But if its
+ * host also refuses a new connection, the process has exited. The remaining voters then start
+ * elections in turn, to avoid a split vote: the first one immediately, and each of the others a
+ * little later if there is still no leader.
  *
- * <p>Such an election skips the round of pre-votes (Ongaro, "Consensus: Bridging Theory and
- * Practice", 9.6), because the others would refuse pre-votes while the leader's last heartbeat is
- * recent. So this node first asks what that round would show: whether a majority answers, and none
- * of it has a later log. A node that learns nothing here waits for its election timeout as usual.
+ * <p>Such an election skips the pre-vote round (Ongaro, "Consensus: Bridging Theory and Practice",
+ * 9.6), because the others would reject pre-votes while the leader's last heartbeat is recent. So
+ * this node first checks what that round would show: that a quorum responds, and that no node in it
+ * has a more recent log. A node that learns nothing here waits for its election timeout as usual.
  * Raft's own rules keep the election safe in either case.
  */
 final class LeaderFailureDetector {
-  /** How often a process that still accepts connections is checked: it may be about to end. */
+  /**
+   * How many times a process that still accepts connections is probed, because it may be about to
+   * exit.
+   */
   static final int LOOKS = 5;
 
   private static final long LOOK_AGAIN_NANOS = 20_000_000;
@@ -79,7 +83,7 @@ final class LeaderFailureDetector {
       return survivors.indexOf(node);
     }
 
-    /** Whether so many of all voters are more than half of them. */
+    /** Whether {@code count} voters form a quorum. */
     boolean isMajority(int count) {
       return 2 * count > survivors.size() + 1;
     }
@@ -89,7 +93,7 @@ final class LeaderFailureDetector {
     void run() throws IOException, InterruptedException;
   }
 
-  /** The connection of {@code node} to this one has ended; on the loop of those who are asked. */
+  /** The inbound connection from {@code node} has closed. Runs on the loop for inbound requests. */
   void disconnected(String node) {
     look(node, LOOKS);
   }
@@ -113,12 +117,12 @@ final class LeaderFailureDetector {
         });
   }
 
-  /** Null when this node does not follow {@code node}, or is not one of those who may follow it. */
+  /** Null if this node does not follow {@code node}, or is not eligible to succeed it. */
   private @Nullable Followed followed(String node) throws IOException {
     RaftServer.Division division = server.getDivision(groupId);
     RaftPeerId leader = division.getInfo().getLeaderId();
     RaftConfiguration voters = division.getRaftConf();
-    // In the middle of a change two majorities count: that is left to the timeouts.
+    // A joint configuration needs two quorums. That case is left to the election timeouts.
     if (!division.getInfo().isFollower()
         || leader == null
         || !leader.toString().equals(node)
@@ -135,8 +139,7 @@ final class LeaderFailureDetector {
   }
 
   /**
-   * Whether the host refuses connections to this address. A host that does not answer does not
-   * refuse.
+   * Whether the host refuses connections to this address. No response does not count as a refusal.
    */
   private static boolean refuses(HostPort address) {
     try (Socket socket = new Socket()) {

@@ -32,9 +32,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The connection on which this node sends requests to one other node. It connects when there is
- * something to ask, and again when the connection is lost while there still is. Runs on the loop of
- * {@link TransportThreads#asking}; other threads may only call the methods that say so.
+ * The connection on which this node sends requests to one peer. It connects when there is a request
+ * to send, and reconnects after a loss while there still is one. Runs on the loop of {@link
+ * TransportThreads#asking}; other threads may only call the methods that say so.
  */
 final class OutboundConnection {
   /**
@@ -44,7 +44,7 @@ final class OutboundConnection {
   static final int MAX_WAITING = 64;
 
   /**
-   * So many attempts to connect follow each other at once. After them there is a pause between two.
+   * This many connection attempts are made without delay. Later attempts have a delay between them.
    */
   private static final int QUICK_ATTEMPTS = 5;
 
@@ -95,17 +95,17 @@ final class OutboundConnection {
 
     void failed(IOException why);
 
-    /** Whether anybody still waits for it. */
+    /** Whether a caller is still waiting for the response. */
     boolean isWanted();
   }
 
-  /** Is told when the connection changes; on the loop. */
+  /** Notified when the connection's state changes; on the loop. */
   interface Watcher {
     void up();
 
     void down();
 
-    /** The connection can be written to again, or no longer. */
+    /** The connection's writability has changed. */
     void writable();
 
     /** The peer is receiving a large request. */
@@ -157,7 +157,7 @@ final class OutboundConnection {
     watchers.remove(watcher);
   }
 
-  /** Asks the peer, on a link that is up; {@link #flush} follows. */
+  /** Sends a request on a connection that is up; the caller then calls {@link #flush}. */
   <M extends MessageLite> void call(
       FrameKind kind, MessageLite request, Parser<M> parser, Answer<M> answer) {
     Channel open = channel;
@@ -177,7 +177,7 @@ final class OutboundConnection {
     }
   }
 
-  /** Asks the peer as soon as there is a connection; any thread. */
+  /** Sends a request as soon as there is a connection; any thread. */
   <M extends MessageLite> CompletableFuture<M> ask(
       FrameKind kind, MessageLite request, Parser<M> parser) {
     Reply<M> reply = new Reply<>();
@@ -214,7 +214,7 @@ final class OutboundConnection {
     return reply.future.thenApply(TermIndexProto::getTerm);
   }
 
-  /** An answer that somebody waits for on another thread. */
+  /** A response that another thread is waiting for. */
   private static final class Reply<M> implements Answer<M> {
     private final CompletableFuture<M> future = new CompletableFuture<>();
 
@@ -234,7 +234,7 @@ final class OutboundConnection {
     }
   }
 
-  /** Nobody waits for {@code answer} any more; any thread. */
+  /** The caller no longer waits for {@code answer}; any thread. */
   void giveUp(CompletableFuture<?> answer) {
     answer.cancel(false);
     onLoop(
@@ -272,7 +272,7 @@ final class OutboundConnection {
     }
   }
 
-  /** Takes the connection for dead, and makes another one if there is something to ask. */
+  /** Treats the connection as dead, and reconnects if there is a request to send. */
   void drop(String why) {
     Channel open = channel;
     if (open != null) {
@@ -300,7 +300,7 @@ final class OutboundConnection {
     }
   }
 
-  /** A name may take long to look up. */
+  /** A DNS lookup may be slow. */
   private void resolve(CallerHandshake begun) {
     try {
       threads.block(
@@ -331,9 +331,9 @@ final class OutboundConnection {
   }
 
   /**
-   * Both sides have proved what they are.
+   * Both sides have authenticated.
    *
-   * @param knowsTerm whether the peer answers when it is asked for its term
+   * @param knowsTerm whether the peer supports term requests
    */
   void welcomed(CallerHandshake by, Channel connected, boolean knowsTerm) {
     if (by != attempt) {
@@ -357,7 +357,7 @@ final class OutboundConnection {
     List.copyOf(watchers).forEach(Watcher::up);
   }
 
-  /** Takes the frames of a peer that has proved who it is. */
+  /** Handles the frames of an authenticated peer. */
   ChannelInboundHandler answers() {
     return new ChannelInboundHandlerAdapter() {
       @Override
@@ -411,7 +411,7 @@ final class OutboundConnection {
     failures = Math.min(failures + 1, QUICK_ATTEMPTS + 1);
     if (!wasUp && !unreachable && failures > QUICK_ATTEMPTS) {
       unreachable = true;
-      // Only the message: the stack trace is Netty's own, and helps nobody.
+      // Only the message: the stack trace is internal to Netty and not useful.
       String words = why == null ? "the peer closed the connection" : why.getMessage();
       LOG.atWarn()
           .addKeyValue("peer", peer)
@@ -436,7 +436,7 @@ final class OutboundConnection {
     failed.forEach(call -> call.answer().failed(why));
   }
 
-  /** Ends the link; what was asked fails. Any thread. */
+  /** Closes the connection; pending requests fail. Any thread. */
   void close() {
     onLoop(this::closeOnLoop);
   }

@@ -92,7 +92,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     return Comparator.naturalOrder();
   }
 
-  /** Wakes the pipeline up; any thread. Many calls in a row come to one look at the log. */
+  /** Wakes the pipeline; any thread. Consecutive calls are coalesced into one check of the log. */
   @Override
   public void notifyLogAppender() {
     Conversation running = conversation;
@@ -162,9 +162,9 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   }
 
   /**
-   * Ratis waits for this appender's thread while it holds its lock: a leader steps down so. If the
-   * thread wants that lock too, as it would in the method that this replaces, the node neither
-   * votes nor follows for five seconds.
+   * A leader that steps down waits for this appender's thread while holding Ratis's lock. If the
+   * thread also needs that lock, as it does in the overridden method, the node neither votes nor
+   * follows for five seconds.
    */
   @Override
   public boolean onFollowerTerm(long followerTerm) {
@@ -463,11 +463,11 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   }
 
   /**
-   * Reads what goes into one append. Entries that may not be in memory any more are read by a
-   * thread that may block first: after that Ratis has them in memory.
+   * Reads the entries for one append. Entries that may have been evicted from memory are first read
+   * by a thread that may block, which loads them into Ratis's cache.
    */
   static final class AppendReader {
-    /** Entries at the end of the log that are taken to be in memory. */
+    /** This many entries at the end of the log are assumed to be in memory. */
     private static final int RECENT_ENTRIES = 256;
 
     /** Entries of one append; their bytes are bounded too. */
@@ -488,7 +488,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       return log.getNextIndex() - next <= RECENT_ENTRIES || next < readBackTo;
     }
 
-    /** Has the log read into memory what is needed next; blocks. */
+    /** Loads the next entries into the log's cache; blocks. */
     void readBack(long next) throws RaftLogIOException {
       if (isInMemory(next)) {
         return;

@@ -51,11 +51,11 @@ public final class RaftRoles {
   }
 
   /**
-   * Lets {@code division}, a candidate, lead if it wins. In the middle of a promotion its old
-   * configuration has the node as a learner and its new one as a voter. Ratis would make two
-   * senders for that node and fail without a word, at each winner in turn; and the node itself
-   * would send to itself and step down. So the candidate forgets the learner. Its log and who votes
-   * stay as they are.
+   * Ensures that {@code division}, a candidate, can lead if it wins. During a promotion, the
+   * promoted node is a learner in the old configuration and a voter in the new one. Ratis would
+   * create two senders for that node and fail silently, at each winner in turn. The promoted node
+   * itself would send to itself and step down. So the candidate forgets the learner. Its log and
+   * the set of voters are unchanged.
    */
   static void beforeStanding(RaftServer.Division division) throws IOException {
     if (division.getRaftConf().getPreviousPeers(RaftPeerRole.LISTENER).isEmpty()) {

@@ -71,10 +71,10 @@ final class RaftTransport implements RaftServerRpc {
   }
 
   /**
-   * Listens.
+   * Starts listening.
    *
-   * @throws UncheckedIOException when the address is taken. Ratis takes an {@link IOException} for
-   *     one after which nothing needs to be closed.
+   * @throws UncheckedIOException if the address is in use. Ratis assumes that nothing needs to be
+   *     closed after an {@link IOException}.
    */
   @Override
   public synchronized void start() {
@@ -186,10 +186,10 @@ final class RaftTransport implements RaftServerRpc {
   }
 
   /**
-   * Asks several peers how they would vote; binds nobody.
+   * Asks several peers how they would vote; the responses are not binding.
    *
-   * @param nanos after which nothing more is waited for
-   * @return the answers that have come by then
+   * @param nanos the timeout
+   * @return the responses received before the timeout
    */
   List<RequestVoteReplyProto> soundOut(List<RequestVoteRequestProto> questions, long nanos)
       throws InterruptedException {

@@ -59,8 +59,8 @@ final class SnapshotNotifier {
   }
 
   /**
-   * Notifies the follower, and notes what it answers; blocks for some seconds at most. Does nothing
-   * for a while after the follower said that it is copying.
+   * Notifies the follower and records its response; blocks for a few seconds at most. Does nothing
+   * for a while after the follower has reported a download in progress.
    */
   void send() throws InterruptedException {
     TermIndex first = appender.shouldNotifyToInstallSnapshot();
@@ -126,8 +126,9 @@ final class SnapshotNotifier {
   }
 
   /**
-   * The last entry that the follower said to have, when it was told of the purge; -1 before. It is
-   * committed, so that the next append needs no comparison. Ratis's own note of it begins as 0.
+   * The last entry that the follower reported in response to a snapshot notification; -1 before
+   * that. The entry is committed, so the next append needs no consistency check. Ratis's own record
+   * of it starts at 0.
    */
   long installed() {
     return installed;
@@ -142,21 +143,22 @@ final class SnapshotNotifier {
   }
 
   /**
-   * When a follower must be told that the leader's log no longer has what it needs.
+   * Decides when a follower must be notified that the leader's log no longer has the entries that
+   * it needs.
    *
-   * <p>Ratis's own rule also tells one whose state ends right before the log, because the entry
-   * that the next append would be compared with is gone. That follower has nothing to install and
-   * says so, and is told again, for ever (RATIS-2500). What it said is enough to go on from. Ratis
-   * also tells every node that joins, whatever the log has.
+   * <p>Ratis's own rule also notifies a follower whose state ends right before the log, because the
+   * previous entry for the next append's consistency check is gone. That follower reports that it
+   * has nothing to install, and is notified again, forever (RATIS-2500). Its response is enough to
+   * resume replication. Ratis also notifies every joining node, whatever the log contains.
    *
-   * @param start index of the first entry of the leader's log; -1 when there is none
-   * @param end index that the leader's next entry will have
+   * @param start index of the first entry of the leader's log; -1 if there is none
+   * @param end index of the leader's next entry
    */
   record InstallRule(long start, long end) {
     /**
      * @param next the first entry that the follower lacks, as far as the leader knows
-     * @param installed the last entry that the follower said to have, when it was told before; -1
-     *     when it was not
+     * @param installed the last entry that the follower reported after an earlier notification; -1
+     *     if it was never notified
      * @param comparable whether the leader knows the term of the entry before {@code next}
      */
     boolean isNeeded(long next, long installed, boolean comparable) {

@@ -14,21 +14,21 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 
 /**
- * What the transport of a node needs to know.
+ * The settings of a node's transport.
  *
- * @param identity this node's id, and the secret that its peers prove to know
+ * @param identity this node's id, and the secret with which its peers authenticate
  * @param tls how connections are encrypted
- * @param denied whether a node may take no part any more; never blocks
+ * @param denied whether a node is barred from the cluster; never blocks
  * @param group id of the Raft group
  * @param listen {@code host:port}
  * @param network the real one, or a test's
  * @param votes checked before anything is sent that other nodes rely on
- * @param commits told what a leader says to be committed
+ * @param commits receives the commit indexes that leaders report
  * @param installs for nodes whose next entries were purged
  * @param electionTimeoutMin of Raft
  * @param electionTimeoutMax of Raft
- * @param ownAddresses by id, where this node's own settings say that a node listens: so a cluster
- *     can move to other addresses by a restart
+ * @param ownAddresses node addresses from this node's own settings, by id, so that a cluster can
+ *     move to new addresses with a restart
  */
 public record TransportSettings(
     PeerIdentity identity,
@@ -44,7 +44,9 @@ public record TransportSettings(
     Duration electionTimeoutMin,
     Duration electionTimeoutMax,
     Map<String, String> ownAddresses) {
-  /** Between attempts to reach a node that is away, after the first few. */
+  /**
+   * The maximum delay between attempts to reach an unavailable node, after the first few attempts.
+   */
   private static final long LONGEST_PAUSE_MILLIS = 100;
 
   /** A peer that answers nothing for this long gets a new connection. */
@@ -57,7 +59,7 @@ public record TransportSettings(
     return identity.memberId();
   }
 
-  /** Pause between two attempts to reach a node that is away, or does not follow. */
+  /** The retry delay for a node that is unavailable or is not following. */
   long retryNanos() {
     return Math.min(LONGEST_PAUSE_MILLIS * 1_000_000, electionTimeoutMin.toNanos() / 3);
   }
@@ -70,7 +72,7 @@ public record TransportSettings(
     return electionTimeoutMin.toNanos() / 3;
   }
 
-  /** How long to wait for the answer to a request for a vote or a handover. */
+  /** The timeout for a vote request or a leadership transfer request. */
   long askNanos() {
     return Math.max(ASK_MILLIS * 1_000_000, 2 * electionTimeoutMax.toNanos());
   }
@@ -80,24 +82,24 @@ public record TransportSettings(
     return electionTimeoutMin.toNanos() / 4;
   }
 
-  /** How long a peer may leave everything unanswered before its connection is taken for dead. */
+  /** How long a peer may be unresponsive before its connection is considered dead. */
   long silenceNanos() {
     return Math.max(SHORTEST_SILENCE_MILLIS * 1_000_000, 2 * electionTimeoutMax.toNanos());
   }
 
   /**
-   * What is done for a node whose next entries were purged, at that node and at its leader. Any
-   * thread; nothing waits.
+   * Handles a node whose next entries were purged, both at that node and at its leader. Any thread;
+   * never blocks.
    */
   public interface SnapshotInstalls {
     /** A leader says that it no longer has what this node needs. */
     InstallSnapshotReplyProto told(InstallSnapshotRequestProto request) throws IOException;
 
     /**
-     * This node leads, and {@code follower} copies a state that includes everything before entry
-     * {@code first}. Afterwards it will need the entries from there on.
+     * This node is the leader, and {@code follower} is downloading a snapshot that includes
+     * everything before entry {@code first}. It will then need the entries from there on.
      *
-     * @param progress changes while the copy advances; 0 if the follower does not report it
+     * @param progress changes while the download advances; 0 if the follower does not report it
      */
     void copying(String follower, long first, long progress);
   }
@@ -109,9 +111,9 @@ public record TransportSettings(
   @FunctionalInterface
   public interface VoteGuard {
     /**
-     * Returns when this node's term and vote are durable, and its term is {@code term} at least;
-     * blocks on the disk when they are not yet. Throws when they can't be: then nothing is to be
-     * told.
+     * Returns once this node's term and vote are durable and its term is at least {@code term};
+     * blocks on the disk if necessary. Throws if that is impossible, and the message must then not
+     * be sent.
      */
     void beforeTelling(long term);
 
@@ -126,7 +128,10 @@ public record TransportSettings(
     }
   }
 
-  /** Is told what leaders say to be committed, whether this node has it or not. Must not block. */
+  /**
+   * Receives the commit indexes that leaders report, whether or not this node has those entries.
+   * Must not block.
+   */
   @FunctionalInterface
   public interface CommitListener {
     /**

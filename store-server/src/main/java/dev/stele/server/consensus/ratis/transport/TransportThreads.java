@@ -30,10 +30,10 @@ import org.apache.ratis.thirdparty.io.netty.channel.socket.nio.NioSocketChannel;
  * request wait until an election of this node has ended, and that election waits for answers.
  */
 final class TransportThreads {
-  /** Threads for requests that may block, and for names that are looked up. */
+  /** Threads for requests that may block, and for DNS lookups. */
   private static final int BLOCKING_THREADS = 4;
 
-  /** Steps that wait for one of them; one more is rejected. */
+  /** The queue capacity of those threads; further tasks are rejected. */
   static final int MAX_BLOCKED = 1_024;
 
   private static final int IDLE_SECONDS = 5;
@@ -41,7 +41,7 @@ final class TransportThreads {
   private static final int BACKLOG = 128;
   private static final int CLOSE_SECONDS = 5;
 
-  /** Unsent bytes of a connection at which a pipeline waits, and at which it goes on. */
+  /** The unsent bytes on a connection at which a pipeline pauses and resumes. */
   private static final WriteBufferWaterMark UNSENT = new WriteBufferWaterMark(1 << 20, 4 << 20);
 
   private final EventLoopGroup asking;
@@ -120,7 +120,7 @@ final class TransportThreads {
         .childOption(ChannelOption.SO_KEEPALIVE, true);
   }
 
-  /** Ends all threads; what was not begun is dropped. Blocks for some seconds at most. */
+  /** Stops all threads, and drops tasks that have not started. Blocks for a few seconds at most. */
   void close() {
     blocking.shutdownNow();
     Future<?> unusedAskingEnd = asking.shutdownGracefully(0, CLOSE_SECONDS, TimeUnit.SECONDS);
@@ -134,7 +134,7 @@ final class TransportThreads {
     }
   }
 
-  /** An address as it stands in the configuration; an IPv6 host is in brackets. */
+  /** An address as written in the configuration; an IPv6 host is in brackets. */
   record HostPort(String host, int port) {
     static HostPort of(String address) {
       int colon = address.lastIndexOf(':');

@@ -14,7 +14,9 @@ import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
 
-/** Has Ratis use our transport. Ratis creates this class by its name, so it must be public. */
+/**
+ * Makes Ratis use Stele's transport. Ratis instantiates this class by name, so it must be public.
+ */
 public final class TransportType implements RpcType {
   private static final String SETTINGS = "stele.transport";
 
@@ -26,7 +28,7 @@ public final class TransportType implements RpcType {
     parameters.put(SETTINGS, settings, TransportSettings.class);
   }
 
-  /** Has {@code server}, which has started, answer appends without a thread in between. */
+  /** Makes {@code server}, which has started, respond to appends without a thread handoff. */
   public static void finishAppendsOnLoop(RaftServer server) {
     ((RaftTransport) server.getServerRpc()).finishAppendsOnLoop();
   }
@@ -36,7 +38,10 @@ public final class TransportType implements RpcType {
     ((RaftTransport) server.getServerRpc()).retire();
   }
 
-  /** Has {@code server} ask a peer for its term. Fails when the peer must be asked elsewhere. */
+  /**
+   * Requests a peer's term through {@code server}. Fails if the request must use another
+   * connection.
+   */
   public static CompletableFuture<Long> askTerm(RaftServer server, String peer) {
     return ((RaftTransport) server.getServerRpc()).askTerm(peer);
   }

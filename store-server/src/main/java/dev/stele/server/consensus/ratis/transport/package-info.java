@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * How nodes talk Raft: one connection for each direction between two nodes, frames with Ratis's
- * messages on it, and the leader's pipelines of appends. Behind Ratis's interface for transports.
+ * The Raft transport, behind Ratis's transport interface: one connection per direction between two
+ * nodes, frames that carry Ratis's messages, and the leader's append pipelines.
  */
 @NullMarked
 package dev.stele.server.consensus.ratis.transport;
