@@ -51,7 +51,9 @@ import org.slf4j.LoggerFactory;
 public final class ApiServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ApiServer.class);
 
-  /** Time for the last answers to reach their callers, after the grace for unanswered calls. */
+  /**
+   * Time for the last responses to reach their callers, after the grace period for calls in flight.
+   */
   private static final Duration LAST_ANSWERS = Duration.ofMillis(500);
 
   private static final Duration HEALTH_EVERY = Duration.ofMillis(500);
@@ -139,7 +141,7 @@ public final class ApiServer implements AutoCloseable {
   public static ApiServer start(ApiSettings settings, RequestLayer requests, Network network)
       throws IOException {
     ApiServer api = new ApiServer(settings, requests, network);
-    // gRPC reports a service as serving until it is told otherwise.
+    // gRPC reports a service as serving by default.
     api.showHealth(ServingStatus.NOT_SERVING);
     try {
       api.port = api.sites.api(settings, api.served, api.apiInterceptors);
@@ -206,7 +208,7 @@ public final class ApiServer implements AutoCloseable {
     showHealth(servingStatus(readiness));
   }
 
-  /** Load balancers name no service, and so ask for the whole server. */
+  /** Load balancers send no service name, which checks the whole server. */
   private void showHealth(ServingStatus status) {
     health.setStatus(FactsGrpc.SERVICE_NAME, status);
     health.setStatus(HealthStatusManager.SERVICE_NAME_ALL_SERVICES, status);
@@ -216,7 +218,7 @@ public final class ApiServer implements AutoCloseable {
     try {
       return readiness.obstacle().isEmpty() ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
     } catch (RuntimeException e) {
-      // If this were thrown, the timer would stop, and the last status would stay for ever.
+      // Rethrowing would stop the timer, and the health status would never be updated again.
       log.atError().setCause(e).log("the readiness check failed");
       return ServingStatus.NOT_SERVING;
     }
@@ -245,7 +247,7 @@ public final class ApiServer implements AutoCloseable {
     return sites.etcd(settings.etcd().orElseThrow(), etcdServices);
   }
 
-  /** The same for the JSON listener. */
+  /** Opens the JSON listener in the same way as the etcd listener. */
   public int listenForJson() throws IOException {
     return sites.json(settings.web().orElseThrow(), served);
   }
@@ -270,7 +272,7 @@ public final class ApiServer implements AutoCloseable {
     return services.roles;
   }
 
-  /** Refuses new calls, gives the others some time to end, and stops everything. */
+  /** Rejects new calls, gives calls in flight a grace period, and stops everything. */
   @Override
   public void close() {
     close(settings.closeGrace());
@@ -282,9 +284,9 @@ public final class ApiServer implements AutoCloseable {
   }
 
   /**
-   * The same as {@link #close()} with another {@code grace} for unanswered calls. When it is over,
-   * the outcome of calls that wait for another node is unknown, and their callers are told so. With
-   * no grace, all calls end without an answer.
+   * Like {@link #close()}, with the given {@code grace} period for calls in flight. After it, calls
+   * that wait for another node fail with an unknown outcome. With no grace period, all calls end
+   * without a response.
    */
   public void close(Duration grace) {
     readiness.stop();

@@ -22,10 +22,10 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 
 /**
- * Refuses clients' calls after this node has raised {@link Alarm#CORRUPT}, also forwarded ones, and
- * ends the open streams. It still serves operators, and the calls with which the nodes work
- * together: the node goes on voting and keeping the log. But it gives its state to no other node
- * ({@link dev.stele.server.peer.CheckpointSender}).
+ * Rejects client calls, including forwarded ones, and ends open streams after this node has raised
+ * {@link Alarm#CORRUPT}. Operator and peer calls are still served: the node continues to vote and
+ * to store the log. But it sends no snapshot to a peer ({@link
+ * dev.stele.server.peer.CheckpointSender}).
  */
 final class CorruptionInterceptor implements ServerInterceptor {
   private static final Set<String> SERVED =
@@ -37,7 +37,7 @@ final class CorruptionInterceptor implements ServerInterceptor {
           ServerReflectionGrpc.SERVICE_NAME,
           io.grpc.reflection.v1alpha.ServerReflectionGrpc.SERVICE_NAME);
 
-  /** Refused, because clients would take the answer for that of a node that serves. */
+  /** Rejected, because clients would conclude from a response that the node is serving. */
   private static final String HELLO = ClusterGrpc.getHelloMethod().getFullMethodName();
 
   private final ServerContext context;

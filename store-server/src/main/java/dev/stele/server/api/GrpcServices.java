@@ -71,7 +71,7 @@ final class GrpcServices implements AutoCloseable {
           ".*\\.((Cluster|Diagnostics|Health)/.*|Leases/(Renew|KeepAlive)|Lease/LeaseKeepAlive"
               + "|Maintenance/(Status|Alarm|MoveLeader))");
 
-  /** Only registered methods are asked for. */
+  /** Only registered methods are looked up. */
   private static final Map<String, Boolean> PROTECTED = new ConcurrentHashMap<>();
 
   final LeaseKeepAlives keepAlives;
@@ -169,7 +169,7 @@ final class GrpcServices implements AutoCloseable {
     return service;
   }
 
-  /** {@code grpc_cli} knows no newer version. */
+  /** {@code grpc_cli} supports no newer version. */
   @SuppressWarnings("deprecation") // The newer version is served too.
   private static ServerServiceDefinition olderReflection() {
     return ProtoReflectionService.newInstance().bindService();
@@ -285,7 +285,7 @@ final class GrpcServices implements AutoCloseable {
         .build();
   }
 
-  /** Ends what would not end by itself: streams, and calls that wait for a leader. */
+  /** Ends the calls that would not finish on their own: streams, and calls waiting for a leader. */
   void endLongCalls() {
     requests.stopWaiting();
     keepAlives.close();

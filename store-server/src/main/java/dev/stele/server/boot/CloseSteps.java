@@ -6,8 +6,8 @@ import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Steps that close a node. If one fails, the others run all the same. The first failure is thrown
- * at the end, with the others as suppressed exceptions. One thread.
+ * The steps that close a node. If one fails, the others still run. The first failure is thrown at
+ * the end, with the others as suppressed exceptions. Used by one thread.
  */
 final class CloseSteps {
   private final Deque<Step> steps = new ArrayDeque<>();

@@ -35,12 +35,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes new certificates and secrets while the node runs, and raises an alarm when an operator has
- * to look after them. While TLS is only allowed, it also finds out which nodes take it.
+ * Reloads certificates and secrets while the node runs, and raises an alarm when they need an
+ * operator's attention. While TLS is allowed but not required, it also detects which nodes accept
+ * it.
  */
 final class CredentialRefresh implements AutoCloseable {
 
-  /** How often the permissions are compared, which may deny the node's certificate. */
+  /** How often to check for permission changes, which may deny the node's certificate. */
   private static final Duration TICK = Duration.ofSeconds(1);
 
   private static final Duration TRY_TIMEOUT = Duration.ofSeconds(1);
@@ -150,7 +151,7 @@ final class CredentialRefresh implements AutoCloseable {
     return setting.isEmpty() ? Optional.empty() : Optional.of(Path.of(setting));
   }
 
-  /** Looks after the certificates of {@code tls} and the secrets from now on. */
+  /** Starts to monitor the certificates of {@code tls} and the secrets. */
   static CredentialRefresh start(
       StoreConfig config,
       PeerIdentity identity,

@@ -23,15 +23,15 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The folder with everything that a node must not lose: {@code node.json} (says whose data it is),
- * {@code raft/}, {@code store/}, and {@code lock}, which only one process can hold.
+ * The directory with everything that a node must not lose: {@code node.json} (identifies the owner
+ * of the data), {@code raft/}, {@code store/}, and {@code lock}, which only one process can hold.
  *
  * <p>A voter that restarts under its old id without its data may vote twice in one term, and then
- * acknowledged writes can be lost. Raft can't detect that, but {@code node.json} shows it. So a
- * node does not start on data that don't belong together.
+ * acknowledged writes can be lost. Raft can't detect that, but {@code node.json} reveals it. So a
+ * node refuses to start if the parts of its data do not match.
  */
 public final class DataDirectory implements AutoCloseable {
-  /** Where the data are built. */
+  /** Where a restore stages the data. */
   static final String STAGING = ".restoring";
 
   /** Holds the native libraries that the program unpacks. */
@@ -49,13 +49,13 @@ public final class DataDirectory implements AutoCloseable {
     this.marker = marker;
   }
 
-  /** The same for a node that forms a new cluster if it has no data yet. */
+  /** Opens the directory for a node that forms a new cluster if it has no data yet. */
   public static DataDirectory open(Path directory, String clusterName, String nodeId) {
     return open(directory, clusterName, nodeId, false);
   }
 
   /**
-   * Locks the folder for one node, and creates it if it is missing. Blocks on the disk.
+   * Locks the directory for one node, and creates it if it is missing. Blocks on disk I/O.
    *
    * @param join whether a node without data waits to be added to a cluster
    * @throws DataDirectoryException if another process uses it, if it is another node's or
@@ -108,9 +108,9 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Saves that {@code version} runs on these data. From now on the node does not start when {@code
-   * raft/} or {@code store/} is empty, so this may be called only once both have their files.
-   * Blocks on the disk.
+   * Records that {@code version} runs on this data. From then on the node refuses to start if
+   * {@code raft/} or {@code store/} is empty, so call this only once both have their files. Blocks
+   * on disk I/O.
    */
   public void used(String version) {
     if (marker.used() && marker.version().equals(version)) {
@@ -119,12 +119,12 @@ public final class DataDirectory implements AutoCloseable {
     replace(marker.usedBy(version));
   }
 
-  /** How the node came to its cluster. */
+  /** How the node joined its cluster. */
   Belonging belonging() {
     return marker.belonging();
   }
 
-  /** Saves that the cluster added this node. Blocks on the disk. */
+  /** Records that the cluster added this node. Blocks on disk I/O. */
   void added() {
     if (marker.belonging() == Belonging.NEWCOMER) {
       replace(marker.with(Belonging.ADDED));
@@ -132,8 +132,8 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Saves that the cluster removed this node, which then never starts on these data again. Blocks
-   * on the disk.
+   * Records that the cluster removed this node, which then never starts on this data again. Blocks
+   * on disk I/O.
    */
   void removed() {
     replace(marker.with(Belonging.REMOVED));
@@ -159,8 +159,8 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Creates the folder and its parents, and syncs them, so that a power loss can't remove them: a
-   * node whose whole folder is gone can't know that it ever voted.
+   * Creates the directory and its parents, and syncs them so that they survive a power loss: a node
+   * that loses its whole directory can't know that it ever voted.
    */
   static Path madeDurably(Path directory) throws IOException {
     Deque<Path> absent = new ArrayDeque<>();
@@ -237,8 +237,8 @@ public final class DataDirectory implements AutoCloseable {
     }
     String dataId = UUID.randomUUID().toString();
     String now = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
-    // The marker is written last. A crash before that leaves folders without data, which the next
-    // start accepts.
+    // The marker is written last. A crash before that leaves directories without data, which the
+    // next start accepts.
     for (DataParts part : DataParts.values()) {
       part.create(root, dataId);
     }
@@ -282,15 +282,15 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Checks that the disk has room for a start. A copy of another node's state takes up room beside
-   * the node's own state until the store is opened. So with such a copy, the check waits until
-   * then.
+   * Checks that the disk has enough free space to start. A snapshot from a peer takes up space in
+   * addition to the node's own state until the store is opened, so in that case the check is
+   * deferred until then.
    *
-   * @param wantedBytes that must be free
-   * @param hasCopy whether there is such a copy, complete or not
+   * @param wantedBytes the required free space
+   * @param hasCopy whether there is such a snapshot, complete or not
    */
   record StartSpace(String node, FreeSpace disk, long wantedBytes, boolean hasCopy) {
-    /** Removes an incomplete copy. */
+    /** Removes an incomplete snapshot. */
     interface Drop {
       void run() throws IOException;
     }
@@ -298,7 +298,7 @@ public final class DataDirectory implements AutoCloseable {
     /**
      * Checks before the store is opened.
      *
-     * @throws StartException when there is not enough room
+     * @throws StartException when there is not enough free space
      */
     void before() throws IOException {
       if (!hasCopy) {
@@ -309,8 +309,8 @@ public final class DataDirectory implements AutoCloseable {
     /**
      * Checks again once the store is open.
      *
-     * @param drop makes room by removing an incomplete copy, which the node can copy again once it
-     *     runs
+     * @param drop frees space by removing an incomplete snapshot, which the node can fetch again
+     *     once it runs
      */
     void after(Drop drop) throws IOException {
       if (hasCopy && disk.least().bytes() < wantedBytes) {

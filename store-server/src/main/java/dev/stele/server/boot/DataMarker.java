@@ -16,15 +16,15 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Says whose data a directory holds: a small JSON file, replaced atomically and synced together
- * with its folder.
+ * Identifies the owner of a data directory: a small JSON file, replaced atomically and synced
+ * together with its directory.
  *
  * @param dataId random; the same in {@code raft/} and {@code store/}
- * @param created wall-clock time, for people
- * @param used whether the node has run on these data, so that they hold its votes
- * @param version that last ran on these data, for people; empty when none did, or only an early
- *     build
- * @param belonging how the node came to its cluster, and whether it left
+ * @param created wall-clock time, informational
+ * @param used whether the node has run on this data, which then holds its votes
+ * @param version the version that last ran on this data, informational; empty if none did, or only
+ *     an early build
+ * @param belonging how the node joined its cluster, and whether it left
  */
 record DataMarker(
     int format,
@@ -42,7 +42,7 @@ record DataMarker(
 
   private static final String VERSION = "version";
 
-  /** How a node came to its cluster, and whether it left. Saved in lower case. */
+  /** How a node joined its cluster, and whether it left. Saved in lower case. */
   enum Belonging {
     /** It formed the cluster, with the other nodes of its configuration. */
     FOUNDER,
@@ -62,7 +62,7 @@ record DataMarker(
     }
   }
 
-  /** A copy that says that the version {@code now} has run on the data. */
+  /** A copy that records that the version {@code now} has run on the data. */
   DataMarker usedBy(String now) {
     return new DataMarker(format, cluster, node, dataId, created, true, now, belonging);
   }

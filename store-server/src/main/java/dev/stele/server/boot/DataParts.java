@@ -14,8 +14,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The folders that hold a node's data. Each contains a small file with the same data id as the
- * marker. So a folder that was emptied, or that came from another node, is recognised.
+ * The directories that hold a node's data. Each contains a small file with the same data id as the
+ * marker, which detects a directory that was emptied or came from another node.
  */
 enum DataParts {
   RAFT("raft", "its votes and its Raft log are lost") {
@@ -33,10 +33,10 @@ enum DataParts {
 
   static final String OWNER_FILE = "owner";
 
-  /** Files that are no data: the owner file, and a lock file that Ratis leaves behind. */
+  /** Files that do not count as data: the owner file, and a lock file that Ratis leaves behind. */
   private static final Set<String> NO_DATA = Set.of(OWNER_FILE, "in_use.lock");
 
-  /** An owner file holds one UUID. A longer file is none. */
+  /** An owner file holds one UUID. A longer file is not an owner file. */
   private static final int MAX_OWNER_BYTES = 1024;
 
   private final String folder;
@@ -58,7 +58,7 @@ enum DataParts {
     return holds(in(root), name -> !NO_DATA.contains(name));
   }
 
-  /** Creates the folder with its owner file; returns once both would survive a power loss. */
+  /** Creates the directory with its owner file; returns once both would survive a power loss. */
   void create(Path root, String dataId) throws IOException {
     Path directory = Files.createDirectories(in(root));
     byte[] owner = (dataId + "\n").getBytes(StandardCharsets.US_ASCII);
@@ -68,7 +68,7 @@ enum DataParts {
   }
 
   /**
-   * Refuses a folder that was emptied, or that belongs to other data than {@code marker}.
+   * Rejects a directory that was emptied, or whose data does not match {@code marker}.
    *
    * @throws DataDirectoryException if so
    */

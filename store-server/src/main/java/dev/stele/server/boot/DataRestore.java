@@ -32,13 +32,13 @@ import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 
 /**
- * Creates a node's data directory from a snapshot. The node then starts on it as one of those that
- * form the new cluster.
+ * Creates a node's data directory from a snapshot. The node then starts on it as a founding member
+ * of the new cluster.
  *
  * <p>Only the data directory itself has to be writable, so it may be a mount point or belong to a
- * service user. The data are built in a hidden directory inside it and then moved up, the marker
- * last. A node does not start while the hidden directory exists and the marker does not. The next
- * restore removes what a crash left behind.
+ * service user. The data is built in a hidden subdirectory and then moved up, the marker last. A
+ * node does not start while the hidden directory exists and the marker does not. The next restore
+ * removes what a crash left behind.
  */
 public final class DataRestore {
 
@@ -68,10 +68,10 @@ public final class DataRestore {
   }
 
   /**
-   * Restores {@code backup} into {@code config}'s {@code node.data-dir}. Blocks on the disk, for
+   * Restores {@code backup} into {@code config}'s {@code node.data-dir}. Blocks on disk I/O, for
    * seconds with a million facts.
    *
-   * @param progress told now and then how many bytes of the snapshot were read
+   * @param progress periodically receives the number of snapshot bytes read
    * @throws DataDirectoryException when the directory is not empty (it is left as it is), or can't
    *     be created
    * @throws IOException when the snapshot can't be restored: {@link SnapshotRestore#restore}
@@ -113,9 +113,9 @@ public final class DataRestore {
   }
 
   /**
-   * Refuses a configuration that names no other node, if the node had joined its cluster. Such
-   * nodes mostly have only their own address in their configuration. If several of them were
-   * restored, each would form a cluster of its own, and clients could not tell these apart.
+   * Rejects a configuration that lists no other node, if the node was one that joined its cluster.
+   * Such nodes usually list only their own address. If several of them were restored, each would
+   * form a separate cluster, and clients could not tell these apart.
    */
   private void requireOthers() {
     if (config.cluster().join() && config.cluster().nodes().size() == 1) {
@@ -233,7 +233,10 @@ public final class DataRestore {
     delete(staging);
   }
 
-  /** What root restores into another user's directory belongs to that user, who runs the node. */
+  /**
+   * When root restores into another user's directory, gives the files to that user, who runs the
+   * node.
+   */
   private static void handOver(Path staging, Path target) throws IOException {
     if (hasOwnerOfParent(staging) || !Files.getAttribute(staging, "unix:uid").equals(0)) {
       return;
@@ -279,7 +282,7 @@ public final class DataRestore {
     }
   }
 
-  /** All files and folders in it, then the folder itself. */
+  /** All files and directories in it, then the directory itself. */
   private static List<Path> inside(Path folder) throws IOException {
     try (Stream<Path> all = Files.walk(folder)) {
       return all.sorted(Comparator.reverseOrder()).toList();

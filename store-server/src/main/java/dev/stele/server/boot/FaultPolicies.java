@@ -18,15 +18,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What happens when a node can't go on safely: one policy for a process of its own, and one for a
- * node inside an application.
+ * What happens when a node cannot continue safely: one policy for a standalone process, and one for
+ * a node embedded in an application.
  */
 final class FaultPolicies {
   private FaultPolicies() {}
 
   /**
-   * Stops the node at its first fault and remembers the fault. The program around it continues. A
-   * new thread stops the node, because stopping may wait for the thread that found the fault.
+   * Stops the node at its first fault and records the fault. The host application continues. A new
+   * thread stops the node, because stopping may wait for the thread that found the fault.
    */
   static final class EmbeddedFaults implements FaultPolicy {
     private static final Logger LOG = LoggerFactory.getLogger(EmbeddedFaults.class);
@@ -79,17 +79,17 @@ final class FaultPolicies {
   }
 
   /**
-   * Ends the process at the first fault. What is on the disk is right, but what is in memory may be
-   * wrong. A node that lingered on would hold its ports and answer nobody.
+   * Exits the process at the first fault. The state on disk is correct, but the state in memory may
+   * not be. A node that kept running would hold its ports without serving requests.
    */
   static final class ProcessFaults implements FaultPolicy {
     /** EX_SOFTWARE of sysexits.h; tells a supervisor to start the node again. */
     static final int EXIT_CODE = 70;
 
-    /** EX_IOERR: the disk is full, or fails. A restart helps once somebody has mended that. */
+    /** EX_IOERR: the disk is full or failing. A restart helps once an operator has fixed that. */
     static final int DISK_EXIT_CODE = 74;
 
-    /** How long the last log lines may take: the log may be on the disk that hangs. */
+    /** Timeout for writing the last log lines: the log may be on the disk that hangs. */
     private static final Duration LAST_WORDS = Duration.ofSeconds(5);
 
     private static final Logger LOG = LoggerFactory.getLogger(ProcessFaults.class);
@@ -148,15 +148,15 @@ final class FaultPolicies {
   }
 
   /**
-   * A fault of the disk and not of the program, described so that an operator knows what to do.
+   * A disk fault, as opposed to a bug, described so that an operator knows what to do.
    *
-   * @param full whether it is full; false when it fails for another reason
-   * @param what for people, in whole sentences
+   * @param full whether the disk is full; false if it fails for another reason
+   * @param what a human-readable description, in whole sentences
    */
   record DiskFault(boolean full, String what) {
     /**
-     * A disk that refuses a write with less free space than this is full: the log grows by 4 MiB at
-     * a time.
+     * A disk that fails a write with less free space than this counts as full: the log grows by 4
+     * MiB at a time.
      */
     private static final long FULL_BELOW_BYTES = 8 << 20;
 
@@ -212,7 +212,7 @@ final class FaultPolicies {
       }
     }
 
-    /** {@code cause} and what led to it. */
+    /** {@code cause} and its chain of causes. */
     static List<Throwable> chain(Throwable cause) {
       List<Throwable> chain = new ArrayList<>();
       for (Throwable e = cause; e != null && chain.size() < LONGEST_CHAIN; e = e.getCause()) {

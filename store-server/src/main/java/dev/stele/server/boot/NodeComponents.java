@@ -29,7 +29,7 @@ record NodeComponents(
     HttpListener http,
     IntegrityMonitor integrity,
     CredentialRefresh certificates) {
-  /** For the calls under way at a node that opens again: most take a few milliseconds. */
+  /** Grace period for calls in flight when the node reopens: most take a few milliseconds. */
   private static final Duration REOPEN_GRACE = Duration.ofMillis(500);
 
   RocksStateStore store() {
@@ -37,17 +37,17 @@ record NodeComponents(
   }
 
   /**
-   * Closes in an orderly way. Hands leadership over first, while this node can still pass calls on
-   * to the next leader. So clients see a new leader and no error.
+   * Closes gracefully. Transfers leadership first, while this node can still forward calls to the
+   * next leader, so clients see a leader change and no error.
    */
   void close() {
     close(consensus::handOver, api::close);
   }
 
   /**
-   * Closes a node that opens again at once. The cluster may need its vote, or its copy of an entry,
-   * to have a leader at all. So it does not wait for calls that wait for another node: these may
-   * wait for just that. Callers are told so, and go on at another node.
+   * Closes a node that reopens immediately. The cluster may need its vote, or its copy of an entry,
+   * to have a leader at all. So it does not wait for calls that wait for another node, which may in
+   * turn be waiting for this one. Their callers receive an error and continue at another node.
    */
   void closeToReopen() {
     close(consensus::endReads, () -> api.close(REOPEN_GRACE));
@@ -73,8 +73,8 @@ record NodeComponents(
   }
 
   /**
-   * Closes like a killed process, as far as possible inside one: flushes nothing and tells no other
-   * node.
+   * Simulates a killed process, as far as possible in-process: flushes nothing and notifies no
+   * peer.
    */
   void kill() {
     CloseSteps closing =

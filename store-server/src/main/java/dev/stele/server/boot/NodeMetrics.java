@@ -65,7 +65,7 @@ record NodeMetrics(PrometheusMeterRegistry registry, JvmGcMetrics collections)
 
   private static final String BATCH = "stele.proposer.batch";
 
-  /** The last one is the most commands that an entry can have. */
+  /** The last bucket is the maximum number of commands in an entry. */
   private static final double[] BATCH_BUCKETS = {1, 2, 4, 8, 16, 32, 64, 128, 256, 512};
 
   static NodeMetrics open(String nodeId, boolean servesEtcd) {

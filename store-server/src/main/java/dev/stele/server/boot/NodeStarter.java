@@ -56,8 +56,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens the parts of a node: the disk first and the listeners last, so that no call arrives before
- * the node can answer it. One thread uses it, for one start.
+ * Opens the components of a node: storage first and the listeners last, so that no call arrives
+ * before the node can serve it. Used by one thread, for one start.
  */
 final class NodeStarter {
   private static final Logger LOG = LoggerFactory.getLogger(NodeStarter.class);
@@ -71,7 +71,7 @@ final class NodeStarter {
   private final Runnable copied;
   private final RecentTraces traces = new RecentTraces();
 
-  /** What is open so far, to be closed again when a later part can't be opened. */
+  /** The components opened so far, which are closed if a later one fails to open. */
   private final CloseSteps opened = new CloseSteps();
 
   private NodeStarter(
@@ -83,11 +83,11 @@ final class NodeStarter {
   }
 
   /**
-   * Opens everything; blocks on the disk.
+   * Opens all components; blocks on disk I/O.
    *
-   * @param copied runs when the node has copied another node's state, which the next opening uses;
+   * @param copied runs when the node has received a snapshot from a peer, which the next open uses;
    *     must not block
-   * @throws StartException when a part can't be opened; those before it are closed again
+   * @throws StartException when a component fails to open; the earlier ones are closed
    */
   static NodeComponents open(
       StoreConfig config, StoreServer.Options options, FaultPolicy faults, Runnable copied) {
@@ -130,8 +130,8 @@ final class NodeStarter {
     opened.first(leases::close);
     LeaderTasks leaderTasks = leaderTasks(drainFeed, store, consensus, log, metrics);
     opened.first(leaderTasks::close);
-    // Not earlier: an empty folder only means lost data once Raft and the store have made their
-    // files.
+    // Not earlier: an empty directory means data loss only once Raft and the store have created
+    // their files.
     storage.directory().used(BuildVersion.text());
     WatcherRegistry named =
         new WatcherRegistry(config.node().id(), new SecureRandom().nextLong(), options.ticker());
@@ -428,7 +428,7 @@ final class NodeStarter {
     /**
      * Opens {@code part}.
      *
-     * @param key of the configuration that says where it listens
+     * @param key the configuration key of its listen address
      * @throws StartException when that address can't be used
      */
     static <T> T told(String node, String key, Endpoint address, Part<T> part) throws IOException {

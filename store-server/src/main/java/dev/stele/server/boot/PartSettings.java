@@ -22,7 +22,7 @@ import java.util.List;
 
 /** Translates the node's configuration into the settings of each part. */
 final class PartSettings {
-  /** More would keep a machine from shutting down. */
+  /** A longer timeout would block a machine's shutdown. */
   private static final Duration LONGEST_HANDOVER = Duration.ofMinutes(1);
 
   private static final int GENERATED_SECRET_BYTES = 32;
@@ -143,7 +143,8 @@ final class PartSettings {
   }
 
   /**
-   * A single node may have no secret. It gets a random one, so that nobody can pass for its peer.
+   * A single node may have no secret. It gets a random one, so that no caller can impersonate a
+   * peer.
    */
   static PeerIdentity identity(StoreConfig config) {
     List<String> secrets = CredentialRefresh.secrets(config);
@@ -154,7 +155,7 @@ final class PartSettings {
     }
     PeerIdentity identity = new PeerIdentity(config.node().id(), secrets);
     if (config.tls().mode() == NodeTls.Mode.REQUIRE) {
-      // Nodes of the first release, which expect the secret itself, know no TLS.
+      // Nodes of the first release, which expect the secret itself, do not support TLS.
       identity.neverTell();
     }
     return identity;

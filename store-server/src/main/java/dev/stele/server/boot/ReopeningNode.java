@@ -11,9 +11,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node that can replace all its parts while it runs. When it has copied another node's state, its
- * parts are closed and opened again, and the store then uses the copy. From outside, the node seems
- * to know no leader for a moment. Any thread.
+ * A node that can replace all its components while it runs. After it has received a snapshot from a
+ * peer, its components are closed and reopened, and the store then uses the snapshot. To clients,
+ * the node briefly appears to have no leader. Thread-safe.
  */
 final class ReopeningNode {
   private static final Logger LOG = LoggerFactory.getLogger(ReopeningNode.class);
@@ -42,7 +42,7 @@ final class ReopeningNode {
     }
   }
 
-  /** Runs {@code step} on the current parts, and on the new ones whenever the node opens again. */
+  /** Runs {@code step} on the current components, and on the new ones whenever the node reopens. */
   void each(Consumer<NodeComponents> step) {
     synchronized (change) {
       opened = step;
@@ -55,7 +55,7 @@ final class ReopeningNode {
     return components;
   }
 
-  /** Whether the parts are open. They are not after the node's end, and while it opens again. */
+  /** Whether the components are open. False after the node has stopped, and while it reopens. */
   boolean isOpen() {
     return open;
   }
@@ -84,7 +84,7 @@ final class ReopeningNode {
     }
   }
 
-  /** Closes the parts for good. If the node is just opening again, waits for that first. */
+  /** Closes the components permanently. Waits for a reopen in progress first. */
   void end(Consumer<NodeComponents> manner) {
     ending = true;
     synchronized (change) {
@@ -100,14 +100,14 @@ final class ReopeningNode {
     manner.accept(components);
   }
 
-  /** Returns at once, because one of the parts calls this. */
+  /** Returns immediately, because one of the components calls this. */
   private void reopenSoon() {
     Thread thread = new Thread(this::reopen, "stele-reopen-" + config.node().id());
     thread.setDaemon(true);
     thread.start();
   }
 
-  /** Closes the parts and opens them again. Returns when they are open, or the node has ended. */
+  /** Closes and reopens the components. Returns when they are open, or the node has stopped. */
   void reopen() {
     synchronized (change) {
       if (ending || !open) {

@@ -11,7 +11,7 @@ import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A process whose only purpose is one node. */
+/** A process that runs a single standalone node. */
 public final class ServerProcess {
   private static final Logger LOG = LoggerFactory.getLogger(ServerProcess.class);
 
@@ -21,12 +21,12 @@ public final class ServerProcess {
   private ServerProcess() {}
 
   /**
-   * Runs a node until the process is told to end (SIGTERM, SIGINT), and stops it in an orderly way
-   * then. A fault ends the process at once, with exit code 70, or 74 when it is the disk's. Once
-   * the node serves, it logs a line that says {@code ready}, and tells systemd if that has started
-   * it.
+   * Runs a node until the process receives SIGTERM or SIGINT, and then stops it gracefully. On a
+   * fault the process exits immediately with code 70, or 74 for a disk fault. Once the node serves,
+   * it logs a line that says {@code ready}, and notifies systemd if systemd started it.
    *
-   * <p>Sets the process's handler for uncaught exceptions: a thread that dies by one is a fault.
+   * <p>Sets the process's uncaught exception handler: an uncaught exception in any thread is a
+   * fault.
    *
    * @throws StartException when the node does not start
    */
@@ -89,8 +89,8 @@ public final class ServerProcess {
   }
 
   /**
-   * Ends the start of a systemd service of {@code Type=notify}. By systemd's own command, because
-   * Java can't send to the socket that systemd names.
+   * Signals readiness to a systemd service of {@code Type=notify}. Uses systemd's own command,
+   * because Java can't send to systemd's notification socket.
    */
   private static void tellSystemd(String node) {
     if (System.getenv("NOTIFY_SOCKET") == null) {

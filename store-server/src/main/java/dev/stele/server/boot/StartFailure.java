@@ -90,7 +90,7 @@ final class StartFailure {
     return message == null ? cause.getClass().getSimpleName() : message;
   }
 
-  /** Free space on the disk that the folder is on, or would be created on. */
+  /** Free space on the disk that the directory is on, or would be created on. */
   private static FreeSpace room(Path dataDir) {
     Path there = dataDir.toAbsolutePath();
     while (Files.notExists(there) && there.getParent() != null) {

@@ -29,11 +29,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The parts around a node's disk. They are opened first and closed last.
+ * A node's storage components. They are opened first and closed last.
  *
- * @param alarms of the node; those that were saved before its last stop are raised already
- * @param feed gets each applied entry, for watches
- * @param durable passes on how far the store is durable
+ * @param alarms the node's alarms; those saved before its last stop are already raised
+ * @param feed receives each applied entry, for watches
+ * @param durable reports the store's durable position
  */
 record StorageComponents(
     DataDirectory directory,
@@ -46,9 +46,9 @@ record StorageComponents(
     WatchFeed feed,
     DurableRelay durable) {
   /**
-   * Opens them; blocks on the disk.
+   * Opens the components; blocks on disk I/O.
    *
-   * @param opened gets a step that closes each opened part
+   * @param opened receives a close step for each opened component
    */
   static StorageComponents open(
       StoreConfig config,
@@ -144,8 +144,8 @@ record StorageComponents(
   }
 
   /**
-   * Tells consensus how far the store is durable. Flushes may end before consensus runs; nobody
-   * needs to know of those.
+   * Reports the store's durable position to consensus. Flushes that finish before consensus starts
+   * need not be reported.
    */
   static final class DurableRelay implements Consumer<LogPosition> {
     private final AtomicReference<Consumer<LogPosition>> target =
@@ -161,7 +161,7 @@ record StorageComponents(
     }
   }
 
-  /** Writes each alarm of a node to its log, once when it is raised and once when it is over. */
+  /** Logs each alarm of a node, once when it is raised and once when it clears. */
   record AlarmLog(String nodeId) implements Alarms.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(AlarmLog.class);
 

@@ -55,10 +55,10 @@ import org.slf4j.LoggerFactory;
 public final class StoreServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StoreServer.class);
 
-  /** How often it is checked whether the node is ready. */
+  /** The interval between readiness checks. */
   private static final long READY_POLL_MILLIS = 20;
 
-  /** How long one such check may take. */
+  /** The timeout of one readiness check. */
   private static final Duration READY_PROBE = Duration.ofMillis(500);
 
   private final StoreConfig config;
@@ -341,7 +341,7 @@ public final class StoreServer implements AutoCloseable {
   }
 
   private static boolean isAdmitted(ReadIndex reads, long nanos) {
-    // Parts that were closed just now no longer keep to deadlines.
+    // Components that were just closed no longer enforce deadlines.
     return reads
         .linearizable(nanos)
         .thenApply(ReadIndex.Admitted.class::isInstance)

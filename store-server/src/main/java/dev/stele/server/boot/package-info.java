@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * One node, put together: configuration, data directory, the order of start and stop, and what
- * happens when a node can't go on. The only package that knows all the others.
+ * Assembles one node: configuration, data directory, startup and shutdown order, and handling of
+ * fatal faults. The only package that depends on all the others.
  */
 @NullMarked
 package dev.stele.server.boot;

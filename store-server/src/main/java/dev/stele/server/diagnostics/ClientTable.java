@@ -13,7 +13,7 @@ final class ClientTable {
   static final int LISTED_MAX = 100;
 
   private static final Comparator<ConnectedClient> BUSIEST_FIRST =
-      // A stalled client makes no calls, but may hold much.
+      // A stalled client makes no calls, but may hold a lot of memory.
       Comparator.<ConnectedClient>comparingLong(client -> client.getMemoryBytes() >> 20)
           .thenComparingLong(ConnectedClient::getCallsPerMinute)
           .thenComparingLong(client -> client.getReceivedBytes() + client.getSentBytes())

@@ -53,7 +53,7 @@ import org.slf4j.LoggerFactory;
 
 /** Serves troubleshooting data from memory. No method needs a quorum. */
 public final class DiagnosticsService {
-  /** Clients' calls of Slow and Clients in flight. Each holds a response of every node. */
+  /** Maximum client calls of Slow and Clients in flight. Each holds a response from every node. */
   static final int LISTS_MAX = 16;
 
   private static final int TICKS_PER_SAMPLE = 10;
@@ -97,7 +97,7 @@ public final class DiagnosticsService {
         connections.markCalls();
       }
     } catch (RuntimeException e) {
-      // If this were thrown, the timer would stop.
+      // Rethrowing would stop the timer.
       log.atError().setCause(e).log("cannot sample the node for diagnostics");
     }
   }
@@ -135,7 +135,9 @@ public final class DiagnosticsService {
                 .build());
   }
 
-  /** Which keys and prefixes the caller may see. Hiding one is no refusal, so it is not logged. */
+  /**
+   * Which keys and prefixes the caller may see. Hiding one is not a denial, so it is not logged.
+   */
   private Predicate<String> readable(Call call) {
     Rights rights = rights(call).orElse(null);
     if (rights == null) {
@@ -181,7 +183,7 @@ public final class DiagnosticsService {
       boolean local,
       BiConsumer<DiagnosticsGrpc.DiagnosticsStub, StreamObserver<R>> question,
       BiFunction<List<R>, List<MissingNode>, R> merge) {
-    // A node that asks has applied its own limit.
+    // A calling peer has already applied its own limit.
     boolean isLimited = call.source().peer().isEmpty();
     if (isLimited && !lists.tryTake()) {
       return CallResult.now(

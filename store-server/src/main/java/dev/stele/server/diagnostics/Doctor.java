@@ -40,7 +40,7 @@ public final class Doctor {
     return found.findings();
   }
 
-  /** The node that knows the membership and the store best. */
+  /** The node with the most recent view of the membership and the store. */
   public static Inspection newest(Collection<Inspection> inspections) {
     return Collections.max(
         inspections, Comparator.comparingLong(node -> node.status().getApplied()));

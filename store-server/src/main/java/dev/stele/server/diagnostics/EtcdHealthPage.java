@@ -14,13 +14,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** etcd's {@code /health}, which probes ask for at its client port or at its metrics port. */
+/** etcd's {@code /health}, which probes request on its client port or its metrics port. */
 public final class EtcdHealthPage implements Route.Resource {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
   private final ServerContext context;
 
-  /** Anybody may ask, so concurrent probes share one quorum check. */
+  /** Any caller may request it, so concurrent probes share one quorum check. */
   private @Nullable CompletableFuture<Reply> probe;
 
   public EtcdHealthPage(ServerContext context) {

@@ -28,9 +28,12 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 
-/** A page that tells about the cluster: for callers on this machine, and those who may read it. */
+/**
+ * A page with cluster information, served to local callers and to callers that may read the
+ * cluster.
+ */
 public final class GuardedPage implements Route.Resource {
-  /** How long it may take to find out whether a token is valid. */
+  /** The timeout for verifying a token. */
   private static final Duration TOKEN_TIMEOUT = Duration.ofSeconds(5);
 
   private final ServerContext context;

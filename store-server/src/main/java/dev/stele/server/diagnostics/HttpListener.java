@@ -63,7 +63,7 @@ public final class HttpListener implements AutoCloseable {
   /** Beyond this many, the oldest connection is closed. Probes are answered at once. */
   private static final int CONNECTIONS_MAX = 64;
 
-  /** Enough for all connections, with their heads. */
+  /** Enough for all connections, including their request heads. */
   private static final HeapShares MEMORY = new HeapShares(48 << 20);
 
   private static final String NAME = "stele-http";
@@ -85,8 +85,8 @@ public final class HttpListener implements AutoCloseable {
    * Settings of the HTTP listener.
    *
    * @param port 0 lets the system choose
-   * @param tls whether it speaks HTTPS only
-   * @param hosts more names by which a caller on this machine may ask: {@code web.hosts}
+   * @param tls whether it serves HTTPS only
+   * @param hosts additional host names that a local caller may use: {@code web.hosts}
    */
   public record HttpSettings(String host, int port, boolean tls, List<String> hosts) {
     public HttpSettings(String host, int port, boolean tls) {
@@ -160,7 +160,7 @@ public final class HttpListener implements AutoCloseable {
     return start(settings, context, readiness, metrics, Network.REAL);
   }
 
-  /** The same over a {@code network} with which tests pause nodes. */
+  /** Starts to listen over a {@code network} that lets tests pause nodes. */
   public static HttpListener start(
       HttpSettings settings,
       ServerContext context,
@@ -271,7 +271,9 @@ public final class HttpListener implements AutoCloseable {
     }
   }
 
-  /** Makes room for each new connection, so that idle ones cannot get the node restarted. */
+  /**
+   * Evicts the oldest connection for a new one, so that idle ones cannot get the node restarted.
+   */
   private static final class OldestLeaves extends ChannelInboundHandlerAdapter {
     private final Set<Channel> open = new LinkedHashSet<>();
     private final ChannelInboundHandler acceptor;

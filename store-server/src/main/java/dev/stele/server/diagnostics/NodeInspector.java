@@ -81,7 +81,7 @@ final class NodeInspector {
             probes -> read(probes.stream().flatMap(Optional::stream).toList()), readers);
   }
 
-  /** Every release answers this question, and needs neither a thread nor the disk for it. */
+  /** Every release answers this probe, and needs neither a worker thread nor the disk for it. */
   private CompletableFuture<Optional<MissingNode>> probe(NodeAddress node) {
     ConfirmTermRequest request =
         ConfirmTermRequest.newBuilder()

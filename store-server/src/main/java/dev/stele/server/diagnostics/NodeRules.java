@@ -21,7 +21,7 @@ final class NodeRules {
   /** Fewer slow or rejected operations in a minute are normal on a busy machine. */
   private static final int MANY = 20;
 
-  /** So many are enough if they are at least half of all operations. */
+  /** This many are enough if they are at least half of all operations. */
   private static final int SEVERAL = 5;
 
   private static final int QUEUED_MAX = 4_096;

@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
  * inspection shows the last minute. Thread-safe.
  */
 final class Readings {
-  /** Like the next, the threshold of an alert and the bound of a histogram bucket. */
+  /** Like the next constant, both an alert threshold and a histogram bucket bound. */
   static final Duration SLOW_FSYNC = Duration.ofMillis(100);
 
   static final Duration SLOW_COMMIT = Duration.ofMillis(500);

@@ -31,7 +31,7 @@ final class RevisionTimeline {
     latest = revision;
   }
 
-  /** To be called once a second. */
+  /** Call once a second. */
   synchronized void record(long revision, long nowNanos) {
     while (size > 0 && nowNanos - nanos[head] > KEEP_NANOS) {
       dropOldest();

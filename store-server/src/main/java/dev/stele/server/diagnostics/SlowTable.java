@@ -15,8 +15,7 @@ final class SlowTable {
   private SlowTable() {}
 
   /**
-   * @param readable whether the caller may see a key. The other nodes have hidden none from this
-   *     one
+   * @param readable whether the caller may see a key. The peers' responses are unfiltered
    */
   static SlowResponse.Builder merge(
       RequestLayer requests, List<SlowResponse> others, Predicate<String> readable) {

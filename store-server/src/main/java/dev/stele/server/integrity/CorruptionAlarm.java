@@ -18,11 +18,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Raises the alarms about this node's state. {@link Alarm#CORRUPT} is final: the node refuses
- * everything from that moment on. It then records the alarm on the disk and gives up leadership.
- * {@link Alarm#DISPUTED} ends when a majority agrees with this node again. Both survive a restart.
+ * Raises the alarms about this node's state. {@link Alarm#CORRUPT} is permanent: the node rejects
+ * everything from then on. It then records the alarm on disk and gives up leadership. {@link
+ * Alarm#DISPUTED} clears when a majority agrees with this node again. Both survive a restart.
  *
- * <p>Two threads report problems, one at a time. They may have to wait for the disk.
+ * <p>Two threads report problems, one at a time. They may block on disk I/O.
  */
 public final class CorruptionAlarm {
   private static final Logger LOG = LoggerFactory.getLogger(CorruptionAlarm.class);
@@ -91,7 +91,7 @@ public final class CorruptionAlarm {
     }
   }
 
-  /** Retries what failed before. To be called regularly. */
+  /** Retries the steps that failed earlier. Call periodically. */
   synchronized void tend() throws InterruptedException {
     if (!isCorrupt()) {
       return;
@@ -120,8 +120,8 @@ public final class CorruptionAlarm {
 
   /**
    * Records alarms that must survive a restart. Each has a file in the node's data directory, with
-   * its name and the reason. Only the existence of the file counts, so its content can't be
-   * misread. One thread; blocks on the disk.
+   * its name and the reason. Only the file's existence matters, so its content can't be misread.
+   * Used by one thread; blocks on disk I/O.
    */
   static final class AlarmNotes {
     private static final int MAX_BYTES = 4096;
@@ -141,12 +141,12 @@ public final class CorruptionAlarm {
       }
     }
 
-    /** Records {@code alarm}. Returns when a power loss can't undo it. */
+    /** Records {@code alarm}. Returns once the record is durable. */
     void write(Alarm alarm, String why) throws IOException {
       DurableFiles.REAL.replace(file(alarm), (why + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Deletes the record of {@code alarm}. A power loss can't undo that. */
+    /** Durably deletes the record of {@code alarm}. */
     void delete(Alarm alarm) throws IOException {
       if (Files.deleteIfExists(file(alarm))) {
         DurableFiles.REAL.sync(directory);

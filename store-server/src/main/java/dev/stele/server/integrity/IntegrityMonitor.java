@@ -30,8 +30,8 @@ public final class IntegrityMonitor implements AutoCloseable {
   /**
    * What the checks need from the rest of the node.
    *
-   * @param notes the folder in which alarms are recorded, so that they survive a restart
-   * @param peerHashes asks all nodes of the cluster, including this one
+   * @param notes the directory in which alarms are recorded, so that they survive a restart
+   * @param peerHashes queries all nodes of the cluster, including this one
    * @param data the files of this node
    */
   public record Setup(
@@ -104,7 +104,7 @@ public final class IntegrityMonitor implements AutoCloseable {
     return integrity;
   }
 
-  /** Ends both threads. Waits for a file that is being read. */
+  /** Stops both threads. Waits for a file read in progress. */
   @Override
   public void close() {
     comparing.interrupt();

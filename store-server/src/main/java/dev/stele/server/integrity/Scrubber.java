@@ -15,9 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads all files of this node again in each interval, slowly enough that nobody notices. Damage in
- * rows that nobody reads could otherwise stay hidden for years, until the last good copy is lost.
- * One thread.
+ * Rereads all files of this node once per interval, slowly enough not to affect clients. Corruption
+ * in rows that are never read could otherwise stay hidden for years, until the last good copy is
+ * lost. Used by one thread.
  */
 public final class Scrubber {
   /**
@@ -41,7 +41,7 @@ public final class Scrubber {
   /** Pauses the thread. */
   @FunctionalInterface
   interface Rest {
-    /** Returns true after {@code nanos}, or false as soon as the thread is to end. */
+    /** Returns true after {@code nanos}, or false as soon as the thread must stop. */
     boolean take(long nanos);
   }
 
@@ -61,7 +61,8 @@ public final class Scrubber {
   }
 
   /**
-   * Runs until the thread is to end or damage was found. After that, another pass would not help.
+   * Runs until the thread must stop or corruption is found. After that, another pass would not
+   * help.
    */
   void run() throws InterruptedException {
     Duration interval = settings.interval();
@@ -72,7 +73,7 @@ public final class Scrubber {
     }
   }
 
-  /** Runs one pass, unless the thread is to end. */
+  /** Runs one pass, unless the thread must stop. */
   void pass() throws InterruptedException {
     beganNanos = ticker.nanos();
     readBytes = 0;
@@ -135,7 +136,7 @@ public final class Scrubber {
     }
   }
 
-  /** Metrics of the passes. Any thread. */
+  /** Metrics of the scrub passes. Thread-safe. */
   static final class ScrubMeters {
     private final Counter bytes;
     private final Map<Outcome, Counter> passes = new EnumMap<>(Outcome.class);

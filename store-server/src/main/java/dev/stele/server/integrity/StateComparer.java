@@ -23,13 +23,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compares the hash of this node's state with those of the other nodes, at the same log index.
- * Every node does this and only judges itself. So a node that is wrong finds out by itself, and
- * nobody has to tell it.
+ * Compares the hash of this node's state with those of its peers, at the same log index. Every node
+ * does this and checks only itself, so a diverged node detects that without being notified.
  *
- * <p>A difference counts only if a second round finds it again at the same index. The states at
- * that index don't change, whatever is written meanwhile. An index at which a majority agreed is
- * not compared again, so an idle cluster is not asked. One thread.
+ * <p>A mismatch counts only if a second round finds it again at the same index. The states at that
+ * index don't change, whatever is written meanwhile. An index at which a majority agreed is not
+ * compared again, so an idle cluster gets no queries. Used by one thread.
  */
 final class StateComparer {
   /** The time between two rounds. */
@@ -38,7 +37,7 @@ final class StateComparer {
   /** The time before a difference is checked again. */
   static final Duration SECOND_LOOK = Duration.ofMillis(500);
 
-  /** Longer than the other nodes may take to answer. */
+  /** Longer than the peers may take to respond. */
   private static final Duration ANSWERS = Duration.ofSeconds(3);
 
   private static final Logger LOG = LoggerFactory.getLogger(StateComparer.class);
@@ -154,11 +153,11 @@ final class StateComparer {
 
   /**
    * What the hashes of all nodes at one index say about this node. Replicas that applied the same
-   * log have the same hash. So if hashes differ, some node is wrong, and a majority of the voters
-   * shows which. Nodes that don't answer prove nothing. A learner's hash proves nothing about other
-   * nodes.
+   * log have the same hash. So if hashes differ, some node has diverged, and a majority of the
+   * voters shows which. Nodes that don't respond prove nothing. A learner's hash proves nothing
+   * about other nodes.
    *
-   * @param why for people; may be empty
+   * @param why a human-readable reason; may be empty
    */
   record Finding(Kind kind, String why) {
     /** The possible findings. */
@@ -174,9 +173,9 @@ final class StateComparer {
     }
 
     /**
-     * Judges the node {@code self}.
+     * Evaluates the node {@code self}.
      *
-     * @param said at most one answer from each node, all for the same index
+     * @param said at most one response from each node, all for the same index
      * @param electorates see {@link dev.stele.server.port.Membership.VoterSets}
      */
     static Finding of(String self, List<NodeStateHash> said, List<Set<String>> electorates) {

@@ -35,8 +35,8 @@ public final class AutoCompactor implements LeaderTask {
   static final Duration PAUSE = Duration.ofSeconds(5);
 
   /**
-   * The number of records within the age to keep. History lives longer by this fraction of the age
-   * at most.
+   * The number of records per retention period. History is kept longer by at most one such fraction
+   * of the period.
    */
   static final int NOTES = 128;
 
@@ -58,7 +58,7 @@ public final class AutoCompactor implements LeaderTask {
   /** Whether the last proposal failed and was logged. */
   private final AtomicBoolean failing = new AtomicBoolean();
 
-  /** Oldest first. Only the first one may be older than the age to keep. */
+  /** Oldest first. Only the first one may be older than the retention period. */
   private final Deque<Note> notes = new ArrayDeque<>(NOTES + 2);
 
   private long dueNanos;
@@ -112,7 +112,8 @@ public final class AutoCompactor implements LeaderTask {
       floor = bySize(Math.max(floor, standing.floor()), standing.revision());
     }
     if (policy.followsEtcd()) {
-      // etcd clients may watch from their compact revision, which must lie above the floor.
+      // etcd clients may watch from their compact revision, which must be above the store's
+      // compaction revision.
       floor = Math.max(floor, standing.etcdCompacted() - 1);
     }
     floor = Math.min(floor, EtcdRevisions.maxFloor(standing));
@@ -120,7 +121,7 @@ public final class AutoCompactor implements LeaderTask {
       return Step.NONE;
     }
     dueNanos = now + PAUSE.toNanos();
-    // Clients compact too, so the store says that it is none of them.
+    // Clients also compact, so the command names the store itself as its caller.
     propose(floor, CallerCommand.of(Principal.STORE, new Compact(floor), standing), now);
     return Step.TAKEN;
   }
@@ -142,7 +143,7 @@ public final class AutoCompactor implements LeaderTask {
     return now - note.nanos() >= policy.keepAge().toNanos();
   }
 
-  /** The revision at the beginning of the age to keep. 0 if it is not known. */
+  /** The revision at the start of the retention period. 0 if it is not known. */
   private long byAge(long now) {
     return !notes.isEmpty() && isOld(notes.getFirst(), now) ? notes.getFirst().revision() : 0;
   }
@@ -151,7 +152,10 @@ public final class AutoCompactor implements LeaderTask {
     return policy.keepRevisions() == 0 ? 0 : Math.max(0, revision - policy.keepRevisions());
   }
 
-  /** The lowest floor from {@code least} on that leaves no more history than the size limit. */
+  /**
+   * The lowest compaction revision, at least {@code least}, that keeps history within the size
+   * limit.
+   */
   private long bySize(long least, long revision) {
     long bytes = bytesAfter.applyAsLong(least);
     if (bytes <= policy.keepBytes()) {

@@ -15,7 +15,7 @@ import java.util.Locale;
  */
 public record CompactionPolicy(
     Duration keepAge, long keepRevisions, long keepBytes, boolean followsEtcd) {
-  /** The greatest age. */
+  /** The maximum retention period. */
   public static final Duration AGE_MAX = Duration.ofDays(366);
 
   private static final Duration STANDARD_AGE = Duration.ofHours(1);
@@ -54,7 +54,7 @@ public record CompactionPolicy(
     return keepBytes > 0 && (keepRevisions > 0 || !keepAge.isZero());
   }
 
-  /** The policy if the configuration says nothing. */
+  /** The default policy. */
   public static CompactionPolicy standard() {
     return new CompactionPolicy(STANDARD_AGE, STANDARD_REVISIONS, STANDARD_BYTES);
   }

@@ -43,10 +43,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes claims away that were not given back within their drain deadline. The leader measures this
- * time by its monotonic clock, from the moment at which it first saw the drain. A new leader does
- * not know what the previous one measured. So a drain may take longer than its deadline, but is
- * never ended early.
+ * Revokes claims that were not released within their drain deadline. The leader measures this time
+ * on its monotonic clock, from when it first saw the drain. A new leader does not know what the
+ * previous one measured. So a drain may outlast its deadline, but is never ended early.
  */
 final class DrainTimeouts implements LeaderTask {
   private final ChangeQueue feed;
@@ -97,21 +96,21 @@ final class DrainTimeouts implements LeaderTask {
     return count.map(DrainCount::step).orElse(Step.NONE);
   }
 
-  /** The number of drains whose time is counted here. Any thread. */
+  /** The number of drains that are being timed here. Callable from any thread. */
   int counted() {
     return count.map(DrainCount::counted).orElse(0);
   }
 
   /**
-   * The drains during one leadership of this node. They are found by one scan over all claims, and
-   * by the changes after it. If changes were missed, or if there were too many drains, all claims
-   * are scanned again. Drains that are already known keep their deadlines.
+   * Tracks drains during one leadership term of this node. It finds them with one scan over all
+   * claims, and then from changes. If changes were missed, or if there were too many drains, all
+   * claims are scanned again. Drains that are already known keep their deadlines.
    */
   static final class DrainCount {
-    /** The most ends in progress, so that they take up only part of a log entry. */
+    /** Maximum proposals in flight to end drains, so that they take up only part of a log entry. */
     static final int MAX_UNDER_WAY = 128;
 
-    /** The delay before a failed proposal is repeated. It doubles up to {@link #LONGEST_RETRY}. */
+    /** The initial backoff after a failed proposal. It doubles up to {@link #LONGEST_RETRY}. */
     static final Duration FIRST_RETRY = Duration.ofSeconds(1);
 
     static final Duration LONGEST_RETRY = Duration.ofMinutes(1);
@@ -207,7 +206,7 @@ final class DrainTimeouts implements LeaderTask {
       }
     }
 
-    /** Handles the present or a recent row of a claim. Ignores it if a newer one is known. */
+    /** Handles the current or a recent row of a claim. Ignores it if a newer one is known. */
     private void see(Row row, long now) {
       Optional<Drain> known = drains.find(row.key());
       if (known.isPresent()) {
@@ -282,7 +281,7 @@ final class DrainTimeouts implements LeaderTask {
 
     private boolean takeOutcomes(long now) {
       boolean any = false;
-      // This ends, because no more outcomes can arrive than proposals are in progress.
+      // The loop terminates, because outcomes are bounded by the proposals in flight.
       for (Outcome next = outcomes.poll(); next != null; next = outcomes.poll()) {
         any = true;
         underWay--;
@@ -304,15 +303,14 @@ final class DrainTimeouts implements LeaderTask {
       if (proposal instanceof Decided decided && decided.result() instanceof Refusal refusal) {
         meters.refused(1);
         if (refusal.reason() == Reason.NOT_FOUND || refusal.reason() == Reason.INVALID_FIELD) {
-          // This is not a claim of a pool but a plain fact. It may drain for as long as its owners
-          // like.
+          // This is a plain fact, not a claim of a pool. It may drain indefinitely.
           drains.remove(drain);
           return;
         }
       } else {
         meters.failed(1);
       }
-      // Otherwise the claim was given back meanwhile, or has a new deadline: nothing to report.
+      // Otherwise the claim was released meanwhile, or has a new deadline: nothing to report.
       if (drains.contains(drain)) {
         if (drain.tries() == 0) {
           LOG.atWarn()
@@ -334,10 +332,10 @@ final class DrainTimeouts implements LeaderTask {
 
   /** The known drains, by key and by deadline. One thread. */
   static final class Drains {
-    /** The most drains that are kept. */
+    /** The maximum number of tracked drains. */
     static final int MAX = 100_000;
 
-    /** Approximate heap that they may take. */
+    /** Their approximate heap limit. */
     static final long MAX_BYTES = 32L << 20;
 
     /** Heap of a drain without its key. */
@@ -366,7 +364,7 @@ final class DrainTimeouts implements LeaderTask {
       return byKey.get(drain.key()) == drain;
     }
 
-    /** Adds a drain. There must be room, and no other drain of this key. */
+    /** Adds a drain. There must be capacity, and no other drain with this key. */
     void add(Key key, long epoch, Position since, long dueNanos) {
       Drain drain = new Drain(key, epoch, since);
       byKey.put(key, drain);
@@ -439,7 +437,7 @@ final class DrainTimeouts implements LeaderTask {
       return since;
     }
 
-    /** How many proposals of its end have failed. */
+    /** How many proposals to end it have failed. */
     int tries() {
       return tries;
     }
@@ -452,7 +450,7 @@ final class DrainTimeouts implements LeaderTask {
 
   /** Scans all claims in limited steps. One thread. */
   static final class ClaimWalk {
-    /** The most rows of one step, including the tombstones of claims. */
+    /** Maximum rows per step, including the tombstones of claims. */
     static final int STEP_ROWS = 1_000;
 
     /** A step ends when its keys and bodies have this size. */

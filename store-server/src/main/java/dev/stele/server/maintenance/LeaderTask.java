@@ -4,8 +4,8 @@ package dev.stele.server.maintenance;
 import java.util.OptionalLong;
 
 /**
- * Work that the leader does for all nodes. One thread calls it. It never blocks, and everything
- * that it stores or has in progress is limited.
+ * Work that the leader does for all nodes. One thread calls it. It never blocks, and its memory and
+ * work in flight are bounded.
  */
 interface LeaderTask {
   /** Counts the steps and items of this task. */

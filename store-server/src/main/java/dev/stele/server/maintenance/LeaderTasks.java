@@ -39,7 +39,7 @@ public final class LeaderTasks implements AutoCloseable {
 
   /**
    * The time between two rounds while a task has more to do, so that the thread uses only part of a
-   * processor.
+   * CPU.
    */
   static final Duration BREATH = Duration.ofMillis(10);
 
@@ -64,7 +64,7 @@ public final class LeaderTasks implements AutoCloseable {
       FaultPolicy faults,
       MeterRegistry meters) {}
 
-  /** Makes the tasks without a thread, for tests that call {@link #round} themselves. */
+  /** Creates the tasks without a thread, for tests that call {@link #round} themselves. */
   LeaderTasks(Setup setup) {
     this.setup = setup;
     thread =
@@ -118,7 +118,7 @@ public final class LeaderTasks implements AutoCloseable {
   }
 
   /**
-   * Ends the thread after the present step. Commands that were already proposed may still take
+   * Stops the thread after the current step. Commands that were already proposed may still take
    * effect.
    */
   @Override
@@ -127,18 +127,18 @@ public final class LeaderTasks implements AutoCloseable {
   }
 
   /**
-   * Forgets client sessions without a write for the session TTL, in store time. The leader looks
-   * for them in small steps in its own state, and proposes a command if it finds any. The command
-   * checks each session again. One thread.
+   * Expires client sessions that have had no write for the session TTL, in store time. The leader
+   * scans its own state for them in small steps, and proposes a command if it finds any. The
+   * command checks each session again. Used by one thread.
    */
   static final class SessionExpiry implements LeaderTask {
     /** The time between two scans over all sessions. */
     static final Duration PAUSE = Duration.ofMinutes(1);
 
-    /** The most sessions that one step looks at. */
+    /** Maximum sessions scanned per step. */
     static final int STEP_SESSIONS = Limits.EXPIRE_MAX_SESSIONS;
 
-    /** The most bytes of these sessions, including their replies. One session may exceed it. */
+    /** Maximum total size of these sessions, including their replies. One session may exceed it. */
     static final long STEP_BYTES = 8 << 20;
 
     private static final Duration DEADLINE = Duration.ofSeconds(5);

@@ -6,7 +6,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import java.util.concurrent.TimeUnit;
 
-/** Metrics of one task. Any thread. */
+/** Metrics of one task. Thread-safe. */
 final class TaskMeters {
   private final Timer steps;
   private final Counter done;

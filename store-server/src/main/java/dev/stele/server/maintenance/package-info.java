@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Regular work that only the leader does: it compacts old history, forgets unused client sessions,
- * and takes away claims whose drain took too long. All of it runs in small steps on one thread that
- * never blocks.
+ * Periodic work that only the leader does: it compacts old history, expires unused client sessions,
+ * and revokes claims whose drain timed out. All of it runs in small steps on one thread that never
+ * blocks.
  */
 @NullMarked
 package dev.stele.server.maintenance;

@@ -41,23 +41,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives this node's state to other nodes that copy it. All of them read the same checkpoint. It is
- * made for the first one, and deleted some time after the last one has read.
+ * Sends this node's state to peers that install it as a snapshot. All of them read the same
+ * checkpoint. It is created for the first reader, and deleted some time after the last read.
  *
- * <p>All of this runs on one thread of its own, so copying can't take more processor time than that
- * from clients.
+ * <p>All of this runs on one dedicated thread, which bounds the CPU time that transfers take from
+ * clients.
  */
 public final class CheckpointSender implements StreamMethod<ReadCheckpointRequest>, AutoCloseable {
-  /** Nodes that may read at a time; more are refused. */
+  /** Maximum concurrent readers; further nodes are rejected. */
   private static final int READERS_MAX = 4;
 
-  /** Bytes of one message, and the most that one reader has in memory here. */
+  /** The size of one message, and the most that is buffered here per reader. */
   public static final int CHUNK_BYTES = 256 << 10;
 
-  /** A node that restarts can go on with its copy if it asks within this time. */
+  /** A node that restarts can resume its transfer within this time. */
   private static final Duration IDLE_MAX = Duration.ofMinutes(10);
 
-  /** How often callers hear that their checkpoint is still being created. */
+  /** How often callers are notified that their checkpoint is still being created. */
   public static final Duration REPORT_EVERY = Duration.ofSeconds(20);
 
   private static final Duration LOOK_EVERY = Duration.ofSeconds(10);
@@ -70,7 +70,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
 
   private final Set<Opening> opening = ConcurrentHashMap.newKeySet();
 
-  // The rest belongs to the thread.
+  // The remaining fields are confined to the sender thread.
   private @Nullable Kept kept;
   private int readers;
   private long lastUseNanos;
@@ -106,9 +106,9 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
       CompletableFuture<CallResult<OpenCheckpointResponse>> answer, long sinceNanos) {}
 
   /**
-   * Makes a checkpoint, or finds the one that is kept, and tells which files it has. If that takes
-   * long, the call fails with {@link Checkpoints#IN_PROGRESS} while the work advances, and the
-   * caller repeats it. So the call times out only if the work is stuck.
+   * Creates a checkpoint, or reuses the retained one, and lists its files. If that is slow, the
+   * call fails with {@link Checkpoints#IN_PROGRESS} as long as the work makes progress, and the
+   * caller retries. So the call times out only if the work is stuck.
    */
   public CompletableFuture<CallResult<OpenCheckpointResponse>> open(
       Call call, OpenCheckpointRequest request) {
@@ -176,11 +176,11 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
   }
 
   /**
-   * Why nobody may copy this node's state now; empty if all may.
+   * Why this node must not send a snapshot now; empty if it may.
    *
-   * <p>When the nodes compare their states, the majority counts. Copies of a wrong state could make
-   * it the majority's. If no majority agrees, the operator chooses the right state by making its
-   * node the leader, so then only the leader's state is copied.
+   * <p>When the nodes compare their states, the majority wins. Snapshots of a corrupt state could
+   * give that state the majority. If no majority agrees, the operator chooses the correct state by
+   * making its node the leader, so then only the leader sends snapshots.
    */
   private Optional<Failure> refusal() {
     if (context.alarms().isRaised(Alarm.CORRUPT)) {
@@ -206,9 +206,9 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
   }
 
   /**
-   * The checkpoint. Makes a new one if none goes as far as {@code index}.
+   * Returns the checkpoint. Creates a new one if none covers {@code index}.
    *
-   * @throws IOException says why there is none
+   * @throws IOException with the reason why there is none
    */
   private Kept open(long index) throws IOException {
     lastUseNanos = context.ticker().nanos();
@@ -316,7 +316,10 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
     return new FileStream(responses);
   }
 
-  /** One file on its way to one node. Everything but gRPC's own calls runs on the thread. */
+  /**
+   * The transfer of one file to one node. Everything except gRPC's callbacks runs on the sender
+   * thread.
+   */
   private final class FileStream implements RequestListener<ReadCheckpointRequest> {
     private final ResponseStream responses;
     private volatile Optional<ReadCheckpointRequest> wanted = Optional.empty();
@@ -450,11 +453,14 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
     }
   }
 
-  /** Limits the bytes that are sent in a second, to all nodes together. For one thread. */
+  /** Limits the bytes per second that are sent to all nodes together. Used by one thread. */
   public static final class RateLimiter {
     private static final long SECOND_NANOS = 1_000_000_000;
 
-    /** Sends so much ahead of the rate: shorter waits would cost more than they are worth. */
+    /**
+     * The sender may run this far ahead of the rate: shorter waits would cost more than they are
+     * worth.
+     */
     private static final long AHEAD_NANOS = 10_000_000;
 
     private final long bytesPerSecond;
@@ -473,7 +479,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
       return Math.max(0, freeNanos - AHEAD_NANOS - nowNanos);
     }
 
-    /** Counts {@code bytes} as sent now. Time without any sending is not made up for. */
+    /** Counts {@code bytes} as sent now. Idle time earns no credit. */
     public void sent(int bytes, long nowNanos) {
       long from = Math.max(freeNanos, nowNanos);
       freeNanos =

@@ -82,7 +82,7 @@ public final class NodeStatusReader implements PeerStateHashes {
     return answer;
   }
 
-  // Whatever is thrown goes to UnaryCall, which tells a fault of the store from other errors.
+  // Any exception goes to UnaryCall, which distinguishes store faults from other errors.
   private void complete(CompletableFuture<CallResult<NodeResponse>> answer) {
     try {
       answer.complete(new CallResult.Given<>(own()));
@@ -121,7 +121,7 @@ public final class NodeStatusReader implements PeerStateHashes {
     if (context.alarms().isRaised(Alarm.CORRUPT)) {
       status.setDetail("corrupt, not serving");
     } else {
-      // A node that copies another's state is not ready for that reason, so this is told first.
+      // A snapshot transfer is the reason why such a node is not ready, so it is reported first.
       context
           .checkpoints()
           .copying()
@@ -142,7 +142,7 @@ public final class NodeStatusReader implements PeerStateHashes {
         .build();
   }
 
-  /** Such a node cannot be told from one that has lost entries which it acknowledged. */
+  /** Such a node is indistinguishable from one that has lost entries which it acknowledged. */
   private String emptyLog(Leadership.Standing standing) {
     Membership membership = context.membership();
     return standing.leader().isEmpty()

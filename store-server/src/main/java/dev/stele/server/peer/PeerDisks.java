@@ -20,24 +20,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * While this node leads, asks the other nodes every second whether their disks are low. If this
- * node's own disk is low, it hands leadership over to a node that has room.
+ * While this node is the leader, polls its peers every second for low disk space. If its own disk
+ * is low, it transfers leadership to a node with free space.
  */
 public final class PeerDisks {
   private static final Logger LOG = LoggerFactory.getLogger(PeerDisks.class);
   private static final Duration EVERY = Duration.ofSeconds(1);
 
-  /** Pause between two attempts to hand leadership over: writes wait during an attempt. */
+  /** The delay between two leadership transfer attempts: writes stall during an attempt. */
   static final Duration HAND_OVER_EVERY = Duration.ofSeconds(10);
 
-  /** Time for one attempt. */
+  /** The timeout of one attempt. */
   private static final Duration HAND_OVER = Duration.ofSeconds(2);
 
   private final ServerContext context;
   private final NodeStatusReader statuses;
   private final DiskSpaceGuard guard;
 
-  /** Nodes that have not answered the last question. */
+  /** Nodes that have not responded to the last poll. */
   private final Set<String> asked = ConcurrentHashMap.newKeySet();
 
   private int attempts;
@@ -50,7 +50,7 @@ public final class PeerDisks {
     this.nextAttemptNanos = context.ticker().nanos();
   }
 
-  /** Starts to ask. To stop, cancel the returned future. */
+  /** Starts polling. To stop, cancel the returned future. */
   public ScheduledFuture<?> start(ScheduledExecutorService timer) {
     return timer.scheduleWithFixedDelay(
         this::askAll, EVERY.toMillis(), EVERY.toMillis(), TimeUnit.MILLISECONDS);
@@ -64,7 +64,7 @@ public final class PeerDisks {
         handOver(guard.heirs());
       }
     } catch (RuntimeException e) {
-      // If this were thrown, the timer would never ask again.
+      // Rethrowing would stop the timer.
       LOG.atError().setCause(e).log("cannot query the other nodes' disk space");
     }
   }
@@ -87,7 +87,10 @@ public final class PeerDisks {
             .thenAccept(this::handedOver);
   }
 
-  /** The outcome says nothing after a success: this node is then told that it does not lead. */
+  /**
+   * Checks the role, because after a successful transfer the outcome says only that this node is
+   * not the leader.
+   */
   private void handedOver(Membership.Outcome outcome) {
     if (context.leadership().role() == Leadership.Role.LEADER) {
       LOG.atWarn()

@@ -24,7 +24,7 @@ import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.ServerContext;
 import java.util.concurrent.CompletableFuture;
 
-/** Answers the questions of the other nodes. Other callers are refused before. */
+/** Serves queries from peers. Other callers are rejected earlier. */
 public final class PeerService {
   private final ServerContext context;
   private final NodeStatusReader statuses;
@@ -36,11 +36,11 @@ public final class PeerService {
     this.watchers = watchers;
   }
 
-  /** Tells this node's term. A leader asks, to know whether it still leads. */
+  /** Returns this node's term. A leader calls this to confirm that it is still the leader. */
   public CompletableFuture<CallResult<ConfirmTermResponse>> confirmTerm(
       Call call, ConfirmTermRequest request) {
     checkGroup(request.getGroupId());
-    // The answer counts as the vote of the node that was meant.
+    // The response counts as the vote of the addressed node.
     if (!request.getTo().equals(context.selfId())) {
       throw new RefusedException(
           Reason.INVALID_FIELD, "to", "to is " + request.getTo() + ", this is " + context.selfId());
@@ -77,7 +77,7 @@ public final class PeerService {
     return statuses.readOwn();
   }
 
-  /** Tells the state's hash at an index, once this node has applied it. */
+  /** Returns the state hash at an index, once this node has applied it. */
   public CompletableFuture<CallResult<StateHashResponse>> stateHash(
       Call call, StateHashRequest request) {
     checkGroup(request.getGroupId());
@@ -117,7 +117,7 @@ public final class PeerService {
         .build();
   }
 
-  /** Tells which cluster this node belongs to, and which nodes that cluster has. */
+  /** Returns the cluster that this node belongs to, and that cluster's nodes. */
   public CompletableFuture<CallResult<BelongingResponse>> belonging(
       Call call, BelongingRequest request) {
     boolean isOther = !request.getGroupId().equals(context.peerQueries().groupId());
@@ -138,7 +138,7 @@ public final class PeerService {
     return CallResult.now(response.build());
   }
 
-  /** Tells the progress of this node's named watchers, once there is news for the caller. */
+  /** Returns the progress of this node's named watchers, once there is an update for the caller. */
   public CompletableFuture<CallResult<WatchersResponse>> watchers(
       Call call, WatchersRequest request) {
     checkGroup(request.getGroupId());

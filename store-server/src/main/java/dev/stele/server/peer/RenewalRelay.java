@@ -46,7 +46,7 @@ import org.slf4j.LoggerFactory;
  * renewals in flight.
  */
 public final class RenewalRelay {
-  /** Leases that one request of a stream may renew. */
+  /** Maximum leases that one request of a stream may renew. */
   public static final int MAX_LEASES_PER_REQUEST = 1_000;
 
   /**
@@ -104,7 +104,7 @@ public final class RenewalRelay {
     return pending.outcome();
   }
 
-  /** Closes the stream if the leader has changed or does not answer. To be called regularly. */
+  /** Closes the stream if the leader has changed or does not respond. Call periodically. */
   public void sweep() {
     serial.execute(this::dropUnusableUpstream);
   }
@@ -266,7 +266,7 @@ public final class RenewalRelay {
       serial.execute(() -> close("failed: " + PeerClient.describe(status)));
     }
 
-    /** Fails what is unanswered. The next renewal opens a new stream. */
+    /** Fails the renewals in flight. The next renewal opens a new stream. */
     void close(String why) {
       if (upstream != this) {
         return;

@@ -10,10 +10,10 @@ import dev.stele.server.watch.Selector;
 import java.util.Optional;
 
 /**
- * Which named watchers a query is about.
+ * Selects the named watchers of a query.
  *
- * @param selector that a watcher must have exactly; empty for any
- * @param key that a watcher's selector must cover; empty for any
+ * @param selector a watcher must have exactly this selector; empty for any
+ * @param key a watcher's selector must cover this key; empty for any
  */
 public record WatcherFilter(Optional<Selector> selector, Optional<Key> key) {
   public static WatcherFilter parse(boolean hasSelector, WatchSelector selector, ByteString key) {

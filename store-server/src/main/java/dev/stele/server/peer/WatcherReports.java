@@ -26,16 +26,16 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Tells the other nodes how far this node's named watchers are. A node that knows the latest
- * already is answered when there is news, or when half of its time is over.
+ * Reports the progress of this node's named watchers to peers. A peer that is already up to date
+ * gets its response when there is an update, or after half of its timeout.
  */
 public final class WatcherReports {
-  /** Questions that wait for news. */
+  /** Maximum long polls waiting for an update. */
   static final int HELD_MAX_CALLS = 256;
 
   /**
-   * News of this time are told together. So when a thousand watchers apply the same revision, that
-   * takes only a few answers.
+   * Updates within this window are batched, so a thousand watchers that apply the same revision
+   * cause only a few responses.
    */
   public static final Duration GATHER = Duration.ofMillis(50);
 
@@ -46,7 +46,7 @@ public final class WatcherReports {
   private final InFlightLimit waiting = new InFlightLimit(HELD_MAX_CALLS);
 
   /**
-   * @param readers threads that may look through all watchers
+   * @param readers threads that may scan all watchers
    */
   public WatcherReports(
       WatcherRegistry registry, Ticker ticker, Executor readers, ScheduledExecutorService timer) {
@@ -77,9 +77,7 @@ public final class WatcherReports {
         .thenCompose(done -> look(filter));
   }
 
-  /**
-   * Completes when there is news, when half of the call's time is over, or when it is cancelled.
-   */
+  /** Completes on an update, after half of the call's timeout, or when the call is cancelled. */
   private CompletableFuture<Void> news(Call call, long seenVersion) {
     CompletableFuture<Void> news = new CompletableFuture<>();
     try {
@@ -95,7 +93,7 @@ public final class WatcherReports {
               });
       call.onCancel(() -> news.complete(null));
     } catch (RejectedExecutionException e) {
-      // This node is stopping, and answers with what it knows.
+      // This node is stopping, and responds with its current state.
       news.complete(null);
     }
     return news;
@@ -126,12 +124,12 @@ public final class WatcherReports {
   }
 
   /**
-   * Makes messages from the progress of watchers, for one response. The texts of refusals may take
-   * {@link #REFUSALS_MAX_BYTES} of it, so that 10,000 watchers fit into one message. Refusals
-   * beyond that are told without their text.
+   * Converts the progress of watchers to messages, for one response. Refusal texts may take {@link
+   * #REFUSALS_MAX_BYTES} of it, so that 10,000 watchers fit into one message. Further refusals are
+   * reported without their text.
    */
   public static final class WatcherMessages {
-    /** Bytes of all refusals' texts in one response. */
+    /** Maximum total size of the refusal texts in one response. */
     static final int REFUSALS_MAX_BYTES = 1 << 20;
 
     private int leftBytes = REFUSALS_MAX_BYTES;
@@ -155,7 +153,7 @@ public final class WatcherReports {
       return response.build();
     }
 
-    /** One watcher, as callers of {@code AwaitApplied} are told of it. */
+    /** One watcher, as reported to callers of {@code AwaitApplied}. */
     public WatcherStanding.Builder message(Judged judged) {
       return message(judged.standing()).setState(state(judged.state()));
     }

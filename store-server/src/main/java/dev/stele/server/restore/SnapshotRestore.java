@@ -53,14 +53,14 @@ import java.util.TreeMap;
 import java.util.function.LongConsumer;
 
 /**
- * Restores a store from a snapshot. {@link #open} only checks the beginning of the file. Whether
- * the rest is complete and undamaged is known after reading it: otherwise {@link #restore} throws,
- * and the store that it wrote must not be used. One thread uses it.
+ * Restores a store from a snapshot. {@link #open} checks only the beginning of the file. The rest
+ * is verified as it is read: if it is truncated or corrupt, {@link #restore} throws, and the store
+ * that it wrote must not be used. Used by one thread.
  */
 public final class SnapshotRestore implements AutoCloseable {
   /**
-   * The position of the log entry that the restored state stands for. The log starts after it. So a
-   * new node that asks for the log is told to copy the state instead.
+   * The log position that the restored state represents. The log starts after it, so a new node
+   * must install a snapshot instead of replaying the log.
    */
   private static final LogPosition BEGINNING = new LogPosition(1, 1);
 
@@ -123,13 +123,13 @@ public final class SnapshotRestore implements AutoCloseable {
 
   /**
    * Writes the store of a node, then ends all leases unless the header keeps them. The facts keep
-   * their revisions, which are all below the floor. History and client sessions are not restored.
-   * Blocks on the disk.
+   * their revisions, which are all below the compaction revision. History and client sessions are
+   * not restored. Blocks on disk I/O.
    *
    * @param directory is created; must be empty
-   * @param progress regularly receives the number of bytes that were read from the file
-   * @throws SnapshotException if any part of the file is damaged
-   * @throws RestoreException if the file contains what no store would
+   * @param progress periodically receives the number of bytes that were read from the file
+   * @throws SnapshotException if any part of the file is corrupt
+   * @throws RestoreException if the file contains data that no valid store could have
    */
   public Restored restore(Path directory, StorageSettings settings, LongConsumer progress)
       throws IOException {
@@ -166,14 +166,14 @@ public final class SnapshotRestore implements AutoCloseable {
     if (view.meta().authRevision() == 0) {
       return Optional.empty();
     }
-    // A store without this fact is open.
+    // Without this fact, the authorization mode is open.
     return Optional.of(
         view.fact(Permissions.MODE).map(mode -> mode.body().toUtf8().strip()).orElse("open"));
   }
 
   /**
-   * Checks what facts need from others. These may come later in the file, so this is done at the
-   * end.
+   * Checks the dependencies between facts. Runs at the end, because a dependency may come later in
+   * the file.
    */
   private static void requireWhole(View view, SnapshotContents contents) throws RestoreException {
     for (String kind : contents.facts().keySet()) {
@@ -205,7 +205,7 @@ public final class SnapshotRestore implements AutoCloseable {
    * @param leases the number of leases that were ended
    * @param keptLeases whether the snapshot's leases were kept instead
    * @param applied the log of the new cluster starts after this position
-   * @param meta the numbers of the store
+   * @param meta the store's metadata
    * @param authMode what the cluster does with calls that no permission allows: {@code open},
    *     {@code observe} or {@code enforce}; empty if the snapshot has no permissions
    */
@@ -219,8 +219,9 @@ public final class SnapshotRestore implements AutoCloseable {
       Permissions permissions) {}
 
   /**
-   * A snapshot is undamaged but can't be restored. It contains only some kinds, needs rules that
-   * this release does not know, or contains what no store would. The message says what, and where.
+   * A snapshot is intact but can't be restored. It contains only some kinds, needs rules that this
+   * release does not support, or contains data that no valid store could have. The message says
+   * what, and where.
    */
   public static final class RestoreException extends IOException {
     private static final long serialVersionUID = 1;
@@ -231,8 +232,8 @@ public final class SnapshotRestore implements AutoCloseable {
   }
 
   /**
-   * Chooses the epoch and the first revision of a restored cluster, so that no revision is used
-   * twice. The lost cluster may have written more after its snapshot, and nobody knows how much.
+   * Chooses the cluster epoch and the first revision of a restored cluster, so that no revision is
+   * reused. The lost cluster may have written an unknown number of revisions after its snapshot.
    */
   static final class NewEpoch {
     /** Each epoch has 2^40 revisions of its own. */
@@ -287,8 +288,8 @@ public final class SnapshotRestore implements AutoCloseable {
 
   /**
    * Ends all leases of a restored state as if they had expired, and applies the policies to the
-   * facts that are bound to them. Nobody can still hold one, because a holder can't renew a lease
-   * of another epoch.
+   * facts that are bound to them. No client can still hold one, because a holder can't renew a
+   * lease from another cluster epoch.
    */
   static final class LeaseEnds {
     private LeaseEnds() {}
@@ -331,9 +332,9 @@ public final class SnapshotRestore implements AutoCloseable {
   }
 
   /**
-   * Converts the facts of a snapshot to those of a store, and collects the numbers that the store
-   * keeps besides them. A file may be undamaged and still contain what no store would. That is
-   * refused here, with the name of the fact.
+   * Converts the facts of a snapshot to those of a store, and collects the store's metadata. An
+   * intact file may still contain data that no valid store could have. Such data is rejected here,
+   * with the name of the fact.
    */
   static final class SnapshotContents {
     /** Facts of these kinds can't be bound to a lease. The rules of the core rely on that. */
@@ -353,7 +354,7 @@ public final class SnapshotRestore implements AutoCloseable {
       this.header = header;
     }
 
-    /** Adds the next fact. Its index within its revision is not known, and nobody needs it. */
+    /** Adds the next fact. Its index within its revision is unknown, and not needed. */
     Fact take(SnapshotFact saved) throws RestoreException {
       Bytes text = Bytes.utf8(saved.key());
       Optional<String> violation = keyViolation(text);
@@ -411,7 +412,7 @@ public final class SnapshotRestore implements AutoCloseable {
       return saved.by();
     }
 
-    /** Before the level of permissions, users could have a kind of that name. */
+    /** Before the feature level that added permissions, users could have a kind of that name. */
     private boolean isPermission(Key key) {
       return header.featureLevel() >= FeatureLevels.PERMISSIONS
           && key.kind().equals(KindNames.AUTH);
@@ -467,7 +468,9 @@ public final class SnapshotRestore implements AutoCloseable {
       return facts;
     }
 
-    /** The numbers of a store with all these facts, when the cluster {@code identity} begins. */
+    /**
+     * The metadata of a store with all these facts, at the start of the cluster {@code identity}.
+     */
     StoreMeta meta(ClusterIdentity identity) {
       long revision = NewEpoch.revision(identity.epoch());
       long sidesHash = 0;
@@ -482,11 +485,11 @@ public final class SnapshotRestore implements AutoCloseable {
           revision,
           header.storeTimeMillis(),
           new Usage(new TreeMap<>(facts), bytes),
-          // Later than any revision from which somebody may have cached policies.
+          // Later than any revision at which policies may have been cached.
           facts.containsKey(KindNames.KIND) ? revision : 0,
           SessionUsage.NONE,
           hash + sidesHash,
-          // Permissions are looked for only if they were ever changed.
+          // Permissions are loaded only if they were ever changed.
           hasPermissions() ? revision : 0,
           0);
     }

@@ -14,9 +14,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds unused loopback ports for tests, even if several processes run tests at the same time. Each
- * process reserves a block of ports for as long as it runs, and returns the port that it returned
- * longest ago. So a port stays reserved before its node listens there, and while its node is down.
- * The ports are below the range that operating systems use for outgoing connections. Thread-safe.
+ * process reserves a block of ports for as long as it runs, and returns the least recently returned
+ * port. So a port stays reserved before its node listens there, and while its node is down. The
+ * ports are below the operating system's ephemeral range. Thread-safe.
  */
 public final class FreePorts {
   private static final int FIRST = 20_000;

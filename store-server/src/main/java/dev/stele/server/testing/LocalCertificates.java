@@ -17,14 +17,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The certificates of a cluster for tests, which are in a folder of their own.
+ * The certificates of a test cluster, in their own directory.
  *
  * @param cluster its name
  */
 record LocalCertificates(Path folder, String cluster) {
   private static final Duration LIFE = Duration.ofDays(1);
 
-  /** What the node {@code id} has, at 127.0.0.1. */
+  /** The TLS files of the node {@code id}, at 127.0.0.1. */
   TlsFiles node(String id) {
     return make(
         id,
@@ -33,7 +33,10 @@ record LocalCertificates(Path folder, String cluster) {
                 CertificateName.node(cluster, id), List.of("127.0.0.1"), Instant.now(), LIFE));
   }
 
-  /** What a client has: the same each time, since one that runs may be reading it. Any thread. */
+  /**
+   * The TLS files of a client: the same each time, because a running client may be reading them.
+   * Thread-safe.
+   */
   TlsFiles client(String name) {
     String owner = "client-" + name;
     synchronized (LocalCertificates.class) {

@@ -233,7 +233,7 @@ public final class LocalCluster implements AutoCloseable {
     return certificates.client(name);
   }
 
-  /** Asks the leader to put a permission, whoever that is, until it is there. */
+  /** Puts a permission through the current leader, and retries until it succeeds. */
   private void permit(String name, String body) throws InterruptedException {
     long deadlineNanos = Ticker.SYSTEM.nanos() + START_TIMEOUT.toNanos();
     while (Ticker.SYSTEM.nanos() - deadlineNanos < 0) {
@@ -255,7 +255,7 @@ public final class LocalCluster implements AutoCloseable {
     return places.get(node).config().address();
   }
 
-  /** Asks the leader for the change, whoever that is, until it is done. */
+  /** Requests the change from the current leader, and retries until it completes. */
   private void change(Membership.Change change, Duration timeout) throws InterruptedException {
     long deadlineNanos = Ticker.SYSTEM.nanos() + timeout.toNanos();
     Object last = "the cluster has no leader";
@@ -459,14 +459,14 @@ public final class LocalCluster implements AutoCloseable {
    *
    * <p>Unlike in a stopped process, the node's own threads keep running. A leader notices that its
    * followers are silent and steps down after {@code raft.election-timeout-max}; a stopped process
-   * would notice that only after it is continued. Writes in progress are completed, and only their
-   * answers wait. Deadlines pass during the pause and not all at once afterwards. What a process
-   * does between the end of a pause and its next look at the clock is tested with real processes.
+   * would notice that only after it is continued. Writes in flight complete, and only their
+   * responses are held. Deadlines expire during the pause and not all at once afterwards. What a
+   * process does between the end of a pause and its next clock read is tested with real processes.
    * Calls from within this JVM, such as {@link StoreServer#revision}, are answered.
    *
-   * <p>At most 65,536 steps of calls wait for all paused nodes together (a call has three in each
-   * direction). Further calls end as UNAVAILABLE. Other limits apply to what a node keeps in memory
-   * for a caller that does not read.
+   * <p>At most 65,536 call steps are queued for all paused nodes together (a call has three in each
+   * direction). Further calls end as UNAVAILABLE. Other limits apply to what a node buffers for a
+   * caller that does not read.
    *
    * @throws IllegalStateException if it is down
    */
@@ -494,9 +494,9 @@ public final class LocalCluster implements AutoCloseable {
   /** Stops all nodes and deletes their data. */
   @Override
   public void close() {
-    // Ratis takes long to close while another node is connected but does not answer.
+    // Ratis is slow to close while a peer is connected but unresponsive.
     IntStream.range(0, size()).filter(this::isPaused).forEach(this::kill);
-    // And a second for each node in any case, so all close at the same time.
+    // Closing also takes a second per node in any case, so all nodes close in parallel.
     Executor ownThread = task -> new Thread(task, "stele-cluster-close").start();
     CompletableFuture.allOf(
             IntStream.range(0, size())
@@ -574,7 +574,7 @@ public final class LocalCluster implements AutoCloseable {
       all.putAll(settings);
       all.put("node.id", id(node));
       all.put("node.data-dir", root.resolve(id(node)).toString());
-      // A fixed port and not "any": a node that reopens itself on a copied state needs the same
+      // A fixed port, not "any": a node that reopens after installing a snapshot needs the same
       // port again.
       all.put("http.listen", "127.0.0.1:" + FreePorts.find());
       for (String listener : List.of("etcd.listen", "web.listen")) {

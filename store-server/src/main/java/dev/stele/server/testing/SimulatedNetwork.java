@@ -14,12 +14,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Decides which messages between nodes arrive, and which nodes are paused. Any thread. */
+/** Decides which messages between nodes are delivered, and which nodes are paused. Thread-safe. */
 final class SimulatedNetwork implements Network {
   /**
-   * The most steps of calls that wait for paused nodes, for all nodes together. A call has at most
-   * six steps (begin, message and end; headers, response and status). A stream has one more for
-   * each message.
+   * Maximum call steps queued for all paused nodes together. A call has at most six steps (begin,
+   * message and end; headers, response and status). A stream has one more for each message.
    */
   static final int HELD_MAX = 65_536;
 
@@ -83,7 +82,7 @@ final class SimulatedNetwork implements Network {
     return paused.isEmpty() || (!paused.contains(node) && peer.filter(paused::contains).isEmpty());
   }
 
-  /** Reserves room for another step. */
+  /** Reserves capacity for another step. */
   void hold(LinkQueue lane) {
     if (held.incrementAndGet() > heldMax) {
       held.decrementAndGet();
@@ -133,7 +132,8 @@ final class SimulatedNetwork implements Network {
       if (atOnce(step)) {
         step.run();
       } else {
-        // The nodes may have been resumed since, and then nobody else would run these steps.
+        // The nodes may have been resumed meanwhile, and then no other thread would run these
+        // steps.
         pass();
       }
     }

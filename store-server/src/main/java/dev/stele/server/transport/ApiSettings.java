@@ -7,15 +7,15 @@ import java.util.Optional;
 /**
  * Settings of the API listener, and of the listeners that share its threads and limits.
  *
- * @param host address to listen at
+ * @param host the address to listen on
  * @param port 0 lets the system choose
- * @param eventLoops threads that read and write the connections, at least 1. More of them are not
- *     faster on few processors
+ * @param eventLoops threads that read and write the connections, at least 1. More are not faster on
+ *     few CPUs
  * @param readers threads that read the store, at least 1
- * @param maxCallsPerConnection unanswered calls of one connection, at least 1
- * @param maxMetadataBytes of the headers of one call
- * @param maxConnections of clients. Other nodes have some more for themselves
- * @param closeGrace time that unanswered calls get to end when the listener closes
+ * @param maxCallsPerConnection maximum calls in flight per connection, at least 1
+ * @param maxMetadataBytes maximum size of one call's headers
+ * @param maxConnections maximum client connections. Peers have an additional reserve
+ * @param closeGrace grace period for calls in flight when the listener closes
  * @param etcd empty if the etcd listener is off
  * @param web empty if the JSON listener is off
  */
@@ -30,10 +30,10 @@ public record ApiSettings(
     Duration closeGrace,
     Optional<EtcdSettings> etcd,
     Optional<WebSettings> web) {
-  /** Greatest request, in bytes. */
+  /** The maximum request size, in bytes. */
   public static final int REQUEST_MAX_BYTES = 4 << 20;
 
-  /** The greatest value of {@code api.max-connections}. */
+  /** The maximum value of {@code api.max-connections}. */
   public static final int CONNECTIONS_MAX = 65_536;
 
   private static final int CONNECTIONS_MIN = 1_024;

@@ -11,16 +11,20 @@ public final class CallLimits {
   /** A response up to this size is covered by the reservation of its call. */
   public static final int FREE_RESPONSE_BYTES = 1 << 10;
 
-  /** A stream that takes nothing for this long is cut if others need its memory. */
+  /**
+   * A stream whose client reads nothing for this long is aborted if other calls need its memory.
+   */
   public static final Duration STALL_TIME = Duration.ofSeconds(5);
 
-  /** The longest wait of a stream's request for memory. Ending the stream costs more than that. */
+  /**
+   * How long a stream's request may wait for memory. Ending the stream costs more than that wait.
+   */
   public static final Duration STREAM_MEMORY_WAIT = Duration.ofSeconds(30);
 
-  /** Time that a caller has to send its request, from the headers on. */
+  /** The timeout for a caller to send its request, measured from the headers. */
   public static final Duration REQUEST_TIME = Duration.ofSeconds(10);
 
-  /** Time that a caller has to take the answer, after the call's deadline. */
+  /** The timeout for a caller to read the response, measured from the call's deadline. */
   public static final Duration REPLY_TIME = Duration.ofSeconds(10);
 
   private CallLimits() {}

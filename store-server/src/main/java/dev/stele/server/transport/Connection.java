@@ -45,7 +45,10 @@ public final class Connection {
   private volatile boolean onProbation;
   private volatile boolean ofNode;
 
-  /** The caller that it counts for. Null before the first call, and after the last. */
+  /**
+   * The caller that this connection is counted against. Null before the first call, and after the
+   * last.
+   */
   private volatile @Nullable String caller;
 
   /** Used only on the channel's event loop, like the next two fields. */
@@ -69,7 +72,7 @@ public final class Connection {
     return memory;
   }
 
-  /** Opens the account of one call. It is this connection's until its caller is known. */
+  /** Opens the account of one call. It is charged to this connection until the caller is known. */
   public Account openAccount() {
     return all.budget.open(client.origin().name());
   }
@@ -78,7 +81,7 @@ public final class Connection {
     return all.budget;
   }
 
-  /** Only a node may use it. */
+  /** From now on, only a peer may use this connection. */
   void beginProbation() {
     onProbation = true;
   }
@@ -97,7 +100,10 @@ public final class Connection {
     return ofNode;
   }
 
-  /** The caller has shown its certificate, and is the node {@code id} if there is one. */
+  /**
+   * Records that the caller has presented its certificate, and is the node {@code id} if that is
+   * present.
+   */
   public void identified(Caller caller, Optional<String> id, Instant expires) {
     client = new Source(Optional.empty(), false, client.origin(), caller);
     node = id;
@@ -105,7 +111,9 @@ public final class Connection {
     expiresAtMillis = id.isEmpty() ? expires.toEpochMilli() : Long.MAX_VALUE;
   }
 
-  /** When the client's certificate expires, since 1970; {@link Long#MAX_VALUE} for never. */
+  /**
+   * When the client's certificate expires, in Unix milliseconds; {@link Long#MAX_VALUE} for never.
+   */
   public long expiresAtMillis() {
     return expiresAtMillis;
   }
@@ -140,8 +148,8 @@ public final class Connection {
   }
 
   /**
-   * Whether the caller may be the node {@code id}, as far as its certificate says. Without one it
-   * may, unless all connections need TLS.
+   * Whether the caller's certificate allows it to be the node {@code id}. Without a certificate it
+   * may be, unless TLS is required.
    */
   public boolean mayBe(String id) {
     boolean told = all.tls.required() || client.caller().kind() != Kind.ANONYMOUS;
@@ -155,15 +163,16 @@ public final class Connection {
     all.plaintext.incrementAndGet();
   }
 
-  /** Whether it counts for the caller {@code name}. */
+  /** Whether this connection is counted against the caller {@code name}. */
   public boolean isOf(String name) {
     return name.equals(caller);
   }
 
   /**
-   * Counts it for the caller {@code name}, until it is closed or another one calls on it.
+   * Counts this connection against the caller {@code name}, until it closes or another caller uses
+   * it.
    *
-   * @param objection is asked with the number of the caller's other connections. If it has one,
+   * @param objection receives the number of the caller's other connections. If it returns a reason,
    *     nothing changes
    */
   public Optional<String> claim(String name, IntFunction<Optional<String>> objection) {
@@ -210,7 +219,7 @@ public final class Connection {
     return onProbation;
   }
 
-  /** A node has proved its identity on it. */
+  /** Records that a peer has authenticated on this connection. */
   public void proved() {
     if (!ofNode) {
       ofNode = true;
@@ -246,8 +255,8 @@ public final class Connection {
   }
 
   /**
-   * Counts a refused call. If a client gets many refusals, its connection is not read for a moment,
-   * so that its calls wait at its own side.
+   * Counts a rejected call. If a client causes many, reads from its connection pause briefly, so
+   * that its calls queue on the client side.
    */
   public void refused(long nowNanos) {
     if (ofNode) {
@@ -289,8 +298,8 @@ public final class Connection {
   }
 
   /**
-   * Stops reading while the other side does not take what is written, because answers would pile up
-   * in memory. Runs on the event loop.
+   * Applies backpressure: stops reading while the client does not read what is written, because
+   * responses would pile up in memory. Runs on the event loop.
    */
   void readOrNot(Channel own) {
     own.config().setAutoRead(own.isWritable() && !paused && !held);
@@ -317,7 +326,7 @@ public final class Connection {
     return accepted.attr(OF_CHANNEL).get();
   }
 
-  /** Closes it if no node has proved its identity on it. */
+  /** Closes the connection if no peer has authenticated on it. */
   void closeIfOnProbation() {
     if (onProbation) {
       ChannelFuture unused = channel.close();

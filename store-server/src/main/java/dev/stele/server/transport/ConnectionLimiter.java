@@ -38,8 +38,8 @@ import java.util.function.Consumer;
 
 /**
  * Admits connections within {@code api.max-connections} and the memory budget, and closes others
- * before they cost anything. The API listener takes {@link #PEER_RESERVE} more, each of which is
- * closed unless a node proves its identity on it within {@link #PROBATION}.
+ * before they cost anything. The API listener accepts {@link #PEER_RESERVE} more, each of which is
+ * closed unless a peer authenticates on it within {@link #PROBATION}.
  */
 public final class ConnectionLimiter {
   /** The pipeline, codecs and header tables of an idle connection. */
@@ -51,10 +51,10 @@ public final class ConnectionLimiter {
   /** Connections beyond the limit, for other nodes only. */
   public static final int PEER_RESERVE = 64;
 
-  /** Time that a connection beyond the limit has until a node must have called on it. */
+  /** A connection beyond the limit must receive a call from a peer within this time. */
   public static final Duration PROBATION = Duration.ofSeconds(2);
 
-  /** Time for the calls of a connection to end before it is cut. */
+  /** The grace period for a connection's calls before it is aborted. */
   static final Duration CLOSE_GRACE = Duration.ofSeconds(5);
 
   private final String nodeId;
@@ -68,7 +68,7 @@ public final class ConnectionLimiter {
   final AtomicInteger plaintext = new AtomicInteger();
   private final AtomicLong numbers = new AtomicLong();
 
-  /** Those of all listeners. */
+  /** The connections of all listeners. */
   private final Set<Connection> everyOne = ConcurrentHashMap.newKeySet();
 
   /** The number of connections of each caller, if there are permissions. */
@@ -228,7 +228,7 @@ public final class ConnectionLimiter {
     return open.get();
   }
 
-  /** The threads of handshakes, for what else strangers make this node compute. */
+  /** The handshake threads, for other computation that unauthenticated callers can trigger. */
   public Executor cryptography() {
     return tls.threads();
   }
@@ -270,16 +270,15 @@ public final class ConnectionLimiter {
   }
 
   /**
-   * Decides when a connection gets so many refusals that it is read more slowly. A refusal costs
-   * little, but a client that repeats its calls at once can cause any number of them, and the calls
-   * of all others wait meanwhile. It is a token bucket with one token for each refusal.
-   * Thread-safe.
+   * Throttles reads from a connection that causes many rejections. A rejection is cheap, but a
+   * client that retries without backoff can cause any number of them, which delays the calls of all
+   * other clients. It is a token bucket with one token per rejection. Thread-safe.
    */
   public static final class RefusalThrottle {
-    /** Refusals in a row without a pause. */
+    /** The burst of rejections allowed without a pause. */
     public static final int BURST = 200;
 
-    /** Refusals a second without a pause, in the long run. */
+    /** The sustained rejections per second allowed without a pause. */
     public static final int PER_SECOND = 100;
 
     /** The longest pause. It is shorter than any sensible keepalive timeout. */
@@ -291,7 +290,7 @@ public final class ConnectionLimiter {
     private long lastNanos;
     private boolean began;
 
-    /** Counts a refusal, and returns how long the connection should not be read. */
+    /** Counts a rejection, and returns how long to pause reads from the connection. */
     public synchronized Duration one(long nowNanos) {
       if (began) {
         tokens = Math.min(BURST, tokens + (nowNanos - lastNanos) / NANOS_PER_TOKEN);
@@ -304,7 +303,7 @@ public final class ConnectionLimiter {
       }
       long nanos = (long) (-tokens * NANOS_PER_TOKEN);
       if (nanos > LONGEST_PAUSE.toNanos()) {
-        // Refusals beyond the longest pause are forgotten.
+        // Rejections that would exceed the longest pause are not counted.
         tokens = -LONGEST_PAUSE.toNanos() / NANOS_PER_TOKEN;
         return LONGEST_PAUSE;
       }

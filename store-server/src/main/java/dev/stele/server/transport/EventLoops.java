@@ -47,12 +47,12 @@ public final class EventLoops implements AutoCloseable {
     return Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class;
   }
 
-  /** A channel to listen with. */
+  /** Creates a listening channel. */
   public ServerChannel serverChannel() {
     return Epoll.isAvailable() ? new EpollServerSocketChannel() : new NioServerSocketChannel();
   }
 
-  /** The same; {@code acceptor} handles each new connection first. */
+  /** Creates a listening channel; {@code acceptor} handles each new connection first. */
   public ServerChannel serverChannel(ChannelHandler acceptor) {
     ServerChannel channel = serverChannel();
     channel.pipeline().addLast(acceptor);

@@ -32,14 +32,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets one port take connections with TLS and without: the first byte tells which it is. Handshakes
- * are computed on two threads of their own, so that they never delay calls.
+ * Lets one port accept both TLS and plaintext connections, distinguished by the first byte.
+ * Handshakes run on two dedicated threads, so that they never delay calls.
  */
 public final class TlsAcceptor implements AutoCloseable {
-  /** Time from the connection to the end of the handshake. */
+  /** The timeout from accepting a connection to the end of its handshake. */
   static final Duration HANDSHAKE = Duration.ofSeconds(10);
 
-  /** What a client of a node that takes only TLS is told when it uses none. */
+  /** The error for a plaintext client of a node that requires TLS. */
   public static final String ONLY_TLS =
       "this node accepts TLS only: give the client the cluster's CA certificate (--ca)";
 
@@ -84,17 +84,17 @@ public final class TlsAcceptor implements AutoCloseable {
     return threads;
   }
 
-  /** Whether connections without TLS are of no use. */
+  /** Whether TLS is required. */
   boolean required() {
     return tls.mode() == Mode.REQUIRE;
   }
 
   /**
-   * Makes {@code channel}, which was just accepted, take TLS and plaintext. Returns false if too
-   * many others are in their handshake.
+   * Sets up the newly accepted {@code channel} for both TLS and plaintext. Returns false if too
+   * many handshakes are in progress.
    *
    * @param context null without TLS
-   * @param protocols that may be spoken inside (ALPN), the preferred one first
+   * @param protocols the ALPN protocols, the preferred one first
    */
   boolean accept(
       Channel channel, Connection connection, @Nullable ServerTls context, String... protocols) {
@@ -212,8 +212,8 @@ public final class TlsAcceptor implements AutoCloseable {
   }
 
   /**
-   * Ends a client's connection when its certificate expires. It connects again with the next one.
-   * Nodes keep theirs: without them the cluster would stop at that moment.
+   * Closes a client's connection when its certificate expires; the client reconnects with its next
+   * certificate. Peers keep their connections: without them the cluster would stop at that moment.
    */
   private static void closeAt(Channel channel, Instant expiry) {
     ScheduledFuture<?> end =
@@ -228,7 +228,7 @@ public final class TlsAcceptor implements AutoCloseable {
     ChannelFuture unused = channel.closeFuture().addListener(closed -> end.cancel(false));
   }
 
-  /** Who shows the certificate of {@code peer}. */
+  /** The caller that the certificate of {@code peer} identifies. */
   public static Caller caller(Peer peer) {
     Kind kind = peer.node().isPresent() ? Kind.NODE : Kind.CLIENT;
     return new Caller(peer.name().uri(), kind, peer.fingerprint())

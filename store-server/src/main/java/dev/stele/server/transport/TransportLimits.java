@@ -8,27 +8,29 @@ import java.time.Duration;
 
 /** Limits of one connection, which are the same at every listener for calls. */
 public final class TransportLimits {
-  /** Finds clients that went away without closing their connection. */
+  /** Detects clients that disappeared without closing their connection. */
   public static final Duration KEEPALIVE = Duration.ofSeconds(30);
 
   public static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(10);
   public static final int RESETS_MAX = 1_000;
   public static final int RESETS_WINDOW_SECONDS = 10;
 
-  /** HTTP/2's window of a new stream: so many bytes may arrive before any memory is reserved. */
+  /**
+   * The HTTP/2 window of a new stream: this many bytes may arrive before any memory is reserved.
+   */
   public static final int FIRST_WINDOW_BYTES = 16 << 10;
 
-  /** The window of a connection, and of a stream whose requests have their memory. */
+  /** The window of a connection, and of a stream whose requests have reserved memory. */
   public static final int WINDOW_BYTES = 256 << 10;
 
   /**
-   * A connection that has sent half a frame keeps a buffer of this size. Few reads in a row leave
-   * the event loop to other connections sooner.
+   * A connection that has sent half a frame keeps a buffer of this size. Limiting consecutive reads
+   * frees the event loop for other connections sooner.
    */
   public static final RecvByteBufAllocator READ_BUFFERS =
       new AdaptiveRecvByteBufAllocator(1 << 10, 4 << 10, 16 << 10).maxMessagesPerRead(4);
 
-  /** A connection is not read while more than the second number of bytes wait to be written. */
+  /** Reads from a connection pause while its unwritten bytes exceed the high watermark. */
   public static final WriteBufferWaterMark WRITE_BUFFERS =
       new WriteBufferWaterMark(16 << 10, 32 << 10);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Connections of all listeners: event loops, TLS and connection limits. Knows no API. */
+/** Connections of all listeners: event loops, TLS and connection limits. Independent of any API. */
 @NullMarked
 package dev.stele.server.transport;
 

@@ -29,7 +29,9 @@ public final class ConsoleFiles implements Route.Resource {
   private static final String RESOURCES = "/dev/stele/server/console/";
   private static final String ETAG = "etag";
 
-  /** No segment is empty or starts with a dot, so a file has one name, and none leads outside. */
+  /**
+   * No segment is empty or starts with a dot, so each file has one name and paths cannot escape.
+   */
   private static final Pattern NAME = Pattern.compile("(?:[\\w-]{1,64}[/.]){1,8}\\w{1,16}");
 
   private static final ImmutableMap<String, String> TYPES =
@@ -43,7 +45,7 @@ public final class ConsoleFiles implements Route.Resource {
 
   private final Executor readers;
 
-  /** Only files that exist, so the jars bound it. */
+  /** Caches only files that exist, so the jars bound its size. */
   private final Map<String, Reply> loaded = new ConcurrentHashMap<>();
 
   private ConsoleFiles(Executor readers) {

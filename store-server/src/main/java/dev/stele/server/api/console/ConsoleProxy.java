@@ -73,7 +73,7 @@ public final class ConsoleProxy implements AutoCloseable {
    *
    * @param port 0 for any free one
    * @param timeout for finding a node that responds
-   * @param onNewLink receives the next {@link #link} whenever one was used
+   * @param onNewLink receives the next {@link #link} each time a link is used
    * @throws IOException when the port cannot be bound
    */
   public ConsoleProxy(
@@ -122,7 +122,8 @@ public final class ConsoleProxy implements AutoCloseable {
               route.rpc(),
               (call, headers) -> ProxyCall.start(call, headers, nodes, this::execute)));
     }
-    // The user may not be allowed to read kind policies, so other bodies go by their looks.
+    // The user may not be allowed to read kind policies, so other body types are inferred from
+    // content.
     MessageWriter writer = new MessageWriter(KindNames.ETCD::equals);
     return new Site(
         services,
@@ -147,7 +148,7 @@ public final class ConsoleProxy implements AutoCloseable {
     try {
       loops.group().execute(task);
     } catch (RejectedExecutionException closed) {
-      // The page's connections are closed too, so nobody waits for the task.
+      // The page's connections are closed too, so no request waits for the task.
     }
   }
 

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * else any that responds, since local reads need no quorum. Used only on the proxy's event loop.
  */
 final class ProxyNodes {
-  /** Without a quorum every call fails, and must not start a search of its own. */
+  /** Without a quorum every call fails, and the failures must not each start a search. */
   private static final Duration SEARCH_INTERVAL = Duration.ofSeconds(1);
 
   private final List<String> given;
@@ -66,7 +66,9 @@ final class ProxyNodes {
         : search();
   }
 
-  /** Looks for a better node in the background, after a failure that another might not have. */
+  /**
+   * Looks for a better node in the background, after a failure that may be specific to this node.
+   */
   void suspect() {
     if (search == null || System.nanoTime() - search.startNanos > SEARCH_INTERVAL.toNanos()) {
       CompletableFuture<ManagedChannel> unused = search();
@@ -84,7 +86,7 @@ final class ProxyNodes {
       }
       Search started = new Search(endpoints.size());
       search = started;
-      // Other calls wait for it too, so it must not end with the one that started it.
+      // Other calls share the search, so it must not be cancelled with the call that started it.
       Context.ROOT.run(() -> endpoints.forEach(started::probe));
     }
     return search.found;

@@ -72,7 +72,10 @@ final class ProxySession {
     response.onCompleted();
   }
 
-  /** The refusal of a request. A caller without the secret cannot make the proxy buffer much. */
+  /**
+   * The rejection of a request, if any. Limits what a caller without the secret can make the proxy
+   * buffer.
+   */
   Optional<Reply> check(RequestHead head) {
     if (ConsoleFiles.serves(head)
         || isEqual(head.header("authorization").orElse(""), "Bearer " + secret)) {

@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
 abstract class Candidacy<Q extends Message> extends OneRequestCall<Q> {
   private static final Logger log = LoggerFactory.getLogger(Candidacy.class);
 
-  /** Of the lease that is granted if the request names none, as in etcd. */
+  /** TTL of the lease that is granted if the request names none, as in etcd. */
   private static final long DEFAULT_TTL_SECONDS = 60;
 
   /** Each attempt waits for a leader for a few seconds. */
@@ -110,7 +110,7 @@ abstract class Candidacy<Q extends Message> extends OneRequestCall<Q> {
   }
 
   /**
-   * @param ahead the key that came last before the caller's
+   * @param ahead the key immediately ahead of the caller's
    */
   private record Place(long revision, Optional<Key> ahead) {}
 

@@ -21,7 +21,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The keys of those who want a lock or an election. Each is the name, a slash and a lease id in
+ * The keys of the contenders for a lock or an election. Each is the name, a slash and a lease id in
  * hex. The key with the lowest create revision wins, as in the recipes of etcd's own clients, so
  * both can compete for one name.
  *

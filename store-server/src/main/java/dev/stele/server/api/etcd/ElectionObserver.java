@@ -24,7 +24,7 @@ final class ElectionObserver extends OneRequestCall<LeaderRequest> {
 
   private @Nullable CompletableFuture<CallResult<Long>> change;
 
-  /** The read that waits until the client has taken the last response. */
+  /** The read that is deferred until the client has consumed the last response. */
   private @Nullable Runnable nextRead;
 
   private Position sent = Position.NONE;

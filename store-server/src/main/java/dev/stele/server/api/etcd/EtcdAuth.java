@@ -128,7 +128,7 @@ final class EtcdAuth {
             : EtcdError.AUTH_FAILED.failure());
   }
 
-  /** Only the node's log says why. */
+  /** The reason appears only in the node's log. */
   private Failure wrong(Connection connection, String why) {
     tokens.logRefusal(connection.remoteAddress(), why);
     return EtcdError.AUTH_FAILED.failure();

@@ -138,7 +138,7 @@ public final class EtcdErrors implements ServerInterceptor {
       case OVERLOADED, OVER_BUDGET, NO_QUORUM ->
           isStream ? own(Code.UNAVAILABLE, failure) : status(failure);
       case UNAUTHENTICATED -> hasToken ? status(failure) : own(Code.UNAUTHENTICATED, failure);
-      // Clients with a password take this as the request to authenticate.
+      // Clients with a password respond to this error by authenticating.
       case FORBIDDEN ->
           hasToken || hasCertificate(call) ? status(failure) : EtcdError.USER_EMPTY.status();
       default -> status(failure);

@@ -93,7 +93,9 @@ public final class EtcdGate implements ServerInterceptor {
     return new ServerCall.Listener<>() {};
   }
 
-  /** Why the call cannot be served. Complete at once, except in a store that is new to etcd. */
+  /**
+   * Why the call cannot be served. Completes immediately, except in a store that is new to etcd.
+   */
   private CompletableFuture<Optional<Failure>> obstacle(ServerCall<?, ?> grpcCall) {
     StoreMeta meta = context.store().meta();
     // MemberList reports no revision, and its callers may be anonymous.
@@ -108,7 +110,7 @@ public final class EtcdGate implements ServerInterceptor {
             EtcdLeader.UNFORWARDED,
             Deadlines.ofThisCall(context.ticker()),
             context.ticker());
-    // This node may only be behind.
+    // This node may just be lagging.
     return context
         .readIndex()
         .linearizable(call.deadlineNanos())

@@ -5,7 +5,7 @@ import dev.stele.proto.etcd.ResponseHeader;
 import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.request.ServerContext;
 
-/** Makes etcd's response headers, and its numeric ids from Stele's names. Thread-safe. */
+/** Builds etcd's response headers, and derives its numeric ids from Stele's names. Thread-safe. */
 public final class EtcdHeaders {
   /**
    * The etcd release that Stele reports. kubeadm and Kubernetes check it, and Patroni parses it as

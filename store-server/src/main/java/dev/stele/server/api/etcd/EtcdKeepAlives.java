@@ -29,10 +29,10 @@ import java.util.concurrent.ConcurrentHashMap;
  * Thread-safe.
  */
 final class EtcdKeepAlives implements StreamMethod<LeaseKeepAliveRequest> {
-  /** Unanswered renewals of one stream. Further requests are not read meanwhile. */
+  /** Maximum renewals in flight per stream. At the limit, no further requests are read. */
   static final int STREAM_MAX_RENEWALS = 128;
 
-  /** A renewal in flight, which a follower forwards as a call of its own. */
+  /** Memory for one renewal in flight, which a follower forwards as a separate call. */
   private static final int RENEWAL_BYTES = 3 << 10;
 
   private final ServerContext context;

@@ -164,7 +164,7 @@ final class EtcdKv {
         : result;
   }
 
-  /** Decides a transaction that only reads on one snapshot, without a log entry. */
+  /** Evaluates a read-only transaction on one snapshot, without a log entry. */
   private <R> CompletableFuture<CallResult<R>> evaluate(Call call, RequestOp op, Sender<R> sender) {
     TxnRequest request = op.getRequestTxn();
     EtcdTxn txn = EtcdRequests.parse(request, writes.limits());
@@ -203,7 +203,7 @@ final class EtcdKv {
     TxnRequest request =
         op.hasRequestTxn() ? op.getRequestTxn() : TxnRequest.newBuilder().addSuccess(op).build();
     TxnReads most = TxnReads.atMost(request);
-    // A compaction right after the write must not take the history that its response needs.
+    // A compaction right after the write must not remove the history that its response needs.
     long oldest = Math.min(context.store().meta().revision(), most.oldestRevision());
     Runnable release = most.any() ? context.watches().holdHistory(oldest) : () -> {};
     return EtcdLeader.then(

@@ -96,7 +96,7 @@ public final class EtcdLeader {
               + "': upgrade every node");
     }
     if (!context.store().meta().hasEtcd()) {
-      // The calling node has seen the level, so this one is still applying the log.
+      // The calling node has seen the feature level, so this node is still applying the log.
       throw new RefusedException(Reason.NO_QUORUM, "", "the leader is not ready");
     }
     return operation.serve(call, request.getRequest());
@@ -216,7 +216,7 @@ public final class EtcdLeader {
     }
   }
 
-  /** etcd's clients never retry a write, so this node does where it surely was not proposed. */
+  /** etcd's clients never retry a write, so this node retries if it was definitely not proposed. */
   private static <R> Forwarded<R> retryIfUndecided(Forwarded<R> forwarded) {
     if (forwarded instanceof Forwarded.Answered<R> answered
         && answered.answer() instanceof PeerFailure<R> failed

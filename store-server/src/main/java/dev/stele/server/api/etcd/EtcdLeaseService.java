@@ -54,10 +54,10 @@ import java.util.function.Supplier;
  * the lease, and {@link EtcdLeaseRights} protects the leases of other callers.
  */
 final class EtcdLeaseService {
-  /** What etcd grants at least, with its default election timeout. */
+  /** etcd's minimum TTL with its default election timeout. */
   static final long MIN_TTL_SECONDS = 2;
 
-  /** The keys in one response of LeaseTimeToLive. */
+  /** Size limit for the keys in one LeaseTimeToLive response. */
   static final long KEYS_MAX_BYTES = 8L << 20;
 
   private static final String HOLDER = "etcd";
@@ -253,7 +253,7 @@ final class EtcdLeaseService {
 
   private LeaseTimeToLiveResponse remaining(View view, Fact lease) {
     long ttlMillis = Leases.record(lease).ttlMillis();
-    // The lease manager does not count yet for a lease that was granted just now.
+    // The lease manager does not yet track a lease that was just granted.
     long millis =
         context
             .leases()

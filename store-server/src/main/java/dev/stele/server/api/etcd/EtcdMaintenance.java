@@ -45,7 +45,7 @@ import java.util.stream.Stream;
 
 /** Serves etcd's Maintenance service. */
 final class EtcdMaintenance {
-  /** Alarm calls in flight: each asks all nodes. */
+  /** Maximum Alarm calls in flight: each queries all nodes. */
   private static final int ALARM_MAX_CALLS = 64;
 
   private static final ReadConsistency LOCAL = new ReadConsistency.Local();
@@ -72,7 +72,7 @@ final class EtcdMaintenance {
                 requests.atLeader(call, Repeat.IDEMPOTENT, () -> transfer(call, request)));
   }
 
-  /** The size that the quota limits. Never 0, which Kubernetes takes for a failure. */
+  /** The size that the quota limits. Never 0, which Kubernetes treats as a failure. */
   static long databaseBytes(StoreMeta meta) {
     return Math.max(1, meta.usage().bytes());
   }
@@ -102,7 +102,7 @@ final class EtcdMaintenance {
     if (leader.isEmpty()) {
       status.addErrors(EtcdError.NO_LEADER.failure().message());
     }
-    // Tools take any error for an unhealthy member, and this alarm is about the other listeners.
+    // Tools treat any error as an unhealthy member, and this alarm concerns the other listeners.
     context.alarms().raised().keySet().stream()
         .filter(alarm -> alarm != Alarm.ANONYMOUS_ACCESS)
         .forEach(alarm -> status.addErrors("stele: alarm " + alarm));

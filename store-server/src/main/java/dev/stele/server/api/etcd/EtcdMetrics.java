@@ -139,7 +139,7 @@ final class EtcdMetrics implements AutoCloseable {
             .register(meters));
   }
 
-  /** A peer answers this question without a thread or its disk. */
+  /** A peer answers this probe without using a worker thread or its disk. */
   private void probe(NodeAddress node, Link link) {
     ConfirmTermRequest request =
         ConfirmTermRequest.newBuilder()

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code /metrics} at the etcd listener, where many Prometheus setups scrape etcd. */
 final class EtcdMetricsPage {
-  /** Scrapes use the threads of reads, so those within this time share one result. */
+  /** Scrapes run on the reader threads, so scrapes within this interval share one result. */
   private static final Duration MAX_AGE = Duration.ofSeconds(1);
 
   private final PrometheusMeterRegistry registry;

@@ -45,7 +45,9 @@ import org.slf4j.event.Level;
 final class EtcdSnapshots {
   static final int WAITING_MAX = 4;
 
-  /** After this time a snapshot is taken from this node's state, which may be all that is left. */
+  /**
+   * After this timeout the snapshot is taken from this node's state, which may be the last copy.
+   */
   private static final Duration QUORUM_TIMEOUT = Duration.ofSeconds(3);
 
   /**
@@ -197,7 +199,7 @@ final class EtcdSnapshots {
       }
     }
 
-    /** The reservation ends with the account. */
+    /** The reservation is released when the account is closed. */
     private void reserve(Account memory, long bytes) throws InterruptedIOException {
       BlockingQueue<Boolean> granted = new ArrayBlockingQueue<>(1);
       memory.reserve(

@@ -40,9 +40,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * One stream of etcd watches: translates its requests for the node's {@link WatchManager}, and the
  * manager's messages into responses. Clients resume a watch from the revision in a header, so no
- * header is ahead of what its watch was sent.
+ * header is ahead of the events sent to its watch.
  *
- * <p>Thread-safe: the state belongs to the tasks of the outbox.
+ * <p>Thread-safe: the state is confined to the outbox's tasks.
  */
 final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink {
   /** The id in a refusal, and in a progress notification for all watches. */
@@ -69,12 +69,12 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
   private long nextId;
   private long lastNumber;
 
-  /** What must still happen before the next request is read. Creates are answered in order. */
+  /** Pending steps before the next request is read. Create requests are answered in order. */
   private int awaited;
 
   /**
-   * @param id the client's
-   * @param number the manager's
+   * @param id the client's watch id
+   * @param number the manager's watch id
    * @param start the first revision to deliver
    */
   private record Watch(long id, long number, long start, boolean progress, boolean fragments) {}
@@ -225,7 +225,7 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
     } else if (message instanceof WatchMessage.Large large) {
       sendLarge(watch, large.events());
     } else if (message instanceof WatchMessage.Progress progress) {
-      // A watch of the future is at the revision before its start, which does not exist yet.
+      // A watch with a future start is at the revision before that start, which does not exist yet.
       if (watch.progress() && progress.revision() <= revision()) {
         send(response(watch.id(), progress.revision()));
       }

@@ -21,7 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * Has the leader decide etcd's transactions and compactions. Like etcd, a node responds only once
+ * Runs etcd's transactions and compactions through the leader. Like etcd, a node responds only once
  * it has applied the write itself, so the client's next local read or watch there sees it.
  */
 final class EtcdWrites {

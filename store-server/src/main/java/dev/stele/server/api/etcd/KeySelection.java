@@ -33,10 +33,10 @@ final class KeySelection {
   private final long limit;
   private final Optional<Predicate<EtcdHead>> filter;
 
-  /** The keys in the range. */
+  /** The number of keys in the range. */
   private long count;
 
-  /** Those that pass the filters; exact only up to one beyond the limit. */
+  /** The number of keys that pass the filters; exact only up to limit + 1. */
   private long matched;
 
   KeySelection(RangeRequest request, RangeCounts counts) {

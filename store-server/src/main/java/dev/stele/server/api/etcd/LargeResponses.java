@@ -23,8 +23,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 
 /**
- * Sends responses that do not fit into one piece. Each piece is read from a snapshot of its own
- * when the client is ready for it, so a slow client holds history, but no snapshot. Thread-safe.
+ * Sends responses that do not fit into one piece. Each piece is read from its own snapshot when the
+ * client is ready for it, so a slow client pins history, but no snapshot. Thread-safe.
  */
 final class LargeResponses {
 
@@ -43,8 +43,8 @@ final class LargeResponses {
    * The result for {@code response}: its bytes if it is small and fits into the budget, and
    * otherwise its pieces.
    *
-   * @param oldestRevision whose state the response reads
-   * @param reported turns the failure to read a piece into the failure of the call
+   * @param oldestRevision the oldest revision that the response reads
+   * @param reported maps a failure to read a piece to the failure of the call
    */
   <R> CallResult<R> result(
       Call call,

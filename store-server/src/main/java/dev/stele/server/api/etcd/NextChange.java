@@ -57,7 +57,7 @@ final class NextChange implements WatchSink {
 
   /**
    * Returns the revision of a change, which is the first one of its range. The watch ends when the
-   * future is completed, also by its holder.
+   * future completes, even if the caller completes it.
    */
   static CompletableFuture<CallResult<Long>> after(
       long revision, List<KeyRange> ranges, WatchManager watches, OneRequestCall<?> call) {

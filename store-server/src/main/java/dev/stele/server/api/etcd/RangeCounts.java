@@ -15,7 +15,7 @@ import java.util.function.ToLongFunction;
  * since an earlier one, even if other nodes served the pages in between. Thread-safe.
  */
 final class RangeCounts {
-  /** The heap for the lists in progress. */
+  /** The heap budget for lists in progress. */
   static final int MAX_BYTES = 256 << 10;
 
   private static final int ENTRY_BYTES = 256;

@@ -31,7 +31,7 @@ final class RangeStreamCall extends OneRequestCall<RangeRequest> {
   private @Nullable Plan plan;
 
   /**
-   * @param release gives back the heap and history that the messages need
+   * @param release releases the heap and history that the messages need
    */
   private record Plan(Iterator<Encoding> messages, Runnable release) {}
 

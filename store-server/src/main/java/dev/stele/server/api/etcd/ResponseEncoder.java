@@ -28,7 +28,7 @@ final class ResponseEncoder {
   private long retainedBytes;
 
   /**
-   * @param readyBytes of values that may be read at once. Others are read when they are sent
+   * @param readyBytes how many bytes of values may be read eagerly. The rest are read when sent
    */
   ResponseEncoder(StateStore.@Nullable Snapshot snapshot, RangeCounts counts, long readyBytes) {
     this.readyBytes = readyBytes;

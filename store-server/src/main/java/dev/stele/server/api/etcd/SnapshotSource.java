@@ -33,7 +33,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The etcd keys and leases at one revision, for as long as a snapshot takes. It holds history, but
+ * The etcd keys and leases at one revision, for the duration of a snapshot. It pins history, but
  * keeps a storage snapshot open only between two {@link #pause}s. Used by one thread.
  */
 final class SnapshotSource implements EtcdSnapshotWriter.Source, Closeable {

@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
 final class SnapshotStream extends OutputStream {
   static final int CHUNK_BYTES = 128 << 10;
 
-  /** How long a client may take nothing. Meanwhile it keeps other snapshots waiting. */
+  /** How long a client may read nothing. Meanwhile it blocks other snapshots. */
   private static final Duration STALL_TIMEOUT = Duration.ofSeconds(30);
 
   /** Bounds how long a slow client keeps history from being reclaimed. */
@@ -46,12 +46,12 @@ final class SnapshotStream extends OutputStream {
     deadlineNanos = ticker.nanos() + LONGEST.toNanos();
   }
 
-  /** The client can take more. Any thread. */
+  /** Signals that the client can accept more data. Callable from any thread. */
   void ready() {
     wakeUps.release();
   }
 
-  /** The call has ended. Any thread. */
+  /** Signals that the call has ended. Callable from any thread. */
   void cancel() {
     isCancelled = true;
     wakeUps.release();

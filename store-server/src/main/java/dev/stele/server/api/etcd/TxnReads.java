@@ -12,13 +12,13 @@ import java.util.List;
  * What the response of a transaction reads from the store.
  *
  * @param any whether it has keys
- * @param scans whether finding them can take long
- * @param oldestRevision that a range names; {@link Long#MAX_VALUE} if none does
+ * @param scans whether finding them can be slow
+ * @param oldestRevision the oldest revision that a range names; {@link Long#MAX_VALUE} if none does
  */
 record TxnReads(boolean any, boolean scans, long oldestRevision) {
   private static final TxnReads NONE = new TxnReads(false, false, Long.MAX_VALUE);
 
-  /** Whichever branches run. */
+  /** An upper bound, whichever branches run. */
   static TxnReads atMost(TxnRequest request) {
     boolean compareScans = false;
     for (int i = 0; i < request.getCompareCount(); i++) {

@@ -17,12 +17,13 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What the calls of one node share that wait for a lock or an election, or observe one.
+ * Per-node state shared by the calls that wait for a lock or an election, or observe one.
  * Thread-safe.
  */
 final class WaitingCalls {
   /**
-   * A call keeps its name in its request, its key and its bounds. Its watches count by themselves.
+   * A call stores the name in its request, its key and its bounds. Its watches are accounted
+   * separately.
    */
   private static final int COPIES_OF_NAME = 5;
 
@@ -44,9 +45,9 @@ final class WaitingCalls {
   }
 
   /**
-   * Holds the memory of {@code call} until it {@link #leave}s, which may be after its end.
+   * Retains the memory of {@code call} until it {@link #leave}s, which may be after the call ends.
    *
-   * @throws RefusedException if there is none
+   * @throws RefusedException if no memory is available
    */
   void enter(OneRequestCall<?> call, KeyRange candidates) {
     Account memory = call.responses.memory();

@@ -42,7 +42,7 @@ final class WatchOutbox {
   private volatile boolean busy;
   private volatile boolean closed;
 
-  /** Continues a fragmented revision once the client has taken the last fragment. */
+  /** Continues a fragmented revision once the client has consumed the last fragment. */
   private @Nullable Runnable nextFragment;
 
   /**
@@ -92,7 +92,7 @@ final class WatchOutbox {
     readFragment(head, large, 0);
   }
 
-  /** A stream that waits keeps no events: it reads them again. */
+  /** A blocked stream buffers no events: it rereads them. */
   private void readFragment(WatchResponse.Builder head, LargeRevision large, int index) {
     nextFragment = () -> read(large, index, piece -> reserveFragment(head, large, index, piece));
     continueFragments();
@@ -188,7 +188,7 @@ final class WatchOutbox {
     onReady.run();
   }
 
-  /** The client can take more responses. */
+  /** Signals that the client can accept more responses. */
   void ready() {
     if (busy) {
       serial.execute(this::continueFragments);

@@ -31,8 +31,8 @@ public final class AppliedMetrics {
   }
 
   /**
-   * Adds and removes rows as watchers come and go. One thread calls it regularly. Rows that stay
-   * are not replaced, because a reader of the metrics could then see them twice.
+   * Adds and removes rows as watchers come and go. Called periodically by one thread. Existing rows
+   * are not replaced, because a scrape could then see them twice.
    */
   public void refresh() {
     long now = registry.namesVersion();

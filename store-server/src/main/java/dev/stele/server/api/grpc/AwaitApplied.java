@@ -34,17 +34,17 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Function;
 
 /**
- * Waits until enough watchers have applied a revision, and tells how far each of them is. The
- * leader answers. It asks all nodes with a {@link ScatterGather}.
+ * Waits until enough watchers have applied a revision, and reports the progress of each. The leader
+ * serves the call, and queries all nodes with a {@link ScatterGather}.
  */
 public final class AwaitApplied {
-  /** Unanswered calls: each may leave a question at every node. */
+  /** Maximum calls in flight: each may leave a query pending at every node. */
   static final int AWAIT_MAX_CALLS = 64;
 
-  /** The most that another node may answer, as it is sent: 10,000 watchers with long names. */
+  /** Maximum encoded size of a peer's response: 10,000 watchers with long names. */
   private static final int ANSWER_MAX_BYTES = 2 << 20;
 
-  /** An answer takes so many times more in memory than as it is sent. */
+  /** Ratio of a response's size in memory to its encoded size. */
   private static final int BYTES_IN_MEMORY = 3;
 
   final ServerContext context;
@@ -52,7 +52,7 @@ public final class AwaitApplied {
   final Executor readers;
   final ScheduledExecutorService timer;
 
-  /** Holds the other nodes' answers, which calls share. */
+  /** Accounts for the peers' responses, which calls share. */
   final Account nodeAnswers;
 
   private final RequestLayer requests;
@@ -62,7 +62,7 @@ public final class AwaitApplied {
   private final InFlightLimit unanswered = new InFlightLimit(AWAIT_MAX_CALLS);
   private final Map<ScatterGather.Scope, ScatterGather> gatherings = new ConcurrentHashMap<>();
 
-  /** What an answer of another node took lately; 0 before the first one. */
+  /** The size of a recent peer response; 0 before the first one. */
   private volatile long recentAnswerBytes;
 
   public AwaitApplied(
@@ -142,14 +142,14 @@ public final class AwaitApplied {
     gatherings.remove(scope, gathering);
   }
 
-  /** About what {@code answer} takes in memory. */
+  /** The approximate size of {@code answer} in memory. */
   long bytes(WatchersResponse answer) {
     long bytes = (long) BYTES_IN_MEMORY * answer.getSerializedSize();
     recentAnswerBytes = Math.max(bytes, recentAnswerBytes / 2);
     return bytes;
   }
 
-  /** About what the answer of a node that has not answered yet may take in memory. */
+  /** The estimated size in memory of a response that has not arrived yet. */
   long expectedBytes() {
     long recent = recentAnswerBytes;
     return recent > 0 ? recent : ANSWER_MAX_BYTES;
@@ -184,8 +184,8 @@ public final class AwaitApplied {
   }
 
   /**
-   * A verdict for all calls that asked the same question. Its response is made once for the calls
-   * that are answered at the same time. For one thread at a time.
+   * A verdict shared by all calls with the same query. Its response is built once for the calls
+   * that are answered together. Used by one thread at a time.
    */
   static final class SharedVerdict {
     private final AppliedVerdict verdict;
@@ -221,12 +221,12 @@ public final class AwaitApplied {
   /** One call that waits for a {@link ScatterGather}, which may have begun before the call. */
   static final class AppliedCall {
     /**
-     * Time that is kept for the last verdict and its response, but at most a tenth of the call's. A
-     * caller should hear who is late, and not only that its time is over.
+     * Time reserved for the final verdict and its response, capped at a tenth of the call's
+     * timeout. A caller should learn which watchers are late, not just that the call timed out.
      */
     private static final Duration RESPONSE_TIME = Duration.ofMillis(200);
 
-    /** So much more for each watcher: many calls may get a response with 10,000 of them. */
+    /** Extra time per watcher: many calls may get a response with 10,000 watchers. */
     private static final Duration RESPONSE_TIME_PER_WATCHER = Duration.ofNanos(100_000);
 
     private static final int RESPONSE_TIME_PART = 10;
@@ -237,7 +237,8 @@ public final class AwaitApplied {
         new CompletableFuture<>();
 
     /**
-     * The first round that began after the call. Guarded by the gathering's lock, like the next.
+     * The first round that began after the call. Guarded by the ScatterGather's lock, like the next
+     * field.
      */
     private long firstRound;
 
@@ -277,7 +278,7 @@ public final class AwaitApplied {
       firstRound = round;
     }
 
-    /** Whether everything that {@code round} brought was asked after the call. */
+    /** Whether all queries of {@code round} were sent after the call arrived. */
     boolean isOlderThan(long round) {
       return firstRound <= round;
     }

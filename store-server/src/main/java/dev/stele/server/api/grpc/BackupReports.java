@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 
 /** Records successful backups at this node, and at the others that it can reach. */
 public final class BackupReports {
-  /** How long the answer waits for another node. */
+  /** How long the response waits for a peer. */
   private static final Duration PATIENCE = Duration.ofSeconds(1);
 
   private final RequestLayer requests;

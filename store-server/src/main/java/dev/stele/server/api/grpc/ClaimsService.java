@@ -19,7 +19,7 @@ import dev.stele.server.request.CallResult;
 import dev.stele.server.request.WriteRouter;
 import java.util.concurrent.CompletableFuture;
 
-/** Serves the claims of pools. Any node takes the calls; the leader proposes them. */
+/** Serves the claims of pools. Any node accepts the calls; the leader proposes them. */
 public final class ClaimsService {
   private final ResponseHeaders headers;
   private final WriteRouter writes;

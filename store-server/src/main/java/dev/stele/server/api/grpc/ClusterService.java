@@ -65,14 +65,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
 /**
- * Serves operators: the status of the cluster and its nodes, and the changes to them. The status
- * needs no majority: it says which nodes do not answer.
+ * Serves operator calls: the status of the cluster and its nodes, and changes to them. The status
+ * needs no quorum: it reports which nodes do not respond.
  */
 public final class ClusterService {
-  /** Calls that ask all nodes and are not answered yet. */
+  /** Maximum calls in flight that query all nodes. */
   static final int STATUS_MAX_CALLS = 64;
 
-  /** The most that is kept of a change's time to answer the caller, or a tenth of it. */
+  /** Time reserved for responding to the caller, capped at a tenth of the change's timeout. */
   private static final Duration ANSWER_TIME_MAX = Duration.ofMillis(500);
 
   private static final int ANSWER_TIME_PART = 10;
@@ -120,7 +120,7 @@ public final class ClusterService {
         : Optional.empty();
   }
 
-  /** The name of the caller, who may have no role: it learns nothing of the store. */
+  /** The name of the caller, which needs no role: the response reveals nothing about the store. */
   public CompletableFuture<CallResult<HelloResponse>> whoAmI(Call call, HelloRequest request) {
     HelloResponse.Builder answer = HelloResponse.newBuilder().setCaller(call.caller().name());
     answer
@@ -170,8 +170,8 @@ public final class ClusterService {
   }
 
   /**
-   * A node that was paused or cut off may still believe in the leader of an old term. If another
-   * node knows a later term, that one and its leader are the cluster's.
+   * A node that was paused or partitioned may still report the leader of an old term. If another
+   * node knows a later term, that term and its leader are used.
    */
   private ResponseHeader ofLatestTerm(ResponseHeader own, List<NodeResponse> responses) {
     List<NodeStatus> nodes = responses.stream().map(NodeResponse::getStatus).toList();
@@ -190,8 +190,8 @@ public final class ClusterService {
   }
 
   /**
-   * The leader's commit index. For a moment two nodes may both believe that they lead; then the
-   * later term counts. Without a leader, it is the highest index that any node knows.
+   * The leader's commit index. If two nodes briefly both claim to lead, the later term wins.
+   * Without a leader, it is the highest index that any node knows.
    */
   private static long committed(List<NodeResponse> responses) {
     return responses.stream()
@@ -262,10 +262,11 @@ public final class ClusterService {
   }
 
   /**
-   * Raises the feature level. The leader proposes it only when every node has said that it knows
-   * the new rules. A node that does not answer prevents it, because it may run an older release.
+   * Raises the feature level. The leader proposes it only after every node has confirmed that it
+   * supports the level. An unresponsive node blocks the change, because it may run an older
+   * release.
    *
-   * <p>A node of an older release that joins meanwhile is not asked. It stops by itself before it
+   * <p>A node of an older release that joins meanwhile is not asked. It stops itself before it
    * applies anything.
    */
   public CompletableFuture<CallResult<RaiseLevelResponse>> raiseLevel(
@@ -287,7 +288,7 @@ public final class ClusterService {
 
   private CompletableFuture<ProposalGate.Permit> permitLevel(int to) {
     if (to != context.store().meta().featureLevel() + 1) {
-      // The core refuses it, or finds that it is reached already.
+      // The core rejects it, or finds that the level is already reached.
       return CompletableFuture.completedFuture(new ProposalGate.Granted(() -> {}));
     }
     List<CompletableFuture<Optional<String>>> asked = new ArrayList<>();
@@ -350,7 +351,7 @@ public final class ClusterService {
         call, request.getHeader(), new Membership.Promote(NodeParser.id(request.getId())));
   }
 
-  /** To remove the leader, it first hands leadership over. The next leader then removes it. */
+  /** A leader that is to be removed first transfers leadership. The next leader then removes it. */
   public CompletableFuture<CallResult<ChangeResponse>> removeNode(
       Call call, RemoveNodeRequest request) {
     return change(call, request.getHeader(), new Membership.Remove(NodeParser.id(request.getId())));
@@ -363,8 +364,8 @@ public final class ClusterService {
   }
 
   /**
-   * Changes the cluster's nodes at the leader. A change may take minutes, so callers repeat the
-   * call until it is done; the repetition changes nothing more.
+   * Changes the membership at the leader. A change may take minutes, so callers retry until it
+   * completes; retries are idempotent.
    */
   private CompletableFuture<CallResult<ChangeResponse>> change(
       Call call, RequestHeader header, Membership.Change change) {
@@ -388,8 +389,8 @@ public final class ClusterService {
   }
 
   /**
-   * Denies the name of a node that was removed, because its certificate is still good. Nothing else
-   * gets the name: ids are never used again.
+   * Denies the name of a removed node, because its certificate is still valid. Ids are never
+   * reused, so no other node is affected.
    */
   private CompletableFuture<Membership.Outcome> deny(
       Membership.Change change, Membership.Outcome outcome, long deadlineNanos) {

@@ -118,7 +118,7 @@ public final class FactsService {
     return reads.alone(batch -> txn(call, request, batch));
   }
 
-  /** The same; {@code batch} serves a transaction that writes nothing and lists nothing. */
+  /** As above; {@code batch} serves a transaction that writes nothing and lists nothing. */
   CompletableFuture<CallResult<TxnResponse>> txn(Call call, TxnRequest request, ReadBatch batch) {
     RequestHeader header = header(call, request.getHeader());
     headers.check(header);
@@ -198,7 +198,7 @@ public final class FactsService {
     return reads.newBatch();
   }
 
-  /** The same; {@code batch} serves it unless it reads the past. */
+  /** As above; {@code batch} serves it unless it is a historical read. */
   CompletableFuture<CallResult<GetResponse>> get(Call call, GetRequest request, ReadBatch batch) {
     headers.checkRead(header(call, request.getHeader()));
     ReadParser.Get get = ReadParser.get(request);
@@ -207,7 +207,7 @@ public final class FactsService {
           reads.rights().requireRead(snapshot, call, get.key(), "key");
           return get(snapshot, get);
         };
-    // To read the past, the store walks back change by change, which may take long.
+    // A historical read walks back change by change, which may be slow.
     return get.consistency() instanceof ReadConsistency.At
         ? reads.readPage(call, get.consistency(), read)
         : batch.read(call, get.consistency(), read);
@@ -225,8 +225,8 @@ public final class FactsService {
   }
 
   /**
-   * Refuses a kind of which there is nothing at all: it was probably misspelt. A kind that was
-   * removed still has its history.
+   * Rejects a kind that the store has no trace of: it was probably misspelled. A removed kind still
+   * has its history.
    */
   private static void requireKnown(StateStore.Snapshot snapshot, Key key, String field) {
     if (snapshot.standing(key).isEmpty()) {
@@ -374,8 +374,8 @@ public final class FactsService {
   }
 
   /**
-   * A transaction that writes nothing, whichever branch runs. The core decides it on a snapshot, as
-   * it would decide it in the log. It changes nothing, so no entry is needed.
+   * A transaction that writes nothing, whichever branch runs. The core evaluates it on a snapshot,
+   * as it would from the log. It changes nothing, so no log entry is needed.
    */
   private static final class ReadOnlyTxn {
 
@@ -406,7 +406,7 @@ public final class FactsService {
               step -> step instanceof Operation.GetFact || step instanceof Operation.ListFacts);
     }
 
-    /** Whether it lists facts, and so may look at many more than it names. */
+    /** Whether it lists facts, and so may scan many more than it names. */
     boolean lists() {
       return lists(txn.then()) || lists(txn.orElse());
     }
@@ -416,10 +416,11 @@ public final class FactsService {
     }
 
     /**
-     * Answers it from {@code snapshot}. If its session has stored an answer for its sequence, it
-     * gets that one, as from the log. A new answer is not stored: the read may simply be repeated.
+     * Evaluates the transaction on {@code snapshot}. If its session has a stored response for its
+     * sequence number, returns that one, as the log would. A new response is not stored: the read
+     * is safe to retry.
      *
-     * @throws RefusedException when it is refused
+     * @throws RefusedException when it is rejected
      */
     TxnResponse answer(
         StateStore.Snapshot snapshot,

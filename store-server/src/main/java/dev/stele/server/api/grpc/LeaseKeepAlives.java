@@ -42,19 +42,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The streams on which clients renew their leases. The leader renews them itself; any other node
- * checks the caller's rights and passes them to the {@link RenewalRelay}. A node that cannot reach
- * a leader ends its streams with NOT_LEADER, so that their callers try another node. Thread-safe.
+ * checks the caller's permissions and passes them to the {@link RenewalRelay}. A node that cannot
+ * reach a leader ends its streams with NOT_LEADER, so that their callers try another node.
+ * Thread-safe.
  */
 public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
-  /** Renewals of one stream that are unanswered, or whose answers the caller has not taken. */
+  /** Maximum renewals per stream that are in flight, or whose responses the caller has not read. */
   public static final int STREAM_MAX_RENEWALS = 10_000;
 
-  /** How long a renewal waits until a majority has confirmed the leader. */
+  /** How long a renewal waits for the leader's quorum check. */
   private static final Duration RENEWAL_TIME = Duration.ofSeconds(3);
 
   /**
-   * Answers wait so long for others to go with them. A holder is not harmed: it counts the lease's
-   * time from before it sent the renewal.
+   * Responses wait this long to be batched. That is safe for a holder: it measures the TTL from
+   * before it sent the renewal.
    */
   private static final Duration GATHER = Duration.ofMillis(2);
 
@@ -83,7 +84,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     return stream;
   }
 
-  /** Ends the streams if this node knows no leader. To be called regularly. */
+  /** Ends the streams if this node knows no leader. Call periodically. */
   public void sweep() {
     relay.sweep();
     if (!streams.isEmpty() && !leads() && context.leadership().standing().leader().isEmpty()) {
@@ -110,10 +111,10 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
   }
 
   /**
-   * One stream of renewals. Each renewal is answered as soon as its outcome is known, so one that
-   * waits does not delay the others.
+   * One stream of renewals. Each renewal is answered as soon as its outcome is known, so a slow one
+   * does not delay the others.
    *
-   * <p>Nothing of gRPC is called under the lock.
+   * <p>gRPC is never called under the lock.
    */
   private final class KeepAliveStream implements RequestListener<KeepAliveRequest> {
 
@@ -126,10 +127,10 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     /** Batches with answers that were not sent. */
     private final Deque<Batch> answered = new ArrayDeque<>();
 
-    // The next three are used only where requests arrive, one at a time.
+    // The next three fields are used only by the request callback, which never runs concurrently.
     private boolean headerChecked;
 
-    /** What the caller may do, by the permissions that stand since {@link #rightsSince}. */
+    /** The caller's rights under the permissions in effect since {@link #rightsSince}. */
     private @Nullable Rights rights;
 
     private long rightsSince;
@@ -147,7 +148,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     private static final class Batch {
       private final long number;
 
-      /** Whether this node led when the request arrived. */
+      /** Whether this node was the leader when the request arrived. */
       private final boolean local;
 
       private List<dev.stele.proto.v1.Renewal> answers = new ArrayList<>();
@@ -167,7 +168,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       }
     }
 
-    /** Answers of one batch that are sent together, and whether they are its last. */
+    /** Responses of one batch that are sent together, and whether they complete the batch. */
     private record Response(Batch batch, List<dev.stele.proto.v1.Renewal> answers, boolean last) {}
 
     @Override
@@ -179,7 +180,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       List<LeaseRef> leases = LeaseParser.keepAlive(request);
       boolean leads = leads();
       if (relayed && !leads) {
-        // Two nodes that take each other for the leader would relay in a circle.
+        // Two nodes that each consider the other the leader would relay in a loop.
         end(notLeader("this node is not the leader, and a renewal is relayed only once"));
         return;
       }
@@ -223,7 +224,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
                   });
     }
 
-    /** Whether the caller may still renew {@code lease}, by all that this node has applied. */
+    /** Whether the caller may still renew {@code lease}, according to this node's applied state. */
     private boolean mayRenew(LeaseRef lease) {
       StoreMeta meta = context.store().meta();
       if (!meta.hasPermissions()) {
@@ -270,7 +271,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       }
     }
 
-    /** A new leader that is not ready yet will be ready soon, so its callers stay. */
+    /** A new leader that is not ready yet will be ready soon, so its callers are not redirected. */
     private boolean isElsewhere(Renewal.NotConfirmed not) {
       return not.reason() == Reason.NOT_LEADER && !leads();
     }
@@ -310,7 +311,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       return message.build();
     }
 
-    /** Sends answers as long as the caller takes them. */
+    /** Sends responses while the caller accepts them. */
     private void send() {
       synchronized (this) {
         sendScheduled = false;
@@ -357,7 +358,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
       responses.endWhenAnswered();
     }
 
-    /** Ends the stream with {@code failure}. Renewals that are unanswered stay so. */
+    /** Ends the stream with {@code failure}. Renewals in flight get no response. */
     void end(Failure failure) {
       responses.fail(failure);
       closed();

@@ -52,7 +52,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 
-/** Serves the leases. The leader answers all calls: it alone knows what is left of a lease. */
+/** Serves the leases. The leader answers all calls: only it knows a lease's remaining TTL. */
 public final class LeasesService {
   private final RequestLayer requests;
   private final ResponseHeaders headers;
@@ -147,7 +147,7 @@ public final class LeasesService {
     try (StateStore.Snapshot snapshot = requests.context().store().snapshot()) {
       return step.begin(snapshot);
     } catch (RefusedException forbidden) {
-      // A leader that is new, or was deposed, may not have applied the caller's right yet.
+      // A new or deposed leader may not have applied the caller's permission yet.
       return reads.begin(call, new ReadConsistency.Linearizable(), step);
     }
   }
@@ -214,7 +214,7 @@ public final class LeasesService {
     LeaseRecord record = Leases.record(fact);
     LeaseState leaseState = view.leaseState(name);
     long token = fact.modRevision();
-    // A lease that the lease manager does not count yet was acquired just now, or counts from its
+    // A lease that the lease manager does not track yet was just acquired, or is timed from its
     // checkpoint.
     long remainingMillis =
         leases
@@ -233,17 +233,15 @@ public final class LeasesService {
   }
 
   /**
-   * Acquisitions that wait for their lease, in the queue that the leader keeps. None is proposed
-   * before its turn, because the session would store the refusal as its answer.
+   * Acquisitions that wait for their lease in the leader's queue. None is proposed before its turn,
+   * because the session would store the rejection as its response.
    *
-   * <p>An acquisition whose wait is over is proposed all the same, so that the log decides it. Then
-   * it is certain that the lease was refused. An earlier attempt that is still on its way to this
-   * node can't acquire a lease of which the caller knows nothing. Thread-safe.
+   * <p>An acquisition whose wait has timed out is still proposed, so that the log decides it. That
+   * makes the rejection final: an earlier attempt still in flight to this node cannot acquire a
+   * lease without the caller's knowledge. Thread-safe.
    */
   static final class LeaseWaits {
-    /**
-     * The most that is kept of a call's time for the log's decision at the end, or a tenth of it.
-     */
+    /** Time reserved for the log's final decision, capped at a tenth of the call's timeout. */
     static final Duration DECISION_TIME_MAX = Duration.ofMillis(250);
 
     private static final int DECISION_TIME_PART = 10;
@@ -253,7 +251,7 @@ public final class LeasesService {
     private final LongAdder served = new LongAdder();
     private final RetryDelay retryDelay = new RetryDelay(served);
 
-    /** Writes that have their turn and are being decided. */
+    /** Writes that have reached their turn and await the log's decision. */
     private final Set<Attempt> deciding = ConcurrentHashMap.newKeySet();
 
     LeaseWaits(LeaseRequests leases, Ticker ticker) {
@@ -261,7 +259,7 @@ public final class LeasesService {
       this.ticker = ticker;
     }
 
-    /** A write of a session. Its retries are equal to it. */
+    /** Identifies a write of a session. Its retries compare equal. */
     private record Attempt(SessionId session, long sequence) {
       static Optional<Attempt> of(Optional<SessionTag> tag) {
         return tag.map(it -> new Attempt(it.id(), it.sequence()));
@@ -289,7 +287,7 @@ public final class LeasesService {
       @Override
       public CompletableFuture<Permit> permit(Call call) {
         if (attempt.filter(deciding::contains).isPresent()) {
-          // A retry of it. The log gives both the same answer.
+          // A retry of a write in flight. The log gives both the same response.
           return CompletableFuture.completedFuture(new Granted(() -> {}));
         }
         CompletableFuture<LeaseRequests.Turn> turn =

@@ -45,7 +45,7 @@ import java.util.concurrent.CompletableFuture;
 
 /** Serves the members: registration, reports and lists. */
 public final class MembersService {
-  /** So many reports are compared quickly, and run among the small reads. */
+  /** Up to this many reports are fast to compare, and run with the small reads. */
   private static final int FEW_REPORTS = 32;
 
   private final RequestLayer requests;
@@ -86,9 +86,9 @@ public final class MembersService {
   }
 
   /**
-   * Writes what has changed since the last reports. A repeated report finds nothing changed. The
-   * leader compares with its state as for a linearizable read: a new leader may not have applied
-   * yet that a member registered under the old one.
+   * Writes what has changed since the last reports, so a repeated report is a no-op. The leader
+   * compares with its state as for a linearizable read: a new leader may not yet have applied a
+   * member's registration from the old leader.
    */
   public CompletableFuture<CallResult<ReportMembersResponse>> report(
       Call call, ReportMembersRequest request) {
@@ -129,8 +129,8 @@ public final class MembersService {
   }
 
   /**
-   * A NOT_LEADER failure if this node can't write reports and has written none. Then the next
-   * leader gets all of them.
+   * A NOT_LEADER failure if this node can't write reports and has written none. The next leader
+   * then receives all of them.
    */
   private static Optional<Failure> elsewhere(List<ReportOutcome> outcomes) {
     Optional<Failure> elsewhere = Optional.empty();
@@ -167,7 +167,7 @@ public final class MembersService {
     return message.build();
   }
 
-  /** The delay of the refusal if it has one, and otherwise that of the error table. */
+  /** The refusal's own retry delay, or else the one from the error table. */
   private static long retryMillis(ReportOutcome.NotProposed no) {
     long millis = no.proposal().retryAfter().toMillis();
     return millis > 0

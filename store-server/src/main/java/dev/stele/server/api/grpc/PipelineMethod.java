@@ -159,7 +159,7 @@ enum PipelineMethod {
     return access;
   }
 
-  /** The field of {@link PipelineAnswer} that has the response. */
+  /** The field of {@link PipelineAnswer} that holds the response. */
   int answerField() {
     return answerField;
   }

@@ -60,9 +60,9 @@ public final class PipelineService implements StreamMethod<CallBatch> {
   }
 
   /**
-   * Serves {@code call}. It is answered in any case, now or later.
+   * Serves {@code call}. It always gets a response, now or later.
    *
-   * @param reads gets its read, and is started after the last call of the message
+   * @param reads collects its read, and is started after the last call of the message
    */
   void serve(PipelinedCall call, ReadBatch reads) {
     if (streams.isClosing()) {

@@ -40,24 +40,24 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One stream of calls. Each call is served as it arrives. Answers that are ready while the event
- * loop is busy are sent together. A call counts as unanswered until its answer is sent: a caller
- * that takes no answers is asked for no more calls.
+ * One stream of calls. Each call is served as it arrives. Responses that become ready while the
+ * event loop is busy are batched. A call is in flight until its response is sent, which gives
+ * backpressure: no more calls are read from a caller that reads no responses.
  *
- * <p>Threads that answer a call push it on a stack and take no lock. The one that pushes the first
- * call has the event loop send the answers. Nothing of gRPC is called under the lock.
+ * <p>Threads that complete a call push it onto a stack without locking. The thread that pushes the
+ * first call schedules the send on the event loop. gRPC is never called under the lock.
  */
 public final class PipelineStream implements RequestListener<CallBatch> {
   /**
-   * Calls of one stream that are unanswered, or whose answers the caller has not taken. Beyond this
-   * number no message is read, so there are never more than these and those of one message.
+   * Maximum calls per stream that are in flight, or whose responses the caller has not read. Beyond
+   * it no message is read, so it is exceeded by at most the calls of one message.
    */
   public static final int STREAM_MAX_CALLS = 1_024;
 
-  /** The most calls of one message. */
+  /** Maximum calls per message. */
   public static final int BATCH_MAX_CALLS = 1_024;
 
-  /** The objects of one call, from its message to the queue in which it waits. */
+  /** Memory for the objects of one call, from its message to the queue in which it waits. */
   private static final int CALL_BYTES = 768;
 
   private final PipelineService service;
@@ -67,7 +67,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
 
   private final Runnable sendAnswers = this::sendAnswers;
 
-  /** The call that was answered last, which links to the one before it. */
+  /** The most recently completed call, which links to the previous one. */
   private final AtomicReference<@Nullable PipelinedCall> answered = new AtomicReference<>();
 
   /** By id. */
@@ -110,7 +110,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
 
   @Override
   public void request(CallBatch batch) {
-    // From here on each call counts for itself.
+    // From here on, each call is accounted separately.
     HeldRequest held = responses.takeRequest();
     held.close();
     List<PipelinedCall> calls = register(batch);
@@ -128,7 +128,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     responses.requestNext();
   }
 
-  /** Each call gets its part of what the message took, and a further copy for the log. */
+  /** Each call reserves its share of the message's memory, plus a copy for the log. */
   private void reserve(List<PipelinedCall> calls, long messageCost, int messageBytes) {
     for (PipelinedCall call : calls) {
       long bytes = call.bytes() + call.bytes() * messageCost / Math.max(1, messageBytes);
@@ -208,7 +208,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     }
   }
 
-  /** {@code call} has its answer. Any thread. */
+  /** Signals that the response of {@code call} is ready. Callable from any thread. */
   void answered(PipelinedCall call) {
     PipelinedCall before;
     do {
@@ -220,7 +220,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     }
   }
 
-  /** Sends the answers that are ready, as long as the caller takes them. */
+  /** Sends the ready responses while the caller accepts them. */
   private void sendAnswers() {
     collectAnswered();
     int sent = 0;
@@ -252,7 +252,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     }
   }
 
-  /** Moves calls to {@code leaving} whose answers fit into one message. */
+  /** Moves the calls whose responses fit into one message to {@code leaving}. */
   private synchronized AnswerBatchEncoder next(List<PipelinedCall> leaving) {
     AnswerBatchEncoder message = new AnswerBatchEncoder();
     for (PipelinedCall call = unsent.peek(); call != null; call = unsent.peek()) {
@@ -266,9 +266,9 @@ public final class PipelineStream implements RequestListener<CallBatch> {
   }
 
   /**
-   * Cuts the stream off if the caller takes no answers for too long.
+   * Aborts the stream if the caller reads no responses for too long.
    *
-   * @param progress whether the caller took enough for more to be sent
+   * @param progress whether the caller read enough for more to be sent
    */
   private void limitStall(boolean progress) {
     if (responses.isReady()) {
@@ -290,7 +290,9 @@ public final class PipelineStream implements RequestListener<CallBatch> {
     responses.endWhenAnswered();
   }
 
-  /** Ends the stream when its calls are answered: the node is stopping. Any thread. */
+  /**
+   * Ends the stream once its calls are answered: the node is stopping. Callable from any thread.
+   */
   void close() {
     connection.execute(responses::endWhenAnswered);
   }
@@ -315,19 +317,19 @@ public final class PipelineStream implements RequestListener<CallBatch> {
   }
 
   /**
-   * Encodes one {@link AnswerBatch}. Its answers share one header.
+   * Encodes one {@link AnswerBatch}. Its responses share one header.
    *
    * <p>A read needs its exact header, because a client may start a watch at the header's revision
-   * and must miss nothing. So a read goes only with reads of the same header. A write may also have
-   * a later header. The answer of another node has its own header, so it goes into a message
-   * without a shared one: otherwise the client would fill the empty fields of its header from the
-   * shared one.
+   * and must miss nothing. So a read is batched only with reads that have the same header. A write
+   * may also get a later header. A response from another node has its own header, so it goes into a
+   * message without a shared one: otherwise the client would fill the empty fields of its header
+   * from the shared one.
    */
   static final class AnswerBatchEncoder {
-    /** The most answers of one message. */
+    /** Maximum responses per message. */
     static final int MAX_ANSWERS = 1_024;
 
-    /** The most bytes of one message. A single answer may be longer. */
+    /** Maximum message size. A single response may be larger. */
     static final int MAX_BYTES = 1 << 20;
 
     private final List<Answered> answers = new ArrayList<>();
@@ -343,7 +345,7 @@ public final class PipelineStream implements RequestListener<CallBatch> {
       CallOutcome outcome();
     }
 
-    /** Adds {@code answer}. Returns false if it does not go with the others. */
+    /** Adds {@code answer}. Returns false if it cannot be batched with the others. */
     boolean add(Answered answer) {
       CallOutcome outcome = answer.outcome();
       int more = answerBytes(answer.id(), outcome);

@@ -50,7 +50,7 @@ final class PipelinedCall
   private final Call call;
   private final AtomicBoolean answered = new AtomicBoolean();
 
-  /** The handler's work and the unsent answer: the memory is freed when both are over. */
+  /** Reference count for the handler and the unsent response. The memory is freed at zero. */
   private final AtomicInteger users = new AtomicInteger(1);
 
   private @Nullable Reservation requestMemory;
@@ -65,8 +65,8 @@ final class PipelinedCall
   private @Nullable PipelinedCall next;
 
   /**
-   * @param shared header of its message, which has many calls
-   * @param beganNanos time of its arrival
+   * @param shared the header of its batch
+   * @param beganNanos its arrival time
    */
   PipelinedCall(
       PipelineStream stream,
@@ -180,7 +180,7 @@ final class PipelinedCall
         Status.Code.OK.name());
   }
 
-  /** A write has reserved before it was proposed, and its caller must get the response. */
+  /** A write reserved memory before it was proposed, and its caller must get the response. */
   private boolean hold(long size, boolean mayRefuse) {
     responseBytes = size;
     if (size <= CallLimits.FREE_RESPONSE_BYTES / 4) {
@@ -272,7 +272,7 @@ final class PipelinedCall
   }
 
   /**
-   * @param memory null if there was none, and the call must be refused
+   * @param memory null if none was available, and the call must be rejected
    */
   void reserved(@Nullable Reservation memory) {
     requestMemory = memory;
@@ -314,7 +314,7 @@ final class PipelinedCall
     /**
      * A response of this node, without its header.
      *
-     * @param exact whether the answer needs this very header, or may have a later one
+     * @param exact whether the response needs exactly this header, or may have a later one
      */
     record Own(int field, Bytes bytes, ResponseHeader header, boolean exact)
         implements CallOutcome {}

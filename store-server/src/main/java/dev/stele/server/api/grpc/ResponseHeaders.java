@@ -21,7 +21,7 @@ import java.util.Optional;
 import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 
-/** Checks the headers of requests, and makes the headers of responses. */
+/** Validates request headers, and builds response headers. */
 public final class ResponseHeaders {
   /**
    * The age for "unknown". Clients subtract it from their time in nanoseconds, without overflow.
@@ -42,7 +42,7 @@ public final class ResponseHeaders {
       List<NodeAddress> nodes,
       ResponseHeader header) {
     boolean isCurrent(StoreMeta now, Leadership.Standing standingNow, List<NodeAddress> nodesNow) {
-      // A changed list is a new object.
+      // A changed list is always a new object, so comparing references is enough.
       return nodes == nodesNow
           && meta.equals(now)
           && standing.term() == standingNow.term()
@@ -114,19 +114,19 @@ public final class ResponseHeaders {
     return Optional.of(known);
   }
 
-  /** The name that the store keeps with what {@code call} writes. */
+  /** The caller name that the store records with the writes of {@code call}. */
   public String keptName(Call call) {
     return context.store().meta().hasPermissions() ? call.caller().principal().keptName() : "";
   }
 
-  /** The header of an answer that is given on the latest state. */
+  /** The header of a response based on the latest state. */
   public ResponseHeader current() {
     return header(context.store().meta());
   }
 
   /**
-   * The header of an answer that is given on {@code meta}. It is made anew only when something in
-   * it has changed.
+   * The header of a response based on {@code meta}. It is rebuilt only when one of its fields has
+   * changed.
    */
   public ResponseHeader header(StoreMeta meta) {
     Leadership.Standing standing = context.leadership().standing();

@@ -21,16 +21,16 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
-/** Makes protocol messages from what the core returns. */
+/** Builds protocol messages from the core's results. */
 public final class ResponseMessages {
   private ResponseMessages() {}
 
-  /** The same bytes without a copy: nobody changes them. */
+  /** Wraps the bytes without a copy: they are never modified. */
   public static ByteString bytes(Bytes bytes) {
     return UnsafeByteOperations.unsafeWrap(bytes.unsafeArray());
   }
 
-  /** The body as callers see it. Facts of a list of keys have none. */
+  /** The body as callers see it. Facts in a keys-only list have none. */
   private static ByteString body(dev.stele.server.core.model.Fact fact) {
     if (fact.body().length() == 0) {
       return ByteString.EMPTY;
@@ -90,10 +90,10 @@ public final class ResponseMessages {
   }
 
   /**
-   * Makes the answers to calls from what the core decided: a response from a result of {@code
-   * type}, and a failure from a refusal.
+   * Maps the core's decision to a call result: a result of {@code type} becomes a response, and a
+   * refusal becomes a failure.
    *
-   * @param response gets the result, and whether it is repeated from an earlier attempt
+   * @param response receives the result, and whether it is replayed from an earlier attempt
    */
   public static <T extends Result, R extends Message> Function<Result, CallResult<R>> answer(
       Class<T> type, BiFunction<T, Boolean, R> response) {
@@ -101,9 +101,9 @@ public final class ResponseMessages {
   }
 
   /**
-   * The same where the caller knows fields by other names than the core.
+   * As above, for callers whose field names differ from the core's.
    *
-   * @param fieldName gives the caller's name for the core's
+   * @param fieldName maps the core's name to the caller's
    */
   public static <T extends Result, R extends Message> Function<Result, CallResult<R>> answer(
       Class<T> type, UnaryOperator<String> fieldName, BiFunction<T, Boolean, R> response) {

@@ -40,20 +40,20 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks all nodes for the progress of their named watchers, until all calls that wait for it are
- * answered. Calls that ask for watchers of the same selector share it.
+ * Queries all nodes for the progress of their named watchers, until all waiting calls are answered.
+ * Calls with the same selector share one instance.
  *
- * <p>It works in rounds. In a round it asks every other node anew, and joins the answers with what
- * this node knows. If that settles no call, it leaves a question at each node, which the node
- * answers when it has news. A node that did not answer is asked again. When the news seem to settle
- * a call, the next round begins. So a verdict rests on answers of all nodes that were asked after
- * the call arrived, and after the last report that the verdict needs. While a node can't be asked,
- * no call is told that its revision is applied.
+ * <p>It works in rounds. Each round sends a fresh query to every peer, and merges the responses
+ * with this node's state. If that settles no call, it leaves a long poll at each peer, which
+ * responds when it has an update. Failed queries are retried. When the updates appear to settle a
+ * call, the next round begins. So a verdict is based on responses from all nodes to queries sent
+ * after the call arrived, and after the last report that the verdict needs. While a node is
+ * unreachable, no call reports its revision as applied.
  *
- * <p>Events arrive on any thread. One thread at a time looks at all of them.
+ * <p>Events arrive on any thread. One thread at a time processes all of them.
  */
 final class ScatterGather {
-  /** Pause before a node that did not answer is asked again. */
+  /** Delay before retrying a node that did not respond. */
   private static final Duration ASK_AGAIN = Duration.ofMillis(100);
 
   private final AwaitApplied service;
@@ -64,7 +64,7 @@ final class ScatterGather {
   private boolean begun;
   private boolean over;
 
-  /** Bytes that this has reserved of {@link AwaitApplied#nodeAnswers}. */
+  /** Bytes reserved from {@link AwaitApplied#nodeAnswers}. */
   private long reservedBytes;
 
   private @Nullable Reservation reserved;
@@ -78,11 +78,11 @@ final class ScatterGather {
   private @Nullable Subscription ownNews;
 
   /**
-   * What is asked for.
+   * The scope of the query.
    *
    * @param filter the watchers that count
-   * @param message its selector as a message for the other nodes
-   * @param nodes the cluster's nodes at that time. Nodes that join later are not asked
+   * @param message its selector as a message for the peers
+   * @param nodes the cluster's nodes at that time. Nodes that join later are not queried
    */
   record Scope(WatcherFilter filter, WatchSelector message, List<NodeAddress> nodes) {}
 
@@ -97,7 +97,10 @@ final class ScatterGather {
     }
   }
 
-  /** Answers {@code call} in time. If this is over already, does nothing and returns false. */
+  /**
+   * Answers {@code call} by its deadline. If this query has already ended, does nothing and returns
+   * false.
+   */
   boolean join(AppliedCall call) {
     synchronized (this) {
       if (over) {
@@ -162,7 +165,7 @@ final class ScatterGather {
     }
   }
 
-  /** A node has answered, or is known not to. */
+  /** Signals that a node has responded, or that its query failed. */
   private void nodeAnswered() {
     boolean hasRoom;
     synchronized (this) {
@@ -178,9 +181,9 @@ final class ScatterGather {
   }
 
   /**
-   * Reserves as much room as the answers take; false if there is not so much.
+   * Reserves memory for the responses; false if there is not enough.
    *
-   * @param all whether all nodes have answered
+   * @param all whether all nodes have responded
    */
   private boolean reserve(boolean all) {
     long bytes = others.stream().mapToLong(NodeQuery::answerBytes).sum();
@@ -213,7 +216,7 @@ final class ScatterGather {
     }
   }
 
-  // Whatever is thrown goes to UnaryCall, which tells a fault of the store from other errors.
+  // Any exception goes to UnaryCall, which distinguishes store faults from other errors.
   private void look() {
     try {
       lookNow();
@@ -265,7 +268,7 @@ final class ScatterGather {
     }
   }
 
-  /** The verdicts of one look. Many calls ask the same question. */
+  /** The verdicts of one evaluation, shared because many calls have the same query. */
   private record Verdicts(
       SortedMap<String, WatcherProgress> newest,
       List<String> unheard,
@@ -308,7 +311,7 @@ final class ScatterGather {
 
   private void respond(AppliedCall call, SharedVerdict verdict) {
     synchronized (this) {
-      // The response may have to wait for room. Meanwhile the call must not be judged again.
+      // The response may have to wait for memory. Meanwhile the call must not be evaluated again.
       waiting.remove(call);
     }
     service.respond(call, verdict);
@@ -364,7 +367,7 @@ final class ScatterGather {
     waiting().forEach(call -> call.fail(failure));
   }
 
-  /** {@code call} is answered. After the last call, this is over. */
+  /** Removes {@code call}, which has been answered. The query ends with the last call. */
   private void leave(AppliedCall call) {
     synchronized (this) {
       waiting.remove(call);
@@ -385,7 +388,7 @@ final class ScatterGather {
     service.ended(scope, this);
   }
 
-  /** Asks one other node for its named watchers. Thread-safe. */
+  /** Queries one peer for its named watchers. Thread-safe. */
   private static final class NodeQuery {
     private final AwaitApplied service;
     private final NodeAddress node;
@@ -394,7 +397,7 @@ final class ScatterGather {
     private Optional<WatchersResponse> answer = Optional.empty();
     private long answerBytes;
 
-    /** Number of the last question. Answers to earlier ones are ignored. */
+    /** Sequence number of the latest query. Responses to earlier ones are ignored. */
     private long question;
 
     private boolean asked;
@@ -402,7 +405,7 @@ final class ScatterGather {
     private boolean stopped;
 
     /**
-     * @param onAnswer runs when the node has answered, or is known not to
+     * @param onAnswer runs when the node has responded, or the query has failed
      */
     NodeQuery(AwaitApplied service, NodeAddress node, Scope scope, Runnable onAnswer) {
       this.service = service;
@@ -424,27 +427,27 @@ final class ScatterGather {
       return node;
     }
 
-    /** The last answer; empty if the last question that has ended got none. */
+    /** The last response; empty if the last completed query got none. */
     synchronized Optional<WatchersResponse> answer() {
       return answer;
     }
 
-    /** About what the answer takes in memory. */
+    /** The approximate size of the response in memory. */
     synchronized long answerBytes() {
       return answerBytes;
     }
 
-    /** Whether a question has not ended yet. */
+    /** Whether a query is in flight. */
     synchronized boolean isAsked() {
       return asked;
     }
 
-    /** Asks for what the node knows now, and ignores the answer to an earlier question. */
+    /** Queries the node's current state, and ignores the response to any earlier query. */
     void askAnew() {
       ask(anew);
     }
 
-    /** Asks for news. If the node did not answer, asks it again after a pause. */
+    /** Long-polls for an update. If the node did not respond, retries after a delay. */
     void awaitNews() {
       WatchersRequest news;
       synchronized (this) {
@@ -520,9 +523,9 @@ final class ScatterGather {
   }
 
   /**
-   * What the nodes answered.
+   * The nodes' responses.
    *
-   * @param watchers that the selector selects
+   * @param watchers those that match the selector
    * @param others the names of the rest: a newer stream of the same name may be among them
    */
   private record NodeReplies(List<WatcherProgress> watchers, List<WatcherName> others) {

@@ -14,8 +14,8 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * Encodes each event as a field of {@link WatchEvents}. So a message with many events is made by
- * joining the events' bytes.
+ * Encodes each event as a field of {@link WatchEvents}, so a message with many events is their
+ * concatenation.
  */
 public final class WatchEncoder implements EventEncoder {
   private final RecentTraces traces;

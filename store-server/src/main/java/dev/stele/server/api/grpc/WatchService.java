@@ -43,9 +43,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves the streams of watches. A wrong request is answered on its stream, and the other watches
- * of the stream go on. The stream ends only if the caller expects another cluster or epoch, or
- * sends what is no request at all.
+ * Serves the watch streams. An invalid request gets an error response, and the stream's other
+ * watches continue. The stream ends only if the caller expects another cluster or epoch, or sends a
+ * message that is not a request.
  */
 public final class WatchService implements StreamMethod<WatchRequest> {
   /** True for a call whose watches continue after its caller has sent its last request. */
@@ -156,10 +156,10 @@ public final class WatchService implements StreamMethod<WatchRequest> {
 
   /** Sends the messages of watches as responses of one call. */
   static final class ResponseSink implements WatchSink {
-    /** The most that four tags, a watch id and two lengths take. */
+    /** Maximum size of four tags, a watch id and two lengths. */
     private static final int PREFIX_MAX_BYTES = 40;
 
-    /** The most that another watch id takes. */
+    /** Maximum size of each additional watch id. */
     private static final int ID_MAX_BYTES = 10;
 
     /** The encoded field {@code fragment = true} of {@link WatchEvents}. */
@@ -213,7 +213,9 @@ public final class WatchService implements StreamMethod<WatchRequest> {
       responses.send(parts);
     }
 
-    /** Adds the encoded events, which all watches share, behind the ids of those they are for. */
+    /**
+     * Appends the encoded events, which all watches share, after the ids of the receiving watches.
+     */
     private static void addEvents(
         List<Bytes> parts, List<Long> watchIds, WatchMessage.Events events) {
       long size = events.fragment() ? FRAGMENT.length() : 0;

@@ -38,7 +38,9 @@ public record BrowserGuard(TrustedHosts hosts, List<String> origins) {
               "access-control-max-age", "600"),
           Bytes.EMPTY);
 
-  /** The refusal of a request, or the answer to an allowed preflight; empty if it may go on. */
+  /**
+   * The rejection of a request, or the response to an allowed preflight; empty if it may proceed.
+   */
   Optional<Reply> check(RequestHead head) {
     if (JsonApi.PROBES.contains(head.path())) {
       // Load balancers send any Host.

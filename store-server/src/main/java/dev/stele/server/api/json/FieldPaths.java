@@ -18,7 +18,7 @@ final class FieldPaths {
   /** The path of the request as a whole. */
   static final String REQUEST = "request";
 
-  /** How much of a caller's text an error repeats. */
+  /** How much of a caller's text an error echoes. */
   private static final int ECHO_MAX_CHARS = 64;
 
   private static final Pattern NAME = Pattern.compile("\\w+");

@@ -21,7 +21,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.regex.Pattern;
 
-/** Makes the JSON API's errors from the status and trailers that a gRPC caller would get. */
+/** Builds the JSON API's errors from the status and trailers that a gRPC caller would get. */
 public final class JsonErrors {
   private static final MessageWriter WRITER = new MessageWriter(kind -> false);
 
@@ -93,7 +93,7 @@ public final class JsonErrors {
   private static JsonError of(Status status, Metadata trailers) {
     com.google.rpc.Status details = trailers.get(StatusMapping.DETAILS);
     String message = status.getDescription() == null ? "" : status.getDescription();
-    // Without a reason, the transport ended the call, and does not know how far it got.
+    // No reason means that the transport ended the call, and its outcome is unknown.
     JsonError.Builder error =
         JsonError.newBuilder()
             .setReason(Reason.OUTCOME_UNKNOWN.name())

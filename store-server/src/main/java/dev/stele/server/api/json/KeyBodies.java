@@ -21,7 +21,7 @@ final class KeyBodies {
   private static final String JSON = "application/json";
   private static final String CONFIG = "config";
 
-  /** What clients send when nobody chose a type. */
+  /** The content types that clients send by default. */
   private static final Set<String> UNSPECIFIED = Set.of("", "application/x-www-form-urlencoded");
 
   private KeyBodies() {}

@@ -26,7 +26,7 @@ record KeyRequest(RequestHead head) {
 
   private static final Duration WAIT_DEFAULT = Duration.ofSeconds(30);
 
-  /** Just below the minute after which most proxies give up. */
+  /** Just below the one-minute timeout of most proxies. */
   private static final Duration WAIT_MAX = Duration.ofSeconds(59);
 
   /** Fields of the messages that the path or the body sets. */
@@ -112,7 +112,7 @@ record KeyRequest(RequestHead head) {
     return values.stream().findFirst();
   }
 
-  /** Refuses every parameter but {@code own}. */
+  /** Rejects every parameter except {@code own}. */
   void allowOnly(List<String> own) {
     head.query().keySet().stream()
         .filter(name -> !own.contains(name))

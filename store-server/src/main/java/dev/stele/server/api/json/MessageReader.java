@@ -25,7 +25,10 @@ import java.util.BitSet;
  * could turn a conditional write into an unconditional one.
  */
 public final class MessageReader {
-  /** Elements of all arrays and maps. An empty object takes dozens of bytes in memory. */
+  /**
+   * Maximum elements in all arrays and maps together. An empty object takes dozens of bytes in
+   * memory.
+   */
   static final int MAX_ELEMENTS = 100_000;
 
   private final CharBuffer text;

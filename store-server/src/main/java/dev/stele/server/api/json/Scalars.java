@@ -162,7 +162,7 @@ final class Scalars {
     };
   }
 
-  /** A number stands for a constant of a newer release; the service decides about it. */
+  /** A number may be a constant of a newer release; the service decides whether to accept it. */
   private static EnumValueDescriptor constant(FieldDescriptor field, String text) {
     EnumValueDescriptor named = field.getEnumType().findValueByName(text);
     return named != null

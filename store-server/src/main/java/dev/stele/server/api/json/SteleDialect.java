@@ -38,7 +38,7 @@ public record SteleDialect(
     return guard.check(head).or(() -> gate.apply(head)).or(() -> announcesTooMuch(head));
   }
 
-  /** Spares a client that waits for {@code 100 Continue} the upload. */
+  /** Rejects early, so that a client that waits for {@code 100 Continue} skips the upload. */
   private static Optional<Reply> announcesTooMuch(RequestHead head) {
     return head.header("expect")
         .flatMap(any -> head.header("content-length"))
@@ -66,7 +66,7 @@ public record SteleDialect(
         .with("allow", String.join(", ", allowed));
   }
 
-  /** No other header reaches a call, so a caller cannot pass for a node. */
+  /** No other header reaches a call, so a caller cannot impersonate a node. */
   @Override
   public Metadata metadata(RequestHead head) {
     Metadata metadata = new Metadata();

@@ -11,7 +11,7 @@ import java.util.TreeMap;
  * cluster.nodes} is set, the node forms a single-node cluster. Not thread-safe.
  */
 public final class ConfigBuilder {
-  /** The last port that leaves room for two more. */
+  /** The highest port that is followed by two more valid ports. */
   static final int LAST_PORT = 65_533;
 
   private final Map<String, String> settings = new TreeMap<>();

@@ -107,9 +107,10 @@ final class ConfigFile {
   }
 
   /**
-   * Reads one section. Keys are two names deep, and that also ends a file that refers to itself.
+   * Reads one section. Keys are two levels deep, which also stops the recursion in a
+   * self-referencing file.
    *
-   * @param section empty at the top
+   * @param section empty at the top level
    */
   private void section(String section, MappingNode mapping) {
     for (NodeTuple entry : mapping.getValue()) {
@@ -279,6 +280,6 @@ final class ConfigFile {
     }
   }
 
-  /** A text that a source gave to a key. */
+  /** The text that a source assigned to a key. */
   record Assigned(String text, String origin) {}
 }

@@ -19,15 +19,15 @@ import java.util.regex.Pattern;
 
 /** Reads all sources, checks all keys, and reports everything that is wrong at once. */
 public final class ConfigLoader {
-  /** An unknown variable that is this close to a known one is taken for a typing error. */
+  /** An unknown variable within this edit distance of a known one is treated as a typo. */
   static final int SLIP_MAX_EDITS = 3;
 
   /** What a JVM puts in place of bytes that it can't decode. */
   private static final char REPLACED = '\uFFFD';
 
   /**
-   * What Kubernetes puts into each pod for a service whose name begins with stele; some of it is
-   * close to a key, such as STELE_CLUSTER_PORT.
+   * The variables that Kubernetes injects into each pod for a service whose name begins with stele.
+   * Some resemble a key, such as STELE_CLUSTER_PORT.
    */
   private static final Pattern OF_A_SERVICE =
       Pattern.compile(
@@ -44,9 +44,9 @@ public final class ConfigLoader {
   }
 
   /**
-   * The configuration that {@code sources} make.
+   * Builds the configuration from {@code sources}.
    *
-   * @throws ConfigException with everything that is wrong
+   * @throws ConfigException listing every problem
    */
   public static LoadedConfig load(ConfigSources sources) {
     Optional<Path> regular = sources.file().filter(file -> !isPipe(file));
@@ -133,8 +133,8 @@ public final class ConfigLoader {
   }
 
   /**
-   * Reads the file of kinds. A relative path starts at the configuration file's folder, wherever
-   * the process was started.
+   * Reads the kinds file. A relative path is resolved against the configuration file's directory,
+   * not the working directory.
    */
   private SortedMap<String, KindPolicy> kinds(Values values, Optional<Path> configFile) {
     String kindsFile = values.get(Settings.CLUSTER_KINDS_FILE);
@@ -175,8 +175,8 @@ public final class ConfigLoader {
   }
 
   /**
-   * Checks the rules between keys, but none about a key whose value is wrong: they would only
-   * confuse.
+   * Checks the cross-key rules, except those about a key with an invalid value: their errors would
+   * only confuse.
    */
   private Optional<StoreConfig> assemble(
       Values values, Set<String> faulty, SortedMap<String, KindPolicy> kinds, Path file) {
@@ -206,9 +206,10 @@ public final class ConfigLoader {
     /**
      * The configuration.
      *
-     * @param kinds what the file of kinds says
-     * @param file of the configuration; relative paths of certificates start at its folder
-     * @throws ConfigException when the values don't go together
+     * @param kinds the contents of the kinds file
+     * @param file the configuration file; relative certificate paths are resolved against its
+     *     directory
+     * @throws ConfigException when the values are inconsistent
      */
     StoreConfig toConfig(SortedMap<String, KindPolicy> kinds, Path file) {
       return new StoreConfig(

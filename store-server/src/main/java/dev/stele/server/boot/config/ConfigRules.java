@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** The rules that several keys must keep together. */
+/** The rules that involve several keys. */
 final class ConfigRules {
   private static final String ENFORCE = "enforce";
 

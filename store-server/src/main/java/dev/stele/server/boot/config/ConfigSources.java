@@ -7,11 +7,11 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Where values come from; each one wins over those before it, and over the defaults.
+ * The sources of values; each overrides the earlier ones and the defaults.
  *
  * @param file YAML, when there is one
  * @param environment variables by name
- * @param overrides {@code key=value}; the last one of a key wins
+ * @param overrides {@code key=value}; the last one for a key wins
  */
 public record ConfigSources(
     Optional<Path> file, Map<String, String> environment, List<String> overrides) {

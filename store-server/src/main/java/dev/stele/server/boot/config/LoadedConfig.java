@@ -4,7 +4,7 @@ package dev.stele.server.boot.config;
 import java.util.List;
 
 /**
- * A configuration, and how it came about.
+ * A configuration, and the origin of its values.
  *
  * @param values every key, in the table's order
  * @param warnings about settings that are allowed but risky
@@ -24,7 +24,7 @@ public record LoadedConfig(StoreConfig config, List<Effective> values, List<Stri
    */
   public record Effective(String key, String value, String origin) {}
 
-  /** A line a key, for people: {@code key = value (origin)}. */
+  /** One human-readable line per key: {@code key = value (origin)}. */
   public String print() {
     StringBuilder text = new StringBuilder();
     for (Effective value : values) {

@@ -12,8 +12,8 @@ import java.util.HexFormat;
 import java.util.Locale;
 
 /**
- * A text as editors save it: UTF-8, with or without a byte-order mark. Another encoding is refused
- * by its name, as far as the bytes tell it.
+ * Text as editors save it: UTF-8, with or without a byte-order mark. Other encodings are rejected,
+ * and named in the error if they can be detected.
  */
 public final class SavedText {
   private static final char BYTE_ORDER_MARK = '\uFEFF';
@@ -47,7 +47,7 @@ public final class SavedText {
     return to.subSequence(marked ? 1 : 0, to.length()).toString();
   }
 
-  /** Whether {@code bytes} are UTF-8 without a mark: what programs write. */
+  /** Whether {@code bytes} are UTF-8 without a byte-order mark, as programs write it. */
   public static boolean isPlain(byte[] bytes) {
     try {
       return Arrays.equals(of(bytes).getBytes(StandardCharsets.UTF_8), bytes);

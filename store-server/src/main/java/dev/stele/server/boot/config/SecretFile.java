@@ -12,14 +12,14 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * The file of {@code cluster.secret-file}: a secret a line. The node shows the first one and
- * accepts all, so that a cluster can change its secret node by node.
+ * The file of {@code cluster.secret-file}: one secret per line. The node presents the first one and
+ * accepts all, so that a cluster can rotate its secret node by node.
  */
 public final class SecretFile {
-  /** The most secrets in a file. */
+  /** The maximum number of secrets in a file. */
   static final int SECRETS_MAX = 8;
 
-  /** More than that many secrets of the greatest length, with their line ends. */
+  /** Enough for that many secrets of maximum length, with their line endings. */
   private static final int BYTES_MAX = 4_096;
 
   /** As in {@code cluster.secret}. */
@@ -27,7 +27,7 @@ public final class SecretFile {
 
   private final Path file;
 
-  /** What the file had at the last look. */
+  /** The file's contents at the previous read. */
   private List<String> before = List.of();
 
   public SecretFile(Path file) {
@@ -35,8 +35,8 @@ public final class SecretFile {
   }
 
   /**
-   * The secrets, if they are the same as at the last look: a file that is just being written may
-   * look whole.
+   * The secrets, if they are unchanged since the previous read: a partially written file may look
+   * complete.
    *
    * @throws IOException as {@link #read}
    */
@@ -61,7 +61,7 @@ public final class SecretFile {
     } catch (IOException e) {
       throw new IOException("cluster.secret-file " + file + " cannot be read: " + e, e);
     }
-    // Not UTF-8: a secret is ASCII, and any other byte is to be found in its line.
+    // Not UTF-8: a secret is ASCII, and any other byte must be detected in its line.
     String text = new String(content, StandardCharsets.ISO_8859_1);
     // Editors add a byte-order mark, and empty lines at the end.
     List<String> lines = text.replaceFirst("^\\xef\\xbb\\xbf", "").stripTrailing().lines().toList();

@@ -26,7 +26,7 @@ import java.util.stream.Collectors;
  * @param <T> the type of its value; immutable, and equal by value
  */
 public final class Setting<T> {
-  /** What stands for a secret wherever values are shown. */
+  /** Replaces a secret wherever values are shown. */
   public static final String MASK = "********";
 
   private final String name;
@@ -61,17 +61,17 @@ public final class Setting<T> {
     return "STELE_" + name.replace('.', '_').replace('-', '_').toUpperCase(Locale.ROOT);
   }
 
-  /** What it does, in sentences, for people. */
+  /** A human-readable description, in sentences. */
   public String doc() {
     return doc;
   }
 
-  /** What it accepts, for people. */
+  /** A human-readable description of the accepted values. */
   public String accepts() {
     return type.accepts();
   }
 
-  /** Whether its value is shown to nobody. */
+  /** Whether its value must never be displayed. */
   public boolean isSecret() {
     return secret;
   }
@@ -80,7 +80,7 @@ public final class Setting<T> {
     return type == ValueTypes.DIRECTORY || type == ValueTypes.FILE;
   }
 
-  /** Its value when nobody sets it. */
+  /** The value used when the key is not set. */
   public T defaultValue() {
     return defaultValue;
   }
@@ -93,7 +93,7 @@ public final class Setting<T> {
     return type.print(value);
   }
 
-  /** {@code value}'s text as it may be shown to anybody. */
+  /** The text of {@code value} in a form that is safe to display. */
   String show(T value) {
     String text = print(value);
     return secret && !text.isEmpty() ? MASK : text;
@@ -140,7 +140,7 @@ public final class Setting<T> {
     /** Refuses a value out of range, wherever it comes from. */
     void check(T value) throws BadValue;
 
-    /** What is accepted, for people: {@code a duration from 50ms to 60s}. */
+    /** The accepted values, human-readable: {@code a duration from 50ms to 60s}. */
     String accepts();
   }
 
@@ -185,7 +185,7 @@ public final class Setting<T> {
           accepts, text -> text, Function.identity(), text -> text.matches(pattern));
     }
 
-    /** The same in any case. The value is in lower case. */
+    /** As above, but case-insensitive. The value is in lower case. */
     static ValueType<String> word(String pattern, String accepts) {
       return new Simple<>(
           accepts,
@@ -209,7 +209,7 @@ public final class Setting<T> {
           value -> true);
     }
 
-    /** Whole numbers, both ends included. */
+    /** Integers in an inclusive range. */
     static ValueType<Integer> number(int min, int max) {
       String accepts = "an integer from " + min + " to " + max;
       return new Simple<>(
@@ -224,7 +224,7 @@ public final class Setting<T> {
           value -> value >= min && value <= max);
     }
 
-    /** Bytes, both ends included. */
+    /** Byte sizes in an inclusive range. */
     static ValueType<Long> size(long min, long max) {
       return new Simple<>(
           "a size from " + Quantities.printSize(min) + " to " + Quantities.printSize(max),
@@ -233,7 +233,7 @@ public final class Setting<T> {
           value -> value >= min && value <= max);
     }
 
-    /** Whole milliseconds, both ends included. */
+    /** Whole milliseconds in an inclusive range. */
     static ValueType<Duration> duration(Duration min, Duration max) {
       return new Simple<>(
           "a duration from " + Quantities.print(min) + " to " + Quantities.print(max),
@@ -273,7 +273,7 @@ public final class Setting<T> {
           path -> !path.toString().isEmpty());
     }
 
-    /** Where to listen; port 0 (any free one) is for {@code anyPort} only. */
+    /** A listen address; port 0 (any free port) is allowed only with {@code anyPort}. */
     static ValueType<Endpoint> listener(boolean anyPort) {
       return new Simple<>(
           anyPort
@@ -284,7 +284,7 @@ public final class Setting<T> {
           endpoint -> anyPort || endpoint.port() > 0);
     }
 
-    /** Where a listener that may be off listens. */
+    /** The address of an optional listener. */
     static ValueType<Optional<Endpoint>> optionalListener() {
       return new Simple<>(
           "host:port to listen on, with a port from 1 to 65535, or empty",
@@ -417,7 +417,7 @@ public final class Setting<T> {
       return Duration.ofMillis(times(parts.group(1), unitMillis));
     }
 
-    /** Writes with the greatest unit that loses nothing. */
+    /** Formats with the largest unit that is exact. */
     static String print(Duration duration) {
       long millis = duration.toMillis();
       if (millis == 0) {
@@ -449,7 +449,7 @@ public final class Setting<T> {
       return times(parts.group(1), unitBytes);
     }
 
-    /** Writes with the greatest unit that loses nothing. */
+    /** Formats with the largest unit that is exact. */
     static String printSize(long bytes) {
       if (bytes == 0) {
         return "0B";

@@ -33,10 +33,10 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The table of keys. A key is {@code section.key}; its order here is its order everywhere.
+ * The table of keys. A key is {@code section.key}; the order here is used everywhere.
  *
- * <p>Bounds that decide outcomes are no settings: every replica must have the same ({@link
- * dev.stele.server.core.model.Limits}).
+ * <p>Limits that affect the outcome of commands are not settings: they must be identical on every
+ * replica ({@link dev.stele.server.core.model.Limits}).
  */
 public final class Settings {
   private static final long KIB = 1L << 10;

@@ -5,14 +5,14 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Finds what somebody probably meant. */
+/** Suggests a correction for a misspelled name. */
 final class SpellingHint {
   private SpellingHint() {}
 
   /** A candidate and its distance from what was written. */
   record Match(String candidate, int distance) {}
 
-  /** The candidate that the fewest edits lead to; the first one of equals. */
+  /** The candidate with the smallest edit distance; the first one in a tie. */
   static Optional<Match> of(String written, Stream<String> candidates) {
     return candidates
         .map(candidate -> new Match(candidate, distance(written, candidate)))

@@ -39,12 +39,12 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Finds out who calls, and refuses callers that may not call the method. */
+/** Authenticates the caller, and rejects callers that may not call the method. */
 public final class AuthInterceptor implements ServerInterceptor {
-  /** Calls that wait at one time for a majority to confirm their refusal. */
+  /** Maximum calls that wait concurrently for a quorum check to confirm their rejection. */
   public static final int UNCONFIRMED_MAX = 100;
 
-  /** Tells a node that it was removed, so that it ends. */
+  /** This method lets a node learn that it was removed, so that it stops. */
   private static final String BELONGING = PeerGrpc.getBelongingMethod().getFullMethodName();
 
   private final Map<String, Role> roles;
@@ -58,17 +58,17 @@ public final class AuthInterceptor implements ServerInterceptor {
   private final Revocations revocations;
   private final Ticker ticker;
 
-  /** Strangers must not take the places of reads that wait for a majority too. */
+  /** Unauthorized callers must not crowd out reads that also wait for a quorum check. */
   private final InFlightLimit unconfirmed = new InFlightLimit(UNCONFIRMED_MAX);
 
   /**
    * @param roles what each method requires, by its full name. Other methods are rejected
    * @param waiting this node's address while it waits to be added to a cluster
-   * @param hears whether calls of the node with this id arrive. Tests cut links with it
-   * @param store has what callers may do
-   * @param readIndex tells when the store is fresh enough to say that a caller lacks a right
-   * @param accesses tells what callers may not do
-   * @param tokens recognises clients that have no certificate
+   * @param hears whether calls from the node with this id are delivered. Tests cut links with it
+   * @param store holds the permissions
+   * @param readIndex signals when the store is fresh enough to deny a caller
+   * @param accesses reports what callers may not do
+   * @param tokens authenticates clients that have no certificate
    */
   public AuthInterceptor(
       Map<String, Role> roles,
@@ -125,7 +125,7 @@ public final class AuthInterceptor implements ServerInterceptor {
               .formatted(connection.client().caller().name(), peer.get()));
     }
     if (peer.isPresent() && !hears.test(peer.get())) {
-      // The link is cut: there is no answer, and the call ends by its own deadline.
+      // The link is cut: no response is sent, and the call times out.
       return new ServerCall.Listener<>() {};
     }
     if (role.isEmpty()) {
@@ -150,9 +150,9 @@ public final class AuthInterceptor implements ServerInterceptor {
   }
 
   /**
-   * A call whose caller is allowed to make it if its rights suffice.
+   * A call that is admitted if its caller has sufficient permissions.
    *
-   * @param token what its token showed; null without one
+   * @param token the result of checking its token; null without one
    */
   private record Admission<Q, R>(
       Role role,
@@ -225,7 +225,7 @@ public final class AuthInterceptor implements ServerInterceptor {
     }
   }
 
-  /** Judges a caller once more on a confirmed state: its right may be newer than this node's. */
+  /** Rechecks a caller after a quorum check: its permission may be newer than this node's state. */
   private <Q, R> ServerCall.Listener<Q> confirm(
       Admission<Q, R> admission, Source source, String why) {
     ServerCall<Q, R> call = admission.call();
@@ -284,7 +284,7 @@ public final class AuthInterceptor implements ServerInterceptor {
         .map(why -> Failure.of(Reason.LIMIT_REACHED, why));
   }
 
-  /** Lets the call begin when it is known whose token it shows. */
+  /** Starts the call once its token has been resolved to a caller. */
   private <Q, R> ServerCall.Listener<Q> recognise(
       Admission<Q, R> admission, Connection connection) {
     ServerCall<Q, R> call = admission.call();

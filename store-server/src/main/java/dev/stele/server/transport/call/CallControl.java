@@ -35,13 +35,13 @@ public interface CallControl {
   /** {@link Purpose#RESPONSE}, or {@link Purpose#BACKLOG} for a watch. */
   Purpose responsePurpose();
 
-  /** The memory that a response of {@code bytes} of Protobuf takes until the client has read it. */
+  /** The memory that a Protobuf response of {@code bytes} occupies until the client has read it. */
   long responseCost(long bytes);
 
   /** The largest response if responses cannot be sent in pieces, as in JSON; otherwise 0. */
   int wholeResponseMaxBytes();
 
-  /** Cuts the call at {@code nanos} on the node's ticker, unless that time is changed again. */
+  /** Aborts the call at {@code nanos} on the node's ticker, unless that time is changed again. */
   void expireAt(long nanos);
 
   void expireNever();

@@ -25,7 +25,7 @@ public record CallRuntime(Ticker ticker, FaultPolicy faults, PeerClient peers, C
 
   private static final Logger log = LoggerFactory.getLogger(CallRuntime.class);
 
-  /** One that times no calls. */
+  /** Creates a runtime that does not time calls. */
   public CallRuntime(Ticker ticker, FaultPolicy faults, PeerClient peers) {
     this(ticker, faults, peers, CallTiming.OFF);
   }

@@ -14,7 +14,7 @@ public final class CallTimes {
   private final MeterRegistry meters;
 
   /**
-   * Saves the search for a timer by its tags, which costs more than its use. Bounded by the numbers
+   * Avoids looking up a timer by its tags, which costs more than recording. Bounded by the numbers
    * of methods and reasons.
    */
   private final Map<Series, Timer> timers = new ConcurrentHashMap<>();

@@ -19,15 +19,15 @@ import java.util.function.LongSupplier;
 
 /** Computes the deadlines of calls. */
 public final class Deadlines {
-  /** If the caller sets none. */
+  /** The timeout if the caller sets none. */
   public static final Duration DEFAULT = Duration.ofSeconds(5);
 
-  /** The longest time for a call. */
+  /** The maximum timeout of a call. */
   public static final Duration MAX = Duration.ofSeconds(60);
 
   /**
-   * Time that is kept for the answer's way to the caller, or a tenth of the call's time if that is
-   * less. If the answer came too late, the caller would not know the outcome.
+   * Time reserved for the response to reach the caller, capped at a tenth of the call's timeout. If
+   * the response came too late, the caller would not know the outcome.
    */
   public static final Duration WAY_BACK_MAX = Duration.ofMillis(100);
 
@@ -47,7 +47,7 @@ public final class Deadlines {
     return nowNanos + Math.min(ownNanos(callerNanos), MAX.toNanos());
   }
 
-  /** The time by which the gRPC call must be answered whose context this thread has. */
+  /** The deadline of the gRPC call in this thread's context. */
   public static long ofThisCall(Ticker ticker) {
     Deadline deadline = Context.current().getDeadline();
     Duration wait = WAIT.get();
@@ -61,7 +61,10 @@ public final class Deadlines {
             : OptionalLong.of(deadline.timeRemaining(TimeUnit.NANOSECONDS)));
   }
 
-  /** The same. Without a caller's deadline, the default is extended by what the call may wait. */
+  /**
+   * The deadline of the current gRPC call. If the caller set none, the default is extended by the
+   * time that the call may wait.
+   */
   static long ofThisCall(Ticker ticker, LongSupplier waitMillis) {
     if (Context.current().getDeadline() != null) {
       return ofThisCall(ticker);
@@ -72,7 +75,7 @@ public final class Deadlines {
         + DEFAULT.plusMillis(millis < 0 || millis > most ? most : millis).toNanos();
   }
 
-  /** The call with the deadlines of the gRPC call whose context this thread has. */
+  /** Creates a call with the deadlines of the gRPC call in this thread's context. */
   public static Call call(Source source, Request request, Ticker ticker, LongSupplier waitMillis) {
     Duration wait = WAIT.get();
     return wait == null || Context.current().getDeadline() != null

@@ -126,7 +126,7 @@ public enum ErrorTable {
     return retryDelayMillis;
   }
 
-  /** What the caller should do, for people. */
+  /** Human-readable advice on what the caller should do. */
   public String advice() {
     return advice;
   }

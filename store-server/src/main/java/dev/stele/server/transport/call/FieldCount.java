@@ -13,13 +13,13 @@ import org.jspecify.annotations.Nullable;
  * and dozens in memory.
  */
 public final class FieldCount {
-  /** Fields of one message, including those of the messages inside of it. */
+  /** Maximum fields per message, including those of nested messages. */
   public static final int MAX = 1 << 19;
 
-  /** Protobuf's parser rejects deeper messages. etcd's transactions can nest without end. */
+  /** Protobuf's parser rejects deeper messages. etcd's transactions can nest without limit. */
   private static final int MAX_DEPTH = 100;
 
-  /** So many packed numbers take about as much memory as one field. */
+  /** This many packed numbers take about as much memory as one field. */
   private static final int PACKED_PER_FIELD = 8;
 
   private int count;
@@ -36,7 +36,7 @@ public final class FieldCount {
     try {
       fields.add(type, message, MAX_DEPTH);
     } catch (IOException e) {
-      // The parser gets equally far, and reports the error.
+      // The parser fails at the same point, and reports the error.
     }
     return fields.count;
   }

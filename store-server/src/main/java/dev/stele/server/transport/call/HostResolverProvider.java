@@ -64,7 +64,7 @@ public final class HostResolverProvider extends NameResolverProvider {
       this.executor = executor;
     }
 
-    /** Without the port, which gRPC would take for a part of such a name in a TLS handshake. */
+    /** Omits the port, which gRPC would treat as part of such a name in a TLS handshake. */
     @Override
     public String getServiceAuthority() {
       return host;

@@ -29,7 +29,7 @@ public final class MetricsInterceptor implements ServerInterceptor {
   public <Q, R> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
     String method = call.getMethodDescriptor().getFullMethodName();
-    // The time of a stream does not show how fast anything in it was answered.
+    // The duration of a stream says nothing about the latency of its requests.
     boolean isTimed = call.getMethodDescriptor().getType() != MethodType.BIDI_STREAMING;
     long beganNanos = ticker.nanos();
     AtomicBoolean counted = new AtomicBoolean();

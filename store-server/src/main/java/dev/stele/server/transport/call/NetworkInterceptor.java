@@ -32,7 +32,7 @@ public final class NetworkInterceptor implements ServerInterceptor {
   @Override
   public <Q, R> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-    // The identity is not proved yet. A wrong one delays only the call that has it.
+    // The identity is not authenticated yet. A false one delays only the call that claims it.
     Optional<String> peer = Optional.ofNullable(headers.get(Credentials.MEMBER));
     Delivery passage =
         new Delivery(
@@ -96,7 +96,7 @@ public final class NetworkInterceptor implements ServerInterceptor {
     }
   }
 
-  /** The answers of the node. */
+  /** The node's responses. */
   private static final class Answers<Q, R> extends SimpleForwardingServerCall<Q, R> {
     private final Delivery passage;
 

@@ -59,11 +59,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Calls the other nodes' API listeners under this node's identity. It forwards clients' calls to
- * the leader, and asks nodes for their status.
+ * the leader, and queries nodes for their status.
  *
- * <p>The questions that confirm the leader have connections of their own, in {@code consensus}:
- * every read of the cluster waits for these few bytes, so they must not wait behind a large
- * transaction that is forwarded.
+ * <p>Quorum checks use their own connections, in {@code consensus}: every read of the cluster waits
+ * for these few bytes, so they must not queue behind a large forwarded transaction.
  */
 public final class PeerClient implements AutoCloseable {
   /** The trailer in which the leader returns the stage times of a forwarded call. */
@@ -73,13 +72,13 @@ public final class PeerClient implements AutoCloseable {
   static final Metadata.Key<String> TRACEPARENT =
       Metadata.Key.of("traceparent", Metadata.ASCII_STRING_MARSHALLER);
 
-  /** A larger forwarded request uses the connection for bulk. */
+  /** A larger forwarded request uses the bulk connection. */
   static final int SMALL_BYTES = 4 << 10;
 
-  /** How long {@link #ask} waits for an answer. */
+  /** The timeout of {@link #ask}. */
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(1);
 
-  /** Finds nodes that went away without closing their connection. */
+  /** Detects nodes that disappeared without closing their connection. */
   private static final Duration KEEPALIVE = Duration.ofSeconds(10);
 
   private static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(3);
@@ -148,7 +147,7 @@ public final class PeerClient implements AutoCloseable {
   private record Connection(
       ManagedChannel channel, int generation, AtomicLong lastReconnectNanos) {}
 
-  /** The node that answers must have the certificate of {@code id}. */
+  /** The remote node must present the certificate of {@code id}. */
   private static ChannelCredentials credentials(Optional<TlsContext> encryption, String id) {
     return encryption.map(own -> encrypted(own, id)).orElseGet(InsecureChannelCredentials::create);
   }
@@ -216,8 +215,8 @@ public final class PeerClient implements AutoCloseable {
   }
 
   /**
-   * Lets a channel that could not connect try again at once, instead of after gRPC's pause. It does
-   * so every 50 ms at most, however many calls wait for the node.
+   * Makes a channel that failed to connect retry immediately, skipping gRPC's backoff. It does so
+   * at most every 50 ms, however many calls wait for the node.
    */
   private void reconnect(NodeAddress node) {
     reconnect(connection(node, false));
@@ -272,7 +271,7 @@ public final class PeerClient implements AutoCloseable {
         });
   }
 
-  /** Makes a client's call at {@code node} too. The future completes however that ends. */
+  /** Repeats a client's call at {@code node}. The future completes whatever the outcome. */
   public CompletableFuture<Void> repeat(Call call, NodeAddress node) {
     reconnect(node);
     return call.request().forward(call, node).thenAccept(outcome -> {});
@@ -290,14 +289,14 @@ public final class PeerClient implements AutoCloseable {
     return call;
   }
 
-  /** Why a call to another node failed, for people. */
+  /** A human-readable reason why a call to another node failed. */
   public static String describe(Status status) {
     return CertificateProblem.explain(status.getCause())
         .orElseGet(() -> status.getCode() + " " + status.getDescription());
   }
 
   /**
-   * Asks {@code node} once, and does not wait long. The future never completes exceptionally.
+   * Queries {@code node} once, with a short timeout. The future never completes exceptionally.
    *
    * @param question calls the other node
    */
@@ -306,13 +305,13 @@ public final class PeerClient implements AutoCloseable {
     return ask(node, ASK_TIMEOUT, question);
   }
 
-  /** The same with another timeout. */
+  /** Queries a node once, with a custom timeout. */
   public <R> CompletableFuture<PeerAnswer<R>> ask(
       NodeAddress node,
       Duration timeout,
       BiConsumer<PeerGrpc.PeerStub, StreamObserver<R>> question) {
     CompletableFuture<PeerAnswer<R>> answer = new CompletableFuture<>();
-    // Without this, a node that restarted a moment ago would seem dead while its channel pauses.
+    // Without this, a node that just restarted would seem dead while its channel backs off.
     reconnect(node);
     PeerGrpc.PeerStub stub =
         PeerGrpc.newStub(connection(node, false).channel())
@@ -371,8 +370,8 @@ public final class PeerClient implements AutoCloseable {
   }
 
   /**
-   * One forwarded call. The leader's answer is passed on as it came. If there is none, it matters
-   * whether the call was sent: if not, nothing has happened; if so, the outcome is unknown.
+   * One forwarded call. The leader's response is passed on unchanged. If there is none, the result
+   * depends on whether the call was sent: if not, it had no effect; if so, the outcome is unknown.
    *
    * @param <R> the response
    */
@@ -387,10 +386,9 @@ public final class PeerClient implements AutoCloseable {
     }
 
     /**
-     * Notes when the call is given to a connection. From then on it may reach the leader even if it
-     * fails here: a broken link keeps it in a buffer, and delivers it when the link works again.
-     * When gRPC retries by itself, which it does only if the leader has not seen the call, it makes
-     * a new tracer.
+     * Records when the call is handed to a connection. From then on it may reach the leader even if
+     * it fails here: a broken link buffers it, and delivers it on recovery. gRPC creates a new
+     * tracer for a transparent retry, which it makes only if the leader has not seen the call.
      */
     ClientStreamTracer.Factory tracer() {
       return new ClientStreamTracer.Factory() {
@@ -443,8 +441,8 @@ public final class PeerClient implements AutoCloseable {
     }
 
     /**
-     * During an upgrade, the leader may not know the method yet. It has done nothing, and the next
-     * leader may know it.
+     * During an upgrade, the leader may not support the method yet. The call had no effect, and the
+     * next leader may support it.
      */
     private static <R> CallResult<R> olderLeader() {
       Failure failure =

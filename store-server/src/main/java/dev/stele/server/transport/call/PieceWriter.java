@@ -19,11 +19,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends one message in {@link Pieces}. A piece is read only when the client has taken the previous
- * one and its memory is reserved. The call is cut if the client takes longer than {@link
- * CallLimits#REPLY_TIME} for a piece. For JSON, the pieces are collected and sent together.
+ * Sends one message in {@link Pieces}. A piece is read only when the client has consumed the
+ * previous one and its memory is reserved. The call is aborted if the client takes longer than
+ * {@link CallLimits#REPLY_TIME} for a piece. For JSON, the pieces are collected and sent together.
  *
- * <p>Any thread may call its methods. Its state belongs to the connection's event loop.
+ * <p>Any thread may call its methods. Its state is confined to the connection's event loop.
  */
 final class PieceWriter {
   private final ServerCall<?, ResponseBytes> call;
@@ -74,7 +74,7 @@ final class PieceWriter {
     ready();
   }
 
-  /** The client can take more. */
+  /** Signals that the client can accept more data. */
   void ready() {
     control.connection().execute(this::advance);
   }

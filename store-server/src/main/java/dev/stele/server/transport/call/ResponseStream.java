@@ -23,22 +23,23 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends the responses of one streaming call, and asks for its next request.
  *
- * <p>A method that answers later counts what it works on with {@link #begin} and {@link #answered}.
- * The next request is then asked for only while there is room for what it may bring. A caller that
- * sends requests and takes no responses can't fill the memory. Thread-safe.
+ * <p>A method that responds asynchronously tracks its work in flight with {@link #begin} and {@link
+ * #answered}. The next request is then read only while there is capacity for the work that it may
+ * add. This backpressure keeps a caller that sends requests and reads no responses from exhausting
+ * memory. Thread-safe.
  */
 public final class ResponseStream {
   private final ServerCall<RequestBytes, ResponseBytes> call;
   private final CallControl control;
   private final CallRuntime runtime;
 
-  /** What was sent while a message in pieces was in progress. */
+  /** Messages queued while a message in pieces is in progress. */
   private final Queue<Queued> queued = new ArrayDeque<>(0);
 
   private volatile @Nullable PieceWriter writer;
   private volatile boolean awaitsMemory;
 
-  /** What the last wait for memory brought, until {@link #reserve} hands it out. */
+  /** The reservation granted by the last wait for memory, until {@link #reserve} returns it. */
   private @Nullable Reservation granted;
 
   private HeldRequest lastRequest = HeldRequest.NONE;
@@ -69,16 +70,16 @@ public final class ResponseStream {
   }
 
   /**
-   * Bounds what is unanswered.
+   * Limits the items in flight.
    *
-   * @param perRequest the most that one request brings
+   * @param perRequest the maximum number of items in one request
    */
   public synchronized void limit(int max, int perRequest) {
     maxUnanswered = max;
     maxPerRequest = perRequest;
   }
 
-  /** Whether a response that is sent now goes out soon, and does not wait in memory. */
+  /** Whether a response that is sent now is written soon, rather than buffered. */
   public boolean isReady() {
     return writer == null && !awaitsMemory && call.isReady();
   }
@@ -156,22 +157,24 @@ public final class ResponseStream {
     return taken;
   }
 
-  /** Sets the time by which the caller must take what was sent. Otherwise the call is cut. */
+  /**
+   * Sets the deadline for the caller to read what was sent. The call is aborted if it misses it.
+   */
   public void expireAt(long nanos) {
     control.expireAt(nanos);
   }
 
-  /** The caller takes what is sent: the call may last as long as it likes. */
+  /** Clears the deadline: the caller is reading what is sent, so the call may last indefinitely. */
   public void expireNever() {
     control.expireNever();
   }
 
-  /** The last request brought {@code count} things that will be answered. */
+  /** Adds {@code count} items in flight for the last request. */
   public synchronized void begin(int count) {
     unanswered += count;
   }
 
-  /** {@code count} of them were answered, and the answers were sent. */
+  /** Records that the responses to {@code count} items in flight were sent. */
   public synchronized void answered(int count) {
     unanswered -= count;
     requestIfReady();
@@ -258,7 +261,7 @@ public final class ResponseStream {
     }
   }
 
-  /** The caller can take more. Returns false if a message in pieces goes first. */
+  /** Signals that the caller can accept more. Returns false if a message in pieces goes first. */
   boolean ready() {
     PieceWriter running = writer;
     if (running != null) {
@@ -270,8 +273,8 @@ public final class ResponseStream {
   }
 
   /**
-   * Asks for the next request, because the last one was dealt with. If there is no room for it, or
-   * the caller does not take its responses, this happens later.
+   * Asks for the next request, after the last one was handled. This is deferred while there is no
+   * capacity for it, or the caller does not read its responses.
    */
   public synchronized void requestNext() {
     takeRequest().close();
@@ -287,7 +290,7 @@ public final class ResponseStream {
     }
   }
 
-  /** Ends the call as soon as everything that began is answered. */
+  /** Ends the call as soon as all items in flight are answered. */
   public synchronized void endWhenAnswered() {
     finishing = true;
     endIfAnswered();

@@ -21,7 +21,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies denials and withdrawn tokens to new calls, open streams and open connections, in every
+ * Applies denials and revoked tokens to new calls, open streams and open connections, in every
  * mode. Thread-safe.
  */
 public final class Revocations {
@@ -94,15 +94,15 @@ public final class Revocations {
   /**
    * The credential of a call that was just admitted.
    *
-   * @param token what its token showed; null without one
+   * @param token the result of checking its token; null without one
    */
   Credential credential(Connection connection, Caller caller, @Nullable Shown token) {
     return new Admitted(connection, caller, token);
   }
 
   /**
-   * Has idle streams check their credentials, and closes denied connections, if the permissions
-   * have changed. One thread calls this regularly.
+   * If the permissions have changed, makes idle streams recheck their credentials, and closes
+   * denied connections. Called periodically by one thread.
    */
   public void sweep() {
     long revision = store.meta().authRevision();
@@ -114,7 +114,7 @@ public final class Revocations {
   }
 
   /**
-   * @param expiresAtMillis of the token, since 1970
+   * @param expiresAtMillis the token's expiry, in Unix milliseconds
    */
   private record Checked(long authRevision, Optional<Failure> refusal, long expiresAtMillis) {}
 
@@ -173,11 +173,11 @@ public final class Revocations {
           return new Checked(revision, Optional.of(refused.failure()), 0);
         }
         Known still = (Known) again;
-        // With other groups it is another caller, which has to open a new stream.
+        // With different groups it is a different caller, which has to open a new stream.
         long expires = still.caller().equals(caller) ? still.expiresAtMillis() : 0;
         return new Checked(revision, Optional.empty(), expires);
       }
-      // A token that meant nothing may name a caller by now.
+      // A token that was ignored may identify a caller by now.
       boolean reopens = token instanceof Ignored ignored && ignored.authRevision() != revision;
       return new Checked(revision, Optional.empty(), reopens ? 0 : Long.MAX_VALUE);
     }

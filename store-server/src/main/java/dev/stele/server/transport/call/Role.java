@@ -3,12 +3,12 @@ package dev.stele.server.transport.call;
 
 /** What a caller needs to call a method. */
 public enum Role {
-  /** Nothing, not even TLS: load balancers ask in this way whether the node lives. */
+  /** Nothing, not even TLS: load balancers use such methods for health checks. */
   ANYBODY,
   /** Any role. */
   KNOWN,
   /**
-   * Rights to what the request names. The method asks for them: {@link
+   * Permissions for what the request names. The method checks them: {@link
    * dev.stele.server.request.CallRights} for reads, and the log for writes.
    */
   BY_REQUEST,

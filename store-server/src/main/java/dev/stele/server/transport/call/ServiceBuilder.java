@@ -38,7 +38,8 @@ public final class ServiceBuilder {
     methods.add(
         ServerMethodDefinition.create(
             unparsed(method)
-                // So that the interceptors can tell it from a stream method with one request.
+                // So that the interceptors can distinguish it from a stream method with one
+                // request.
                 .setType(MethodDescriptor.MethodType.CLIENT_STREAMING)
                 .build(),
             new UnaryCall<>(method, typedPrototype(method), effect, handler, runtime)));

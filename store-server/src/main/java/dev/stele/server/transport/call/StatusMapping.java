@@ -16,7 +16,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** Makes gRPC statuses and trailers from failures, by Google's error model. */
+/** Converts failures to gRPC statuses and trailers, following Google's error model. */
 public final class StatusMapping {
   /** The domain of every ErrorInfo. */
   public static final String DOMAIN = "stele";
@@ -27,7 +27,7 @@ public final class StatusMapping {
           "grpc-status-details-bin",
           ProtoUtils.metadataMarshaller(com.google.rpc.Status.getDefaultInstance()));
 
-  /** Trailer with the reason alone, for people and for metrics. */
+  /** Trailer with only the reason, for humans and for metrics. */
   public static final Metadata.Key<String> REASON =
       Metadata.Key.of("stele-reason", Metadata.ASCII_STRING_MARSHALLER);
 

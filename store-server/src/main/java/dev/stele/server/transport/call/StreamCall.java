@@ -14,15 +14,15 @@ import java.util.concurrent.ScheduledFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves the calls of one bidirectional streaming method. It gives the requests of a call to a
+ * Serves the calls of one bidirectional streaming method. It passes the requests of a call to a
  * {@link RequestListener}, one at a time. Such a call has no deadline. It ends without an error
- * when its caller's {@link Credential} expires, and with one when that is withdrawn.
+ * when its caller's {@link Credential} expires, and with an error when the credential is revoked.
  */
 public final class StreamCall<Q extends Message>
     implements ServerCallHandler<RequestBytes, ResponseBytes> {
   /**
-   * How long a method that refuses each request does so before the call ends. Requests in flight
-   * get a clear refusal that way, instead of an unknown outcome.
+   * How long a method keeps rejecting individual requests before the call ends. Requests in flight
+   * then get a clear rejection, instead of an unknown outcome.
    */
   private static final long REFUSING_MILLIS = 2_000;
 
@@ -92,8 +92,8 @@ public final class StreamCall<Q extends Message>
     }
 
     /**
-     * Ends the call then. What has begun is answered. The caller opens another one with the
-     * credential that it has by that time.
+     * Ends the call after that time. Requests in flight are answered. The caller opens a new call
+     * with its current credential.
      */
     private void endAfter(long lifeMillis) {
       if (expiry != null) {
@@ -206,7 +206,7 @@ public final class StreamCall<Q extends Message>
       return false;
     }
 
-    /** The caller can take more responses again. */
+    /** Called when the caller can accept more responses again. */
     void ready();
 
     /** The caller sends no more requests. */

@@ -32,24 +32,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Recognises callers by the tokens and JWTs that they show. One that is no good is refused,
- * whatever else its caller has shown. The caller is told only that it is not valid, and the node's
- * log says why. Thread-safe.
+ * Authenticates callers by the access tokens and JWTs that they present. An invalid one is
+ * rejected, whatever other credentials its caller has. The caller learns only that it is invalid;
+ * the node's log has the reason. Thread-safe.
  */
 public final class TokenCallers {
   private static final Logger log = LoggerFactory.getLogger(TokenCallers.class);
 
   static final String NOT_VALID = "the token is not valid";
 
-  /** What callers are told who show a token without TLS. */
+  /** The error for callers that present a token without TLS. */
   static final String IN_CLEAR =
       "tokens require TLS: rotate this one, because it was sent in plaintext that others could"
           + " read";
 
-  /** Tokens that this node does not know, or JWTs that it has not seen, at one time. */
+  /** Maximum concurrent checks of unknown tokens and of JWTs that this node has not seen. */
   static final int CHECKS_MAX = 1_000;
 
-  /** JWTs whose signature is known to be good. */
+  /** Maximum cached JWTs with a verified signature. */
   static final int KNOWN_MAX = 10_000;
 
   private final StateStore store;
@@ -59,13 +59,13 @@ public final class TokenCallers {
   private final Executor checker;
   private final InFlightLimit checks = new InFlightLimit(CHECKS_MAX);
 
-  /** By SHA-256, with the last change of permissions by which they were good. */
+  /** Keyed by SHA-256, with the last permissions revision at which each was valid. */
   private final Map<String, Checked> jwts = new ConcurrentHashMap<>();
 
   private record Checked(Good good, long authRevision) {}
 
   /**
-   * @param authRevision a change of permissions that the verdict has seen, and maybe later ones
+   * @param authRevision the verdict reflects the permissions at this revision, or a later one
    */
   private record Judged(Verdict verdict, long authRevision) {}
 
@@ -78,11 +78,11 @@ public final class TokenCallers {
   }
 
   /**
-   * @param store has the tokens' hashes, and the issuers of JWTs
-   * @param readIndex tells when this node's state is fresh enough to say that there is no such
-   *     token
+   * @param store holds the token hashes and the JWT issuers
+   * @param readIndex signals when this node's state is fresh enough to conclude that a token does
+   *     not exist
    * @param accesses writes to the node's log
-   * @param checker checks signatures, which takes longer than most calls do
+   * @param checker verifies signatures, which takes longer than most calls do
    */
   public TokenCallers(
       StateStore store, ReadIndex readIndex, AccessGuard accesses, Clock clock, Executor checker) {
@@ -93,19 +93,19 @@ public final class TokenCallers {
     this.checker = checker;
   }
 
-  /** Whether there can be tokens. Until then the header means nothing, as in earlier releases. */
+  /** Whether tokens are supported yet. Until then the header is ignored, as in earlier releases. */
   public boolean areKnown() {
     return store.meta().hasPermissions();
   }
 
-  /** The result for a token that comes while there can be none. */
+  /** The result for a token that is presented before tokens are supported. */
   static Shown unknowable() {
     return new Ignored(0);
   }
 
   /**
-   * Finds out who shows a token. The future never completes exceptionally. It is done at once if
-   * this node knows the token.
+   * Resolves a token to its caller. The future never completes exceptionally. It completes
+   * immediately if this node knows the token.
    *
    * @param header the value of {@link AccessToken#HEADER}, which came over TLS
    * @param from the caller's address
@@ -124,7 +124,7 @@ public final class TokenCallers {
         : check(token.get(), from, deadlineNanos);
   }
 
-  /** What can be told of a token at once. */
+  /** The verdict on a token, if it is available immediately. */
   private Optional<Good> known(AccessToken token) {
     if (!token.isJwt()) {
       return judge(token) instanceof Good good ? Optional.of(good) : Optional.empty();
@@ -139,7 +139,7 @@ public final class TokenCallers {
 
   private CompletableFuture<Shown> check(
       AccessToken token, @Nullable SocketAddress from, long deadlineNanos) {
-    // Strangers must not take the places of reads that wait for a majority too.
+    // Unauthenticated callers must not crowd out reads that also wait for a quorum check.
     if (!checks.tryTake()) {
       return CompletableFuture.completedFuture(
           new Refused(Failure.of(Reason.OVERLOADED, "too many tokens are being checked")));
@@ -162,7 +162,7 @@ public final class TokenCallers {
     return new Refused(Failure.of(Reason.NO_QUORUM, "this node cannot verify tokens now"));
   }
 
-  /** What the token is worth by the permissions that this node has applied. */
+  /** Validates the token against the permissions that this node has applied. */
   private Verdict judge(AccessToken token) {
     try (StateStore.Snapshot snapshot = store.snapshot()) {
       Permissions permissions = snapshot.permissions();
@@ -202,7 +202,7 @@ public final class TokenCallers {
         .orElseGet(() -> new Bad("no token has the SHA-256 " + sha256));
   }
 
-  /** Judges a bad token once more on a confirmed state: what makes it good may be newer. */
+  /** Rechecks an invalid token after a quorum check: a newer change may make it valid. */
   private CompletableFuture<Shown> confirmed(
       Judged first,
       AccessToken token,
@@ -242,11 +242,14 @@ public final class TokenCallers {
     return refused(from, bad);
   }
 
-  /** What a token that was good is worth by {@code permissions}: it is known or refused. */
+  /**
+   * Revalidates a previously valid token against {@code permissions}: it is either known or
+   * refused.
+   */
   Shown again(Known known, Permissions permissions, @Nullable SocketAddress from) {
     Good before = known.good();
     if (before.issuer().isPresent() && before.issuer().equals(permissions.issuer(before.iss()))) {
-      // Saves checking the signatures of all streams whenever a grant changes.
+      // Avoids reverifying the signatures of all streams whenever a grant changes.
       return known;
     }
     AccessToken token = known.token();
@@ -257,7 +260,7 @@ public final class TokenCallers {
     return now instanceof Good good ? new Known(token, good) : refused(from, (Bad) now);
   }
 
-  /** Refuses a caller that shows a token without TLS. */
+  /** Rejects a caller that presents a token without TLS. */
   public Failure inClear(@Nullable SocketAddress from) {
     return refusal(from, new Bad("a token was sent without TLS and must be rotated"), IN_CLEAR);
   }
@@ -281,7 +284,7 @@ public final class TokenCallers {
     return from instanceof InetSocketAddress address ? address.getHostString() : "somewhere";
   }
 
-  /** What a token has shown. */
+  /** The result of checking a token. */
   public sealed interface Shown {}
 
   /** The token names a caller. */
@@ -314,7 +317,7 @@ public final class TokenCallers {
   /**
    * The call is served as if it had no token.
    *
-   * @param authRevision of the permissions by which the token means nothing
+   * @param authRevision the revision of the permissions under which the token is ignored
    */
   public record Ignored(long authRevision) implements Shown {}
 

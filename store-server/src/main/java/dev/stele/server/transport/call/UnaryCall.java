@@ -75,7 +75,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
     CallControl control = CallControl.KEY.get();
     long beganNanos = runtime.ticker().nanos();
     control.expireAt(beganNanos + CallLimits.REQUEST_TIME.toNanos());
-    // Asks for two messages, to find callers that send more than one.
+    // Requests two messages, to detect callers that send more than one.
     call.request(2);
     String traceparent = timing.traces() ? headers.get(PeerClient.TRACEPARENT) : null;
     return new Listener(call, control, beganNanos, traceparent);
@@ -259,7 +259,10 @@ public final class UnaryCall<Q extends Message, R extends Message>
       }
     }
 
-    /** If not, the read is repeated or refused. A write has reserved before it was proposed. */
+    /**
+     * If the response does not fit, the read is retried or rejected. A write reserved memory before
+     * it was proposed.
+     */
     private boolean hasRoom(int bytes, Q parsed, @Nullable Reservation reserved) {
       if (bytes <= CallLimits.FREE_RESPONSE_BYTES || !isRead()) {
         return true;
@@ -404,9 +407,9 @@ public final class UnaryCall<Q extends Message, R extends Message>
 
   /** Whether a method changes anything. */
   public enum Access {
-    /** It does not, so a call may be repeated or refused if its response does not fit. */
+    /** Changes nothing, so a call may be retried or rejected if its response does not fit. */
     READ,
-    /** It may, unless its handler calls {@link Call#readOnly}. */
+    /** May change the state, unless its handler calls {@link Call#readOnly}. */
     WRITE
   }
 }

@@ -16,13 +16,14 @@ import java.util.Optional;
  * not tell which one it is.
  */
 public final class Utf8Check {
-  /** Messages inside messages; protobuf's parser has the same limit. */
+  /** Maximum nesting depth; protobuf's parser has the same limit. */
   private static final int MAX_DEPTH = 100;
 
   private Utf8Check() {}
 
   /**
-   * The path of the field, for instance {@code guards[2].name}; empty if another thing is wrong.
+   * The path of the field, for instance {@code guards[2].name}; empty if the error has another
+   * cause.
    */
   public static Optional<String> find(Descriptor type, ByteString message) {
     try {

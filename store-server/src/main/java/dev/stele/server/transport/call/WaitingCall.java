@@ -13,8 +13,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call that begins later. What happens to it until then is kept. That is little, because no
- * message is read before the call asks for one. Used only on the event loop of its connection.
+ * A call whose start is deferred. Its events are buffered until then. They are few, because no
+ * message is read before the call requests one. Used only on the event loop of its connection.
  */
 public final class WaitingCall<Q> extends ServerCall.Listener<Q> {
   private final Context context;
@@ -29,7 +29,9 @@ public final class WaitingCall<Q> extends ServerCall.Listener<Q> {
     this.context = context;
   }
 
-  /** Lets {@code call} wait for {@code awaited}, and goes on with it on its connection's thread. */
+  /**
+   * Defers {@code call} until {@code awaited} completes, and resumes it on its connection's thread.
+   */
   public static <T, Q> ServerCall.Listener<Q> after(
       CompletableFuture<T> awaited,
       ServerCall<Q, ?> call,
@@ -45,14 +47,14 @@ public final class WaitingCall<Q> extends ServerCall.Listener<Q> {
     return waiting;
   }
 
-  /** Begins the call with {@code start}, unless its caller went away. */
+  /** Begins the call with {@code start}, unless its caller has gone. */
   void begin(Supplier<ServerCall.Listener<Q>> start) {
     if (!cancelled) {
       context.run(() -> replay(start.get()));
     }
   }
 
-  /** The call may cause more to happen meanwhile, which has to wait for its turn. */
+  /** The call may trigger more events meanwhile, which must be queued in order. */
   private void replay(ServerCall.Listener<Q> call) {
     for (Consumer<ServerCall.Listener<Q>> next = kept.poll(); next != null; next = kept.poll()) {
       next.accept(call);

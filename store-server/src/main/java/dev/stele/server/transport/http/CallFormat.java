@@ -26,7 +26,7 @@ interface CallFormat {
    * Sends a response, or a piece of one.
    *
    * @param held accounts for the response. It is closed once the response is written
-   * @param taken runs when these bytes are no reason to wait with further ones
+   * @param taken runs when these bytes no longer hold back further ones
    */
   void send(ResponseBytes bytes, Reservation held, Runnable taken);
 

@@ -166,7 +166,7 @@ final class Dispatcher {
           new JsonCallFormat(exchange, dialect, head, new Route.Rpc(prelude.method()));
       CallFormat format =
           new PreludeFormat(exchange, prelude, errors, next -> follow(exchange, head, next));
-      // A stream has its patience instead of a timeout.
+      // A stream is limited by its patience instead of a timeout.
       call(
           exchange,
           head,

@@ -47,7 +47,7 @@ abstract class Exchange {
   private boolean finished;
   private boolean over;
 
-  /** When the client last took a part of the response, or had nothing left to take. */
+  /** When the client last read a part of the response, or had nothing left to read. */
   private long progressNanos;
 
   /** Receives the request body and the end of an exchange. */
@@ -104,16 +104,16 @@ abstract class Exchange {
     }
   }
 
-  /** Lets the client send much at a time. Its memory must be reserved. */
+  /** Widens the client's flow-control window. The memory for it must be reserved. */
   void widenWindow() {}
 
-  /** A number that changes when the client takes a part of an unwritten message. */
+  /** A number that changes when the client reads a part of an unwritten message. */
   long sentMarker() {
     ChannelOutboundBuffer unsent = link.channel.unsafe().outboundBuffer();
     return unsent == null ? 0 : unsent.currentProgress();
   }
 
-  /** Whether the client has taken nothing of what is unwritten for {@code time}. */
+  /** Whether the client has read none of the pending output for {@code time}. */
   final boolean isStalledFor(Duration time) {
     return (finished || unwrittenParts > 0) && link.hasPassed(time, progressNanos);
   }
@@ -139,7 +139,7 @@ abstract class Exchange {
     listener = own;
   }
 
-  /** Ends the listener's call, and leaves the exchange to another one. */
+  /** Ends the listener's call, and keeps the exchange for another call. */
   final void endCall(boolean completed) {
     Listener last = listener;
     listener = DISCARDING;
@@ -247,7 +247,7 @@ abstract class Exchange {
     }
   }
 
-  /** Ends the exchange at once, in a way that the client cannot take for a complete response. */
+  /** Aborts the exchange, in a way that the client cannot mistake for a complete response. */
   final void reset() {
     close(false);
   }

@@ -47,7 +47,7 @@ final class GrpcFormat implements CallFormat {
   private final boolean oneResponse;
   private final Framing.LengthPrefixed framing;
 
-  /** Bytes that the current response still lacks. */
+  /** The remaining bytes of the current response. */
   private int missing;
 
   GrpcFormat(Exchange exchange, boolean oneResponse, boolean gzip) {

@@ -50,7 +50,7 @@ final class Http1Handler extends ChannelDuplexHandler {
   /** A connection is closed if it takes this long to send the head of its next request. */
   static final Duration IDLE = Duration.ofSeconds(60);
 
-  /** The connection is not read while its call has not asked for this much of the body. */
+  /** Reads pause while this much of the body is buffered and not yet requested by the call. */
   private static final int UNCONSUMED_MAX_BYTES = 16 << 10;
 
   /** Decoded requests take many times their size, so no more than this is decoded in advance. */
@@ -348,7 +348,7 @@ final class Http1Handler extends ChannelDuplexHandler {
     }
   }
 
-  /** The exchange that has the connection. */
+  /** The exchange that currently owns the connection. */
   private final class Turn extends Exchange {
     /** HTTP/1.0 ends a streamed body by closing the connection. */
     private final boolean canChunk;
@@ -378,8 +378,8 @@ final class Http1Handler extends ChannelDuplexHandler {
     }
 
     /**
-     * Only a write tells a closed connection from a half-closed one: the first causes a reset, and
-     * the second fails. Readers of streams skip the empty line.
+     * Only a write distinguishes a closed connection from a half-closed one: the first write causes
+     * a reset, and the second fails. Readers of streams skip the empty line.
      */
     void probe() {
       if (inputEnded

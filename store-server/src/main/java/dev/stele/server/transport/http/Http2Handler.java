@@ -153,7 +153,7 @@ final class Http2Handler extends Http2ConnectionHandler {
               @Override
               public void onStreamClosed(Http2Stream stream) {
                 StreamExchange exchange = stream.getProperty(exchangeKey);
-                // The last write of a finished one tells how it ended.
+                // For a finished exchange, its last write reports the outcome.
                 if (exchange != null && !exchange.isFinished()) {
                   exchange.reset();
                 }
@@ -262,7 +262,7 @@ final class Http2Handler extends Http2ConnectionHandler {
 
   private void resetStream(ChannelHandlerContext context, Http2Stream stream, Http2Error error) {
     ChannelFuture unused = resetStream(context, stream.id(), error.code(), context.newPromise());
-    // Drops its unsent data now, even if the socket takes nothing.
+    // Drops its unsent data now, even if the socket is not writable.
     stream.close();
     link.flushSoon();
   }

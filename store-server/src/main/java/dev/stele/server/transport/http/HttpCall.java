@@ -128,7 +128,7 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
     }
   }
 
-  /** Ends the call without its handler, and drops the responses that the client has not taken. */
+  /** Ends the call without its handler, and drops the responses that the client has not read. */
   private void fail(Failure failure) {
     if (over) {
       return;
@@ -302,7 +302,10 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
     expiresNanos = NEVER;
   }
 
-  /** Cuts a client that is too slow. A stream may pause until others need its memory. */
+  /**
+   * Aborts the call if the client is too slow. A stream may stall until other calls need its
+   * memory.
+   */
   private void checkClient() {
     long expires = expiresNanos;
     if (expires != NEVER && link.nanos() - expires >= 0) {

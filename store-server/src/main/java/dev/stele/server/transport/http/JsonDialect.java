@@ -9,7 +9,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedSet;
 
-/** How one listener speaks HTTP and JSON. Implementations are thread-safe and never block. */
+/**
+ * The HTTP and JSON conventions of one listener. Implementations are thread-safe and never block.
+ */
 public interface JsonDialect extends JsonCodec {
   /**
    * Runs first, for every request that is not gRPC, whether or not it has a route.

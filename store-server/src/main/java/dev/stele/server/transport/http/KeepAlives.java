@@ -4,11 +4,13 @@ package dev.stele.server.transport.http;
 import dev.stele.server.transport.TransportLimits;
 import java.time.Duration;
 
-/** The ping policy of one HTTP/2 connection, in both directions. Times are the node's ticker's. */
+/**
+ * The ping policy of one HTTP/2 connection, in both directions. Times come from the node's ticker.
+ */
 final class KeepAlives {
   /**
-   * A ping that follows another one sooner, with no response in between, is a strike. Clients may
-   * ping every five seconds, but their pings can arrive closer together.
+   * A ping that follows the previous one within this time, with no response in between, is a
+   * strike. Clients may ping every five seconds, but their pings can arrive closer together.
    */
   static final Duration PING_SPACING = Duration.ofSeconds(1);
 
@@ -18,7 +20,7 @@ final class KeepAlives {
   /** Go's client may ping once for each data frame that it receives. */
   static final int BYTES_PER_PING = 16 << 10;
 
-  /** The most pings that data can excuse in advance. */
+  /** The maximum credit of pings that sent data can earn. */
   static final int CREDIT_MAX = 1_024;
 
   /** What to do about a silent client. */
@@ -33,7 +35,7 @@ final class KeepAlives {
   private long pingedNanos;
   private long clientPingNanos;
 
-  /** Negative while pings are excused. */
+  /** Negative while the client has ping credit. */
   private int strikes;
 
   KeepAlives(long nowNanos) {

@@ -20,7 +20,7 @@ final class Link {
   final HttpRuntime runtime;
   final PartialInput partialInput;
 
-  /** Those of every call on this connection. */
+  /** The attributes of every call on this connection. */
   final Attributes attributes;
 
   private boolean flushIsDue;

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * covers them, so a connection that adds to an overdrawn pool is closed.
  */
 final class PartialInput extends ChannelInboundHandlerAdapter {
-  /** Less is covered by the reservation of the connection. */
+  /** Smaller amounts are covered by the connection's reservation. */
   private static final int FREE_BYTES = 1 << 10;
 
   /** The buffer grows by doubling, and headers are also decoded to strings. */

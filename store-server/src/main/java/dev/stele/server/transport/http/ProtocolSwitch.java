@@ -53,7 +53,7 @@ final class ProtocolSwitch extends ByteToMessageDecoder {
     }
     if (Arrays.equals(HTTP2, ByteBufUtil.getBytes(in, in.readerIndex(), HTTP2.length))) {
       if (!dispatcher.servesHttp2()) {
-        // Before the settings frame, with which a client takes the connection for usable.
+        // Close before the settings frame, after which a client considers the connection usable.
         Link.cut(link.channel);
         return;
       }

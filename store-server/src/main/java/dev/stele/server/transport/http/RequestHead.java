@@ -42,7 +42,7 @@ public record RequestHead(
 
   private static final Pattern BAD_ESCAPE = Pattern.compile("%(?!\\p{XDigit}{2})");
 
-  /** What a proxy that asks for a password passes on. No such credential is meant for a node. */
+  /** Credentials that a password-protected proxy passes on. They are never meant for a node. */
   private static final Pattern OF_A_PROXY = Pattern.compile("(?i)(Basic|Digest|Negotiate|NTLM) .*");
 
   /**

@@ -31,7 +31,7 @@ import java.util.concurrent.CompletionException;
  * loop.
  */
 final class RequestReader {
-  /** A write exists as its bytes, as a command, and twice more while it is logged or forwarded. */
+  /** A write is held as bytes, as a command, and twice more while it is logged or forwarded. */
   private static final int COPIES = 4;
 
   /** A stream's request exists as bytes and parsed. Its handler reserves for what it keeps. */
@@ -47,7 +47,7 @@ final class RequestReader {
 
   /** The call that gets the requests. */
   interface Receiver {
-    /** Whether it still wants any. */
+    /** Whether the call still accepts requests. */
     boolean isOpen();
 
     void message(RequestBytes request);
@@ -79,7 +79,7 @@ final class RequestReader {
   private List<Reservation> reservations = new ArrayList<>(1);
   private long reservedBytes;
 
-  /** Of the last delivered request, until its handler takes it. */
+  /** The memory of the last delivered request, until its handler takes it over. */
   private HeldRequest delivered = HeldRequest.NONE;
 
   private long demand;
@@ -374,7 +374,7 @@ final class RequestReader {
     }
   }
 
-  /** Cuts a call that has held a part of a request for too long. */
+  /** Aborts a call that has held a partial request for too long. */
   void tick() {
     if (timed && isOpen() && exchange.link.hasPassed(CallLimits.REQUEST_TIME, begunNanos)) {
       receiver.cut(

@@ -60,7 +60,7 @@ public sealed interface Route {
       Route otherwise)
       implements Route {}
 
-  /** A static or computed page. It passes no interceptor, so anybody can get it. */
+  /** A static or computed page. It passes no interceptor, so any caller can get it. */
   @FunctionalInterface
   non-sealed interface Resource extends Route {
     /** Runs on an event loop, and must not block. */

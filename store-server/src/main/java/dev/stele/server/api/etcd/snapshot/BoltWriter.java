@@ -22,7 +22,7 @@ final class BoltWriter {
    */
   private static final int LEAF_BYTES = 8 * PAGE_BYTES;
 
-  /** So many of etcd's keys fit into a branch of one page. */
+  /** This many etcd keys fit into a one-page branch. */
   private static final int FANOUT = 100;
 
   private static final int FREE_LIST_PAGE = 2;
@@ -137,7 +137,8 @@ final class BoltWriter {
     }
     List<Element> open = branches.get(level);
     open.add(child);
-    // Two stay behind, because bbolt panics when it deletes below a branch with one child.
+    // Two elements are held back, because bbolt panics when it deletes below a branch with one
+    // child.
     if (open.size() == FANOUT + 2) {
       List<Element> full = open.subList(0, FANOUT);
       addToBranch(level + 1, parentOf(Bolt.BRANCH, full));

@@ -50,7 +50,7 @@ public final class EtcdSnapshotReader implements Closeable {
   private long leaseCount;
   private long users;
 
-  /** Receives how far the reader is. */
+  /** Receives progress updates from the reader. */
   public interface Progress {
     void checked(long bytes, long totalBytes);
 

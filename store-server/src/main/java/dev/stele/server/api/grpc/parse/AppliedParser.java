@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
-/** Parses questions whether a revision was applied. */
+/** Parses queries about whether a revision was applied. */
 public final class AppliedParser {
   private static final String EXPECTED = "expected";
 

@@ -36,8 +36,8 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Translates the bodies that the core must understand. Callers send and get them as protobuf
- * messages; the core, which knows no protobuf, has its own encoding.
+ * Translates the bodies that the core must interpret. Callers send and receive them as protobuf
+ * messages; the core does not depend on protobuf, and has its own encoding.
  */
 public final class BodyCodec {
   private BodyCodec() {}
@@ -72,7 +72,10 @@ public final class BodyCodec {
 
   /** The bodies of kind {@code claim}. */
   static final class ClaimBody {
-    /** Each new owner adds one to the epoch. From here, no claim ever reaches the greatest long. */
+    /**
+     * Each new owner increments the claim epoch. Starting from this value, it never reaches the
+     * maximum long.
+     */
     static final long EPOCH_MAX = 1L << 62;
 
     private ClaimBody() {}
@@ -213,7 +216,7 @@ public final class BodyCodec {
       };
     }
 
-    /** The policy of {@code kind} as a message that sets every field, also to its default. */
+    /** The policy of {@code kind} as a message with every field set, including defaults. */
     static ByteString message(String kind, Bytes stored) throws MalformedException {
       KindPolicy policy = KindPolicyCodec.decode(stored);
       dev.stele.proto.v1.KindPolicy.Builder message =

@@ -40,10 +40,10 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Checks the bodies of facts. The core stores a body as bytes, so this has to happen before
- * consensus. The body of a built-in kind must be the message that the kind asks for, and must have
- * no fields that this release does not know: a stored body must mean the same to every reader. The
- * rules of a kind's policy are checked in {@code admission}, at the leader.
+ * Validates the bodies of facts. The core stores a body as bytes, so this has to happen before
+ * consensus. The body of a built-in kind must be that kind's message type, and must have no fields
+ * unknown to this release: a stored body must mean the same to every reader. The rules of a kind's
+ * policy are checked in {@code admission}, at the leader.
  */
 final class BodyValidator {
   private static final int SHA256_BYTES = 32;
@@ -69,7 +69,7 @@ final class BodyValidator {
     return stored(key, message, field).orElseGet(() -> RequestFields.bytes(body));
   }
 
-  /** The core checks all of such a body but the keys, for which it would need a library. */
+  /** The core validates such a body except for its keys, which would require a library. */
   private static void checkIssuer(Key key, ByteString body, String field) {
     if (!key.name().startsWith(Permissions.ISSUER)) {
       return;

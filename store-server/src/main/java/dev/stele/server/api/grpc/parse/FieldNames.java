@@ -8,7 +8,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Translates the core's names of fields to those of the request. For instance, the core knows the
+ * Translates the core's field names to those of the request. For instance, the core represents the
  * target of a delete as a range, but the caller may have given a key or a prefix.
  */
 public final class FieldNames {

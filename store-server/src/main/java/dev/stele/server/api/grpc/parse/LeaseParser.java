@@ -37,10 +37,10 @@ import java.util.Optional;
 
 /** Parses requests about leases. */
 public final class LeaseParser {
-  /** Leases that one request of a stream may renew. */
+  /** Maximum leases that one request of a stream may renew. */
   public static final int KEEP_ALIVE_MAX_LEASES = RenewalRelay.MAX_LEASES_PER_REQUEST;
 
-  /** The longest wait that a request may name. The call itself ends sooner. */
+  /** The longest wait that a request may specify. The call itself ends sooner. */
   public static final Duration WAIT_MAX = Duration.ofDays(365);
 
   private LeaseParser() {}
@@ -62,7 +62,7 @@ public final class LeaseParser {
    */
   public record Listing(KeyRange range, int limit) {}
 
-  /** A lease without a name gets one. */
+  /** Generates a name for a lease that has none. */
   public static Acquire acquire(AcquireLeaseRequest request) {
     Optional<SessionTag> tag = SessionParser.tag(request.getHeader());
     String name =
@@ -138,7 +138,7 @@ public final class LeaseParser {
     return name;
   }
 
-  /** Holders are shown to people, so characters that could spoil a terminal are refused. */
+  /** Holders are displayed to users, so characters that could corrupt a terminal are rejected. */
   private static String holder(String holder, String field) {
     Optional<String> violation = LeaseRecord.holderViolation(holder);
     if (violation.isPresent()) {
@@ -163,7 +163,7 @@ public final class LeaseParser {
     return Duration.ofMillis(millis).toNanos();
   }
 
-  /** Makes names of 128 bits for leases that were acquired without a name. */
+  /** Generates 128-bit names for leases that were acquired without a name. */
   static final class AnonymousNames {
     private static final String PREFIX = "anonymous/";
     private static final int BYTES = 16;
@@ -171,7 +171,7 @@ public final class LeaseParser {
 
     private AnonymousNames() {}
 
-    /** The name for a write of a session: all attempts of it, at any node, get the same. */
+    /** The name for a write of a session: every retry, at any node, gets the same name. */
     static String of(SessionTag tag) {
       ByteBuffer told = ByteBuffer.allocate(3 * Long.BYTES);
       told.putLong(tag.id().high()).putLong(tag.id().low()).putLong(tag.sequence());

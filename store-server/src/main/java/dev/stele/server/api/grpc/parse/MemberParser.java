@@ -34,7 +34,7 @@ import java.util.TreeMap;
 
 /** Parses requests about members. */
 public final class MemberParser {
-  /** Labels that one list may select by. */
+  /** Maximum labels that one list may select by. */
   public static final int LABEL_MATCHES_MAX = 16;
 
   private static final String PREFIX = KindNames.MEMBER + "/";
@@ -44,15 +44,15 @@ public final class MemberParser {
   /**
    * A page of members.
    *
-   * @param limit most members of the page, at least 1
+   * @param limit maximum members per page, at least 1
    */
   public record Listing(KeyRange range, ReadConsistency consistency, int limit, Filter filter) {}
 
   /**
-   * Which members are wanted.
+   * Selects members.
    *
-   * @param labels by name; an empty value stands for any
-   * @param health empty stands for any
+   * @param labels by name; an empty value matches any value
+   * @param health empty matches any health
    */
   public record Filter(
       Map<String, List<Optional<String>>> labels, Set<MemberRecord.Health> health) {
@@ -92,7 +92,7 @@ public final class MemberParser {
         name, MemberBody.record(member), request.getTtlMillis(), endpoints(name, request));
   }
 
-  /** A member's name must also do as the name of a lease and of its holder. */
+  /** A member's name must also be valid as the name of a lease and of its holder. */
   private static String name(String name) {
     LeaseRecord.nameViolation(Members.leaseName(name))
         .or(() -> LeaseRecord.holderViolation(name))

@@ -14,14 +14,14 @@ import java.util.Optional;
 import java.util.zip.CRC32C;
 
 /**
- * Tells where a page ended. The next page begins there, at the same revision, at any node.
+ * Records where a page ended. The next page begins there, at the same revision, at any node.
  *
- * <p>Callers get it as bytes: the format, the kind of page, epoch, revision, a checksum of the
- * target, the place, and a checksum of all. The checksums find mistakes. They need not find forged
- * tokens, because a forged token reads nothing that its caller may not read anyway.
+ * <p>Callers receive it as bytes: the format, the page type, epoch, revision, a checksum of the
+ * target, the position, and a checksum of the whole token. The checksums detect mistakes. They need
+ * not detect forgery, because a forged token reads nothing that its caller may not read anyway.
  *
- * @param epoch of the revision
- * @param revision of all pages
+ * @param epoch the cluster epoch of the revision
+ * @param revision the revision of all pages
  * @param place the last key of a list, or the position of a history's last change
  */
 public record PageToken(Paged paged, long epoch, long revision, int targetSum, Bytes place) {
@@ -44,18 +44,18 @@ public record PageToken(Paged paged, long epoch, long revision, int targetSum, B
     }
   }
 
-  /** For the page of a list of {@code range} that begins behind {@code last}. */
+  /** The token for the page of a list of {@code range} that starts after {@code last}. */
   public static PageToken behind(long epoch, long revision, KeyRange range, Key last) {
     return behind(epoch, revision, range, Bytes.EMPTY, last);
   }
 
-  /** The same for a list with a delimiter, which may be empty. */
+  /** As above, for a list with a delimiter, which may be empty. */
   public static PageToken behind(
       long epoch, long revision, KeyRange range, Bytes delimiter, Key last) {
     return new PageToken(Paged.FACTS, epoch, revision, sum(range, delimiter), last.bytes());
   }
 
-  /** For the page of the history of {@code key} that begins behind {@code last}. */
+  /** The token for the page of the history of {@code key} that starts after {@code last}. */
   public static PageToken behind(long epoch, long revision, Key key, Position last) {
     ByteBuffer place = ByteBuffer.allocate(POSITION_BYTES);
     place.putLong(last.revision()).putInt(last.index());
@@ -139,7 +139,7 @@ public record PageToken(Paged paged, long epoch, long revision, int targetSum, B
   private static int sum(KeyRange range, Bytes delimiter) {
     CRC32C sum = new CRC32C();
     sum.update(range.from().unsafeArray());
-    // Separates the bounds by a byte that UTF-8 never has.
+    // Separates the bounds with a byte that never occurs in UTF-8.
     sum.update(0xff);
     range.to().ifPresent(to -> sum.update(to.unsafeArray()));
     sum.update(delimiter.unsafeArray());

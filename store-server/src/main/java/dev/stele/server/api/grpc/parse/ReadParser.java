@@ -113,7 +113,7 @@ public final class ReadParser {
     };
   }
 
-  /** All pages are of the revision that the first page had. */
+  /** All pages are read at the revision of the first page. */
   private static ReadConsistency paged(ReadConsistency asked, Optional<PageToken> token) {
     if (token.isEmpty()) {
       return asked;

@@ -18,12 +18,12 @@ import java.util.TreeMap;
 
 /** Parses the reports of members about their health, capacity and labels. */
 public final class ReportParser {
-  /** Reports of one request. */
+  /** Maximum reports per request. */
   public static final int REPORTS_MAX = 1_000;
 
   private ReportParser() {}
 
-  /** The commands that would write the reports, in their order. Each is of another member. */
+  /** The commands that would write the reports, in order. Each is for a different member. */
   public static List<UpdateMember> reports(ReportMembersRequest request) {
     int count = request.getReportsCount();
     if (count < 1 || count > REPORTS_MAX) {

@@ -24,9 +24,8 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * Checks that many requests share. Each check gets the name of the field that it looks at, in the
- * notation of the proto files. If the field is wrong, it throws a {@link RefusedException} with
- * that name.
+ * Validation shared by many requests. Each check takes the name of its field, as written in the
+ * proto files. If the field is invalid, it throws a {@link RefusedException} with that name.
  */
 public final class RequestFields {
   private static final ByteString ETCD_KEYS =
@@ -106,7 +105,7 @@ public final class RequestFields {
     return revision(value, field);
   }
 
-  /** The most facts of a page. The request may leave it at 0, for as many as a page can have. */
+  /** The page size. A request may leave it at 0 to get the maximum. */
   static int limit(int value, String field) {
     if (value < 0 || value > Limits.PAGE_MAX_FACTS) {
       throw invalid(
@@ -244,16 +243,16 @@ public final class RequestFields {
       return keys;
     }
 
-    /** The longest useful bound is the longest key with a zero byte behind it. */
+    /** The longest useful bound is the longest key followed by a zero byte. */
     private static Bytes bound(ByteString value, String field) {
       return bounded(value, field, keyMaxBytes(value) + 1);
     }
   }
 
   /**
-   * Gets the bytes of a message's field as an array. Most fields have an array of their own since
-   * they were parsed, and nobody changes it, so it is not copied. A field that is part of a longer
-   * array is copied, because it would keep the whole array in memory.
+   * Returns the bytes of a message field as an array. After parsing, most fields have their own
+   * array, which is never modified, so it is not copied. A field that is part of a longer array is
+   * copied, because it would keep the whole array in memory.
    */
   static final class WholeArray extends ByteOutput {
     private byte[] array = new byte[0];

@@ -13,7 +13,7 @@ public final class SavedBodies {
   /**
    * The bytes that the store keeps for {@code body}. The array must not be changed afterwards.
    *
-   * @throws RefusedException if the core must understand the body, and can't
+   * @throws RefusedException if the core must interpret the body, but cannot
    */
   public static Bytes stored(Key key, byte[] body) {
     // Other bodies were checked by the rules of the release that stored them.

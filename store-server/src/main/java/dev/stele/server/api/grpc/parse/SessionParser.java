@@ -26,7 +26,7 @@ public final class SessionParser {
     return header.hasSession() ? Optional.of(tag(header.getSession())) : Optional.empty();
   }
 
-  /** A read needs no session: it may simply be repeated. */
+  /** A read needs no session: it is safe to retry. */
   public static void refuseOnRead(RequestHeader header) {
     if (header.hasSession()) {
       throw RequestFields.invalid(TAG, "is only allowed on writes");

@@ -18,7 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Makes commands from transactions. Checks both branches, whichever will run. */
+/** Converts transactions to commands. Validates both branches, whichever will run. */
 public final class TxnParser {
   private long bytes;
 

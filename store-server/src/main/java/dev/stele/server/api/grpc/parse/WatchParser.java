@@ -23,7 +23,7 @@ import java.util.regex.Pattern;
 
 /** Parses requests about watches. */
 public final class WatchParser {
-  /** Characters of the reason why a watcher refused a revision. */
+  /** Maximum length, in characters, of a watcher's reason for refusing a revision. */
   public static final int REFUSAL_MAX_CHARS = 1_024;
 
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._/-]+");

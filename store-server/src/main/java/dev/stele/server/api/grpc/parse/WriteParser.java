@@ -21,8 +21,8 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes commands from requests to put, delete and compact. It refuses every request that is wrong
- * by itself, whatever the store has.
+ * Converts put, delete and compact requests to commands. Rejects every request that is invalid
+ * regardless of the store's state.
  */
 public final class WriteParser {
   private WriteParser() {}

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Makes commands and queries from requests, and refuses requests that are wrong whatever the store
- * has.
+ * Converts requests to commands and queries, and rejects requests that are invalid regardless of
+ * the store's state.
  */
 @NullMarked
 package dev.stele.server.api.grpc.parse;
