@@ -18,12 +18,13 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Holds callers to what their grants say of their writes and leases. Only the leader does it, and
- * each new one begins with full budgets. Thread-safe; never blocks.
+ * Enforces the write and lease quotas in callers' grants. Only the leader enforces them, and each
+ * new leader starts with full budgets. Thread-safe; never blocks.
  */
 public final class CallerQuotas {
   /**
-   * Callers whose budgets are remembered. Who has not written for longest gets a full one again.
+   * Maximum number of callers whose budgets are tracked. The least recent writer is evicted, which
+   * refills its budget.
    */
   static final int CALLERS_MAX = 10_000;
 
@@ -46,7 +47,7 @@ public final class CallerQuotas {
   /** Counts leases. */
   @FunctionalInterface
   public interface HeldLeases {
-    /** The leases that {@code caller} has, without the one called {@code except}. */
+    /** The number of leases that {@code caller} holds, excluding the lease named {@code except}. */
     int of(String caller, String except);
   }
 

@@ -9,8 +9,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Has a {@link DiskSpaceMonitor} look regularly, on a thread of its own: a disk that hangs then
- * blocks nothing else.
+ * Polls a {@link DiskSpaceMonitor} on a dedicated thread, so that a hung disk blocks nothing else.
  */
 public final class DiskLooks implements AutoCloseable {
   /** Even at the network's full speed, far less than the reserve is written in this time. */
@@ -23,10 +22,10 @@ public final class DiskLooks implements AutoCloseable {
   }
 
   /**
-   * Looks once before it returns, so that a node knows its free space before it serves, and then
-   * from the thread.
+   * Checks once before returning, so that a node knows its free space before it serves, and then
+   * polls on the thread.
    *
-   * @param faults gets errors that are not the disk's
+   * @param faults receives errors other than disk errors
    */
   public static DiskLooks start(DiskSpaceMonitor watch, FaultPolicy faults) {
     watch.look();
@@ -51,7 +50,7 @@ public final class DiskLooks implements AutoCloseable {
     }
   }
 
-  /** Does not wait for a look that is running: the disk may never answer. */
+  /** Does not wait for a running check: the disk may never respond. */
   @Override
   public void close() {
     thread.shutdownNow();

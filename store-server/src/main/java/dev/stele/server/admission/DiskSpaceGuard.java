@@ -19,11 +19,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Refuses writes that add data while the disks of the leader, or of too many other nodes, are low.
- * The leader asks it before it proposes a write. Thread-safe, and never blocks.
+ * Refuses writes that add data while the leader, or too many other nodes, are low on disk space.
+ * The leader consults it before proposing a write. Thread-safe; never blocks.
  */
 public final class DiskSpaceGuard {
-  /** How long the report of a node about its disk counts. */
+  /** How long a node's disk report stays valid. */
   static final Duration HEARD_FOR = Duration.ofSeconds(5);
 
   private final String selfId;
@@ -43,15 +43,15 @@ public final class DiskSpaceGuard {
   }
 
   /**
-   * Takes a node's report about itself.
+   * Records a node's report about itself.
    *
-   * @param votes false for a learner, which does not count for a write's majority
+   * @param votes false for a learner, which does not count toward the write quorum
    */
   public void report(String node, boolean votes, boolean low) {
     reports.put(node, new Report(votes, low, ticker.nanos()));
   }
 
-  /** Decides anew from the latest reports. {@code nodes} are all of the cluster. */
+  /** Re-evaluates the latest reports. {@code nodes} lists every node of the cluster. */
   public void weigh(Collection<String> nodes) {
     reports.keySet().retainAll(nodes);
     List<Voter> others =
@@ -64,7 +64,7 @@ public final class DiskSpaceGuard {
   }
 
   /**
-   * The nodes that may lead instead of this one. Empty unless this node's disk is low and another
+   * The candidates to take over leadership. Empty unless this node is low on disk space and another
    * leader would help.
    */
   public List<String> heirs() {
@@ -83,7 +83,7 @@ public final class DiskSpaceGuard {
     return report.low() ? Disk.LOW : Disk.FINE;
   }
 
-  /** A STORE_FULL refusal if the command adds data and there is no room for it. */
+  /** A STORE_FULL refusal if the command adds data and disk space is too low. */
   public Optional<Refusal> refusal(Footprint footprint) {
     Optional<String> reason = alarms.isRaised(Alarm.DISK_LOW) ? own() : obstacle;
     return reason.isEmpty() || !footprint.addsData()
@@ -106,11 +106,11 @@ public final class DiskSpaceGuard {
   private record Report(boolean votes, boolean low, long atNanos) {}
 
   /**
-   * Decides whether the cluster has room for more data. It is a function of the voters' reports.
+   * Decides whether the cluster has disk space for more data, as a function of the voters' reports.
    *
-   * <p>A majority has to store a write, so one full follower is no reason to refuse writes: it
-   * stops if it must, and the others go on. But the leader must have room, because it writes
-   * everything to its own disk first, and so must a majority.
+   * <p>A write needs only a quorum, so one full follower is no reason to refuse writes: it stops if
+   * it must, and the others continue. But a quorum must have free space, and so must the leader,
+   * which writes everything to its own disk first.
    */
   static final class QuorumSpace {
     private QuorumSpace() {}
@@ -118,7 +118,7 @@ public final class DiskSpaceGuard {
     enum Disk {
       FINE,
       LOW,
-      /** The voter has not reported lately, so no write can count on it. */
+      /** The voter has not reported recently, so writes cannot rely on it. */
       SILENT
     }
 
@@ -128,7 +128,7 @@ public final class DiskSpaceGuard {
     record Voter(String id, Disk disk) {}
 
     /**
-     * Why no data may be added; empty if they may.
+     * Why no data may be added; empty if adding data is allowed.
      *
      * @param self this node's own disk
      * @param others the other voters
@@ -159,8 +159,8 @@ public final class DiskSpaceGuard {
     }
 
     /**
-     * The nodes that may lead instead of one whose disk is low: those with room, if they are a
-     * majority. Otherwise all disks of the cluster would use up their reserve, one after the other.
+     * The candidates to replace a leader that is low on disk space: the nodes with free space, if
+     * they form a quorum. Otherwise every disk in the cluster would use up its reserve in turn.
      *
      * @param others the other voters
      */

@@ -10,12 +10,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Raises {@link Alarm#DISK_LOW} when this node's disk has less free space than the reserve. It
- * clears the alarm only when there is a quarter more than the reserve, so that small changes at the
- * limit don't switch it on and off.
+ * Raises {@link Alarm#DISK_LOW} when this node's free disk space falls below the reserve. It clears
+ * the alarm only at 25% above the reserve, so that the alarm does not flap near the threshold.
  *
- * <p>If the free space can't be read, the last value counts for {@link #UNREADABLE_GRACE}. After
- * that the disk counts as low.
+ * <p>If the free space can't be read, the last value stays valid for {@link #UNREADABLE_GRACE}.
+ * After that the disk counts as low.
  */
 public final class DiskSpaceMonitor {
   /** How long the free space may be unreadable before the alarm is raised. */
@@ -41,7 +40,7 @@ public final class DiskSpaceMonitor {
     this.ticker = ticker;
   }
 
-  /** Looks once. May block on the disk. An error of the disk is not thrown. */
+  /** Checks the free space once. May block on the disk. Does not throw disk errors. */
   public void look() {
     FreeSpace.Least least;
     try {
@@ -82,12 +81,12 @@ public final class DiskSpaceMonitor {
     }
   }
 
-  /** The free space at the last successful look; -1 before the first. Any thread. */
+  /** The free space at the last successful check; -1 before the first. Any thread. */
   public long freeBytes() {
     return freeBytes;
   }
 
-  /** Formats sizes for people. */
+  /** Formats sizes for display. */
   public static final class Sizes {
     private Sizes() {}
 

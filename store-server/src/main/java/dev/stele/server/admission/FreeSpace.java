@@ -6,10 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Reads the free space; tests have their own. */
+/** Reads the free disk space. Tests supply their own implementation. */
 @FunctionalInterface
 public interface FreeSpace {
-  /** The folder with the least free space. May block on the disk. */
+  /** The directory with the least free space. May block on the disk. */
   Least least() throws IOException;
 
   /**
@@ -20,7 +20,7 @@ public interface FreeSpace {
   /**
    * Reads the free space of {@code places}, which may be on one disk or on several.
    *
-   * @param places existing folders, at least one
+   * @param places existing directories, at least one
    */
   static FreeSpace of(List<Path> places) {
     List<Path> all = List.copyOf(places);

@@ -64,7 +64,7 @@ public final class JsonSchemaValidator {
           .regularExpressionFactory(JsonSchemaValidator::linear)
           .build();
 
-  /** The schemas of schemas, which come with the library. */
+  /** The meta-schemas that ship with the library. */
   private static final SchemaRegistry META =
       SchemaRegistry.withDialects(
           List.copyOf(DIALECTS.values()),
@@ -114,7 +114,7 @@ public final class JsonSchemaValidator {
                       .schemaLoader(loader -> loader.allow(iri -> false)));
       Schema schema = nothingElse.getSchema(node);
       schema.initializeValidators();
-      // This finds a schema that refers to itself without end, whatever the body is.
+      // Detects a schema that recurses infinitely regardless of the body.
       evaluate(schema, NullNode.getInstance(), 0, () -> true);
       return new JsonSchemaValidator(schema);
     } catch (SchemaException e) {
@@ -139,11 +139,11 @@ public final class JsonSchemaValidator {
   }
 
   /**
-   * Where and why {@code body} breaks the schema; empty if it does not. The text follows the name
-   * of the field.
+   * Where and why {@code body} violates the schema; empty if it is valid. The text follows the
+   * field's name.
    *
    * @param bodyBytes length of the body's text
-   * @param isWanted asked regularly. When it is false, {@link AbandonedException} is thrown
+   * @param isWanted polled regularly. When it returns false, {@link AbandonedException} is thrown
    */
   Optional<String> violation(JsonNode body, int bodyBytes, BooleanSupplier isWanted) {
     try {
@@ -183,17 +183,17 @@ public final class JsonSchemaValidator {
   }
 
   /**
-   * One check, which ends when it takes too many steps. A small schema that refers to itself could
-   * otherwise keep a thread busy for very long, or for ever.
+   * One validation, which aborts after too many steps. A small recursive schema could otherwise
+   * occupy a thread for a very long time, or forever.
    */
   static final class BoundedEvaluation extends ExecutionContext {
-    /** Schemas inside each other. A thread's stack has room for far more. */
+    /** Maximum nesting depth of schemas. A thread's stack could hold far more. */
     static final int MAX_DEPTH = 512;
 
     private static final int BASE_STEPS = 10_000;
     private static final int STEPS_PER_BYTE = 8;
 
-    /** Steps between two questions whether the check is still wanted: less than a millisecond. */
+    /** Steps between two cancellation checks: less than a millisecond. */
     private static final int STEPS_PER_LOOK = 1_024;
 
     private final long maxSteps;
@@ -255,7 +255,7 @@ public final class JsonSchemaValidator {
    * stored body must mean the same to every reader.
    */
   static final class JsonText {
-    /** Objects and arrays inside each other. */
+    /** Maximum nesting depth of objects and arrays. */
     static final int MAX_DEPTH = 64;
 
     /** Digits of a number. */
@@ -342,14 +342,14 @@ public final class JsonSchemaValidator {
     private static final long serialVersionUID = 1L;
 
     BadJsonException(String message) {
-      // It is thrown for wrong requests, so nobody needs its stack trace.
+      // Thrown for invalid requests, so no stack trace is needed.
       super(message, null, false, false);
     }
   }
 
   /**
-   * Caches the compiled schemas that were used last, as many as there is room for. The others are
-   * compiled again when a body needs them. Kinds with the same schema text share one. Thread-safe.
+   * A size-bounded LRU cache of compiled schemas. An evicted schema is recompiled when a body needs
+   * it. Kinds with the same schema text share an entry. Thread-safe.
    */
   static final class CompiledSchemas {
     /**
@@ -367,7 +367,7 @@ public final class JsonSchemaValidator {
     private long bytes;
 
     /**
-     * @param maxBytes about the most that all may take. One is kept in any case
+     * @param maxBytes approximate memory limit of the cache. At least one schema is always kept
      */
     CompiledSchemas(long maxBytes) {
       this.maxBytes = maxBytes;
@@ -382,7 +382,7 @@ public final class JsonSchemaValidator {
       return kept.containsKey(text);
     }
 
-    /** Takes long if the schema has to be compiled. */
+    /** Slow if the schema has to be compiled. */
     JsonSchemaValidator get(String text) throws BadJsonException {
       JsonSchemaValidator known = find(text);
       if (known != null) {

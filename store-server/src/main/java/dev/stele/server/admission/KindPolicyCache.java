@@ -23,8 +23,8 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Caches the policies of all kinds. A look compares one revision with the store's. After a change,
- * one caller reads all policies again from a snapshot; there are at most {@link
+ * Caches the policies of all kinds. A lookup compares one revision with the store's. After a
+ * change, one caller reloads all policies from a snapshot; there are at most {@link
  * dev.stele.server.core.model.Limits#KINDS_MAX}. Thread-safe.
  */
 final class KindPolicyCache {
@@ -49,7 +49,7 @@ final class KindPolicyCache {
 
   /** The kind {@code name}; empty if there is none. */
   Optional<KnownKind> find(String name) {
-    // These policies are no facts, and come with the feature level instead of a revision.
+    // These policies are not facts: they depend on the feature level instead of a revision.
     if (name.equals(KindNames.AUTH) && store.meta().hasPermissions()) {
       return PERMISSIONS;
     }
@@ -106,7 +106,7 @@ final class KindPolicyCache {
     }
   }
 
-  /** A kind: its policy, and this node's account of its write budget. */
+  /** A kind's policy, and this node's token bucket for its write budget. */
   static final class KnownKind {
     private final KindPolicy policy;
     private final @Nullable Bucket bucket;
@@ -146,16 +146,16 @@ final class KindPolicyCache {
       return policy;
     }
 
-    /** The account of the budget; empty if the kind has none. */
+    /** The token bucket of the write budget; empty if the kind has no budget. */
     Optional<Bucket> bucket() {
       return Optional.ofNullable(bucket);
     }
 
     /**
-     * What is wrong with the JSON text {@code body} for this kind; empty if nothing is. The text
-     * follows the name of the field.
+     * Why the JSON text {@code body} is invalid for this kind; empty if it is valid. The text
+     * follows the field's name.
      *
-     * @param isWanted asked regularly. When it is false, {@link AbandonedException} is thrown
+     * @param isWanted polled regularly. When it returns false, {@link AbandonedException} is thrown
      */
     Optional<String> jsonViolation(Bytes body, CompiledSchemas schemas, BooleanSupplier isWanted) {
       if (!isWanted.getAsBoolean()) {
@@ -183,7 +183,7 @@ final class KindPolicyCache {
     }
   }
 
-  /** Gives the node's ticker to the token buckets. */
+  /** Adapts the node's ticker for the token buckets. */
   public record TickerMeter(Ticker ticker) implements TimeMeter {
     @Override
     public long currentTimeNanos() {

@@ -55,14 +55,14 @@ public final class MemberReports {
   }
 
   /**
-   * Writes the reports that matter. If the budget is short, changes of health go first. {@code
+   * Writes the significant reports. If the budget is short, health changes have priority. {@code
    * view} may be closed when this returns.
    *
-   * @param view as fresh as for a linearizable read: a lease that it does not have counts as lost
-   * @param reports each of another member
-   * @param caller who sends them
+   * @param view as fresh as for a linearizable read: a lease missing from it counts as lost
+   * @param reports at most one per member
+   * @param caller the sender of the reports
    * @param deadlineNanos on the node's ticker
-   * @return an outcome for each report, in their order. Always completes, and never exceptionally
+   * @return one outcome per report, in order. Always completes, and never exceptionally
    */
   public CompletableFuture<List<ReportOutcome>> report(
       View view, List<UpdateMember> reports, Principal caller, long deadlineNanos, Origin origin) {
@@ -84,9 +84,9 @@ public final class MemberReports {
   }
 
   /**
-   * Who sends reports.
+   * The sender of reports.
    *
-   * @param meta of the store that they are for
+   * @param meta of the store that the reports are for
    */
   private record Sender(Principal caller, StoreMeta meta, long deadlineNanos, Origin origin) {}
 
@@ -171,9 +171,9 @@ public final class MemberReports {
   }
 
   /**
-   * Decides whether a report is worth a write. A changed health or label is. A capacity is if it is
-   * new or gone, if it changed from or to zero, or if it changed by more than the threshold. It is
-   * a pure function.
+   * Decides whether a report is worth a write. A changed health or label always is. A capacity is
+   * if it was added or removed, changed from or to zero, or changed by more than the threshold. A
+   * pure function.
    */
   static final class ReportRule {
     private static final int PERCENT = 100;
@@ -189,11 +189,11 @@ public final class MemberReports {
 
     /** How much a report matters. */
     enum Weight {
-      /** It hardly differs from the stored member. */
+      /** The report does not differ significantly from the stored member. */
       NONE,
-      /** Others plan with it. */
+      /** Other clients use it for planning. */
       CAPACITY,
-      /** Others act on it, so it goes first. */
+      /** Other clients act on it, so it has priority. */
       HEALTH
     }
 
@@ -238,14 +238,17 @@ public final class MemberReports {
   }
 
   /**
-   * Limits how often reports are written: once in an interval for each member, and a number of
-   * writes a second for all. Every new leader begins with a full budget. Thread-safe.
+   * Rate-limits report writes: one per interval for each member, and a total number per second.
+   * Every new leader starts with a full budget. Thread-safe.
    *
-   * <p>It remembers the members that wrote in the last interval. So their number is bounded by the
-   * budget, and by the number of members.
+   * <p>It tracks only the members that wrote in the last interval, so their number is bounded by
+   * the budget and by the number of members.
    */
   static final class ReportBudget {
-    /** The part of the budget that is kept for health, which must not wait for capacities. */
+    /**
+     * The share of the budget reserved for health changes, which must not wait behind capacity
+     * changes.
+     */
     static final int FOR_HEALTH_PERCENT = 25;
 
     private static final int PERCENT = 100;
@@ -257,7 +260,7 @@ public final class MemberReports {
     private final LongAdder served = new LongAdder();
     private final RetryDelay retryDelay = new RetryDelay(served);
 
-    /** When each member wrote last. The longest ago is first. */
+    /** The time of each member's last write, oldest first. */
     private final Map<String, Long> wrote = new LinkedHashMap<>();
 
     ReportBudget(ReportSettings settings, Ticker ticker) {
@@ -273,7 +276,10 @@ public final class MemberReports {
               .build();
     }
 
-    /** Takes a write for {@code member}, and returns zero; or returns how long there is none. */
+    /**
+     * Charges one write for {@code member} and returns zero, or returns the time until a write is
+     * available.
+     */
     synchronized Duration take(String member, boolean health) {
       long now = ticker.nanos();
       forget(now);
@@ -294,13 +300,13 @@ public final class MemberReports {
       return Duration.ZERO;
     }
 
-    /** Returns the write of {@code member}, because it did not happen. */
+    /** Refunds the write of {@code member}, because it did not happen. */
     synchronized void giveBack(String member) {
       bucket.addTokens(1);
       wrote.remove(member);
     }
 
-    /** Number of members that it remembers. */
+    /** The number of tracked members. */
     synchronized int remembered() {
       return wrote.size();
     }
@@ -312,7 +318,7 @@ public final class MemberReports {
       }
     }
 
-    /** Rounded up: a member that returns after this time is not too early. */
+    /** Rounds up, so that a member that retries after this delay is not too early. */
     private static Duration wholeMillis(long nanos) {
       long milli = Duration.ofMillis(1).toNanos();
       return Duration.ofMillis(Math.max(1, (nanos + milli - 1) / milli));

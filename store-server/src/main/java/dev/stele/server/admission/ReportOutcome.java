@@ -9,10 +9,10 @@ public sealed interface ReportOutcome {
   /** It was written at {@code revision}. */
   record Written(long revision) implements ReportOutcome {}
 
-  /** It hardly differs from the stored member, so it was not written. */
+  /** The report does not differ significantly from the stored member, so it was not written. */
   record Unchanged() implements ReportOutcome {}
 
-  /** The budget is used up for so long. The report was dropped. */
+  /** The budget is exhausted for {@code retryAfter}. The report was dropped. */
   record Deferred(Duration retryAfter) implements ReportOutcome {}
 
   /** The member no longer holds its lease: it has to register again. */

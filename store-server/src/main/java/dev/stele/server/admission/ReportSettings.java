@@ -10,7 +10,7 @@ import java.time.Duration;
  * @param thresholdPercent of the stored capacity, 0 to {@link #THRESHOLD_MAX_PERCENT}. Smaller
  *     changes are not written
  * @param interval between two writes of one member, zero to {@link #INTERVAL_MAX}
- * @param writesPerSecond of all members together, and also the most at one time; 1 to {@link
+ * @param writesPerSecond total for all members, and also the burst size; 1 to {@link
  *     Limits#BUDGET_MAX_WRITES}
  */
 public record ReportSettings(int thresholdPercent, Duration interval, int writesPerSecond) {

@@ -46,10 +46,10 @@ import java.util.function.BooleanSupplier;
  * and to compile the schema of a kind.
  */
 public final class WriteAdmission {
-  /** So many bytes of JSON can be checked on any thread. */
+  /** Up to this many bytes of JSON can be checked on any thread. */
   private static final int LITTLE_BYTES = 4 << 10;
 
-  /** So many bytes of JSON without a schema take some milliseconds at most. */
+  /** Checking this many bytes of JSON without a schema takes a few milliseconds at most. */
   private static final int SOME_BYTES = 64 << 10;
 
   private final KindPolicyCache kinds;
@@ -146,8 +146,8 @@ public final class WriteAdmission {
   }
 
   /**
-   * Whether {@code view} shows that an earlier attempt of {@code command} was decided. Then the
-   * core must repeat its answer, whatever the policies say now.
+   * Whether {@code view} shows that an earlier attempt of {@code command} was decided. If so, the
+   * core must repeat its response, regardless of the current policies.
    */
   public static boolean decidedBefore(Command command, View view) {
     if (!(command instanceof IdempotentWrite once)) {
@@ -161,7 +161,7 @@ public final class WriteAdmission {
   }
 
   private Optional<Refusal> refusal(List<Step> steps, BooleanSupplier isWanted) {
-    // Without an iterator: this runs for each put.
+    // Avoids an iterator: this runs for each put.
     for (int i = 0; i < steps.size(); i++) {
       Optional<Refusal> refusal = refusal(steps.get(i), isWanted);
       if (refusal.isPresent()) {
@@ -359,10 +359,10 @@ public final class WriteAdmission {
     }
 
     /**
-     * The write can't succeed on the state that this node has applied. Before the caller is told,
-     * the check has to be repeated on a fresh state.
+     * The write can't succeed on the state that this node has applied. The check must be repeated
+     * on a fresh state before the caller receives the refusal.
      *
-     * @param refusal with the core's names of fields
+     * @param refusal with the core's field names
      */
     record Refused(Refusal refusal) implements Verdict {}
 

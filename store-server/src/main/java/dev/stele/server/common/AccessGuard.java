@@ -21,33 +21,33 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides what follows if a caller may not do something, and tells operators: in the node's log,
- * and by a count of what the mode {@code observe} lets through. It names callers and keys, and
- * never bodies or credentials.
+ * Decides what happens when a caller lacks a permission, and reports it to operators: in the node's
+ * log, and in a counter of the calls that the mode {@code observe} lets through. It logs callers
+ * and keys, never bodies or credentials.
  *
  * <p>A caller can be refused any number of times, so the same line is logged once a minute. Each
- * caller has its own budget of lines, so that a noisy one hides no other. Thread-safe.
+ * caller has its own budget of lines, so that a noisy caller does not hide others. Thread-safe.
  */
 public final class AccessGuard {
-  /** What callers are told whose rights may be gone. */
+  /** The error message for callers whose permissions may have been revoked. */
   public static final String STALE =
       "this node has had no contact with a leader for longer than auth.stale-access,"
           + " so its permissions may be out of date";
 
-  /** Lines a minute about one caller. */
+  /** Log lines per minute for one caller. */
   static final int LINES_MAX = 50;
 
-  /** Lines a minute about all callers, beyond which only the first line of a caller is logged. */
+  /** Log lines per minute for all callers. Beyond this, only each caller's first line is logged. */
   static final int ALL_LINES_MAX = 1_000;
 
-  /** Callers a minute. Callers with a name and bad credentials are counted apart. */
+  /** Callers per minute. Named callers and bad credentials are counted separately. */
   static final int CALLERS_MAX = 2_000;
 
   static final Duration EVERY = Duration.ofMinutes(1);
 
   private static final Logger log = LoggerFactory.getLogger(AccessGuard.class);
 
-  /** What would be refused if the rules were enforced. */
+  /** Counts the calls that would be refused if the rules were enforced. */
   private final Counter observed;
 
   private final Ticker ticker;
@@ -58,8 +58,8 @@ public final class AccessGuard {
   private final Budget credentials;
 
   /**
-   * @param staleAccess how long after the last word from a leader this node goes by the permissions
-   *     that it knows
+   * @param staleAccess how long this node trusts its copy of the permissions after the last contact
+   *     with a leader
    */
   public AccessGuard(
       MeterRegistry meters, Ticker ticker, Leadership leadership, Duration staleAccess) {
@@ -96,8 +96,8 @@ public final class AccessGuard {
   /**
    * Whether {@code verdict} refuses a call.
    *
-   * @param caller its name
-   * @param why for instance {@code alice may not read config/a}. Asked only if the call is not
+   * @param caller the caller's name
+   * @param why for instance {@code alice may not read config/a}. Evaluated only if the call is not
    *     allowed
    */
   public boolean refuses(Verdict verdict, String caller, Supplier<String> why) {
@@ -118,10 +118,10 @@ public final class AccessGuard {
   }
 
   /**
-   * Logs that a caller was refused because its credential is no good.
+   * Logs that a caller was refused because its credential is invalid.
    *
-   * @param source its address, and whose credential it is if that is known
-   * @param why with the caller's address, and without the credential
+   * @param source the caller's address, and the credential's owner if known
+   * @param why includes the caller's address, but not the credential
    */
   public void unrecognised(String source, String why) {
     credentials.log(source, "refused a credential", why);
@@ -137,7 +137,8 @@ public final class AccessGuard {
   }
 
   /**
-   * Why {@code caller}, who has {@code has} of something, may have no more of it. Empty if it may.
+   * Why {@code caller}, whose current usage is {@code has}, may not use more of a limited resource.
+   * Empty if it may.
    */
   public Optional<String> beyond(Principal caller, Rights rights, CallerLimit.Of of, int has) {
     return rights
@@ -151,8 +152,9 @@ public final class AccessGuard {
   }
 
   /**
-   * Whether this node has heard of no leader for so long that a caller with {@code rights} may have
-   * lost them. Whoever may change the cluster is served all the same, to rescue it.
+   * Whether this node has had no contact with a leader for so long that {@code rights} may have
+   * been revoked. Callers that may change the cluster are still served, so that they can recover
+   * it.
    */
   public boolean isTooStaleFor(Rights rights) {
     Verdict verdict = rights.cluster(Access.WRITE);

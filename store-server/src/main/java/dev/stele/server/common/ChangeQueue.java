@@ -15,12 +15,11 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
- * Passes the changes of one kind from the thread that applies log entries, which never waits, to
- * one other thread that acts on them. It must exist before the first entry is applied, and keeps
- * nothing until it is opened.
+ * Passes the changes of one kind from the apply thread, which never waits, to one consumer thread.
+ * It must exist before the first entry is applied, and buffers nothing until it is opened.
  *
- * <p>The queue is limited. When it is full, it only remembers that changes were missed. The reader
- * then compares what it knows with the state, so nothing is lost.
+ * <p>The queue is bounded. On overflow, it only records that changes were missed. The consumer then
+ * resyncs from the state, so nothing is lost.
  */
 public final class ChangeQueue implements ChangeListener {
   /** Approximate heap that the objects of a change take, without the bytes of key and body. */
@@ -104,8 +103,8 @@ public final class ChangeQueue implements ChangeListener {
   }
 
   /**
-   * Keeps all changes from now on. A snapshot that is taken after this call and the queue together
-   * miss no change.
+   * Starts buffering changes. A snapshot taken after this call and the queue together cover every
+   * change.
    *
    * @param told runs after each entry with such changes; must not block
    */
@@ -114,7 +113,7 @@ public final class ChangeQueue implements ChangeListener {
     open = true;
   }
 
-  /** Drops everything and keeps nothing from now on. */
+  /** Drops all buffered changes and stops buffering. */
   public void close() {
     open = false;
     drainTo(change -> {});

@@ -29,12 +29,12 @@ public final class DeadlineSweeper implements AutoCloseable {
     thread = new WorkerThread("stele-deadlines", this::step, faults, "the deadline sweep failed");
   }
 
-  /** Requests that wait with deadlines. */
+  /** A set of pending requests with deadlines. */
   @FunctionalInterface
   public interface Swept {
     /**
-     * Ends the requests whose deadline has passed, and retries those that are due. Returns whether
-     * any request still waits.
+     * Times out the requests whose deadline has passed, and retries those that are due. Returns
+     * whether any request is still pending.
      */
     boolean sweep(long nowNanos);
   }
@@ -46,8 +46,8 @@ public final class DeadlineSweeper implements AutoCloseable {
   }
 
   /**
-   * Tells the thread that something waits. Call it after a sweep can see the new request. Any
-   * thread; cheap.
+   * Signals the thread that a request is pending. Call it once the new request is visible to a
+   * sweep. Any thread; cheap.
    */
   public void arm() {
     thread.wake();
@@ -71,8 +71,8 @@ public final class DeadlineSweeper implements AutoCloseable {
   }
 
   /**
-   * Ends the thread, then ends all waiting requests as if their deadlines had passed. Close it
-   * after everything that adds requests. Later calls do nothing.
+   * Stops the thread, then times out all pending requests. Close it after every component that adds
+   * requests. Idempotent.
    */
   @Override
   public void close() {
@@ -85,7 +85,7 @@ public final class DeadlineSweeper implements AutoCloseable {
   }
 
   /**
-   * Rests before each sweep: {@link #arm} is called for every command, and most are answered by
+   * Sleeps before each sweep: {@link #arm} is called for every command, and most have completed by
    * then.
    */
   private long step() {

@@ -16,31 +16,27 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The steps by which a node changes small files so that a crash or a power loss leaves the old file
- * or the new one, whole.
+ * The steps by which a node updates small files atomically: a crash or power loss leaves either the
+ * old file or the new one, intact.
  *
- * <p>An interrupt cuts no step short: some callers run on threads that are interrupted to end them,
- * and a file that is half written, or a vote that is not on the disk, would be a failure of the
- * disk.
+ * <p>The steps are uninterruptible. Some callers run on threads that are stopped by interrupts, and
+ * a half-written file or an unpersisted vote would amount to a disk failure.
  *
- * <p>Tests stop a node between any two steps by replacing them. A lambda replaces {@link #sync}
- * alone.
+ * <p>Tests override the steps to stop a node between any two of them. A lambda overrides only
+ * {@link #sync}.
  */
 @FunctionalInterface
 public interface DurableFiles {
   /** The real file system. */
   DurableFiles REAL = DurableFiles::fsync;
 
-  /** What the name of a file ends with while it is being written. */
+  /** The suffix of a file's name while it is being written. */
   String UNFINISHED = ".tmp";
 
-  /** Makes the names in {@code folder} survive a power loss; blocks on the disk. */
+  /** Makes the directory entries of {@code folder} durable. Blocks on the disk. */
   void sync(Path folder) throws IOException;
 
-  /**
-   * Puts {@code bytes} in the place of {@code file}, whole or not at all. Returns when a power loss
-   * can't undo it.
-   */
+  /** Atomically replaces {@code file} with {@code bytes}. Returns once the change is durable. */
   default void replace(Path file, byte[] bytes) throws IOException {
     Path unfinished = file.resolveSibling(file.getFileName() + UNFINISHED);
     write(unfinished, bytes);
@@ -49,8 +45,8 @@ public interface DurableFiles {
   }
 
   /**
-   * Writes a file, over the one of that name if there is one. Its bytes survive a power loss
-   * afterwards; its name does after {@link #sync}.
+   * Writes a file, overwriting any existing one. Its content is durable on return; its directory
+   * entry is durable after {@link #sync}.
    */
   default void write(Path file, byte[] bytes) throws IOException {
     // Not a FileChannel: an interrupt would close it.
@@ -60,12 +56,12 @@ public interface DurableFiles {
     }
   }
 
-  /** Renames {@code from} to {@code to} in one step, over the file of that name. */
+  /** Atomically renames {@code from} to {@code to}, replacing any existing file. */
   default void rename(Path from, Path to) throws IOException {
     Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
   }
 
-  /** Deletes a file, or a folder with everything in it, if it is there. */
+  /** Deletes a file, or a directory recursively, if it exists. */
   default void delete(Path path) throws IOException {
     List<Path> inside;
     try (Stream<Path> found = Files.walk(path)) {
@@ -81,9 +77,9 @@ public interface DurableFiles {
   }
 
   /**
-   * A folder can only be synced through a channel, which an interrupt closes. Ratis interrupts the
-   * threads that ask for votes as soon as an election is decided. So the sync is repeated, and the
-   * caller finds the interrupt afterwards.
+   * A directory can only be synced through a channel, which an interrupt closes. Ratis interrupts
+   * the threads that request votes as soon as an election is decided. So the sync is retried, and
+   * the interrupt flag is restored afterwards.
    */
   private static void fsync(Path directory) throws IOException {
     boolean interrupted = Thread.interrupted();

@@ -61,7 +61,7 @@ public final class LastBackup {
     }
   }
 
-  /** A backup has just been stored. Blocks on the disk. */
+  /** Records that a backup has just been stored. Blocks on the disk. */
   public synchronized void record() {
     millis = clock.millis();
     if (file.isEmpty()) {

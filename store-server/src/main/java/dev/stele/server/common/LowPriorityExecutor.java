@@ -11,17 +11,16 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One thread for large reads, which runs them one after the other and makes way for small ones. If
- * a large read had to wait for a processor or the disk, then others have to wait for them too. So
- * the thread rests before the next large read, and longer the more of them are queued. Many large
- * reads together therefore take little more than a few do. On an idle machine the thread never
- * rests.
+ * One thread that runs large reads sequentially and yields to small ones. If a large read had to
+ * wait for a CPU or the disk, other work is waiting for them too. So the thread sleeps before the
+ * next large read, and sleeps longer the more are queued. Many large reads therefore use little
+ * more capacity than a few do. On an idle machine the thread never sleeps.
  */
 public final class LowPriorityExecutor extends ThreadPoolExecutor {
-  /** For each large read in the queue, the rest is this many times as long as the wait. */
+  /** For each queued large read, the thread sleeps this multiple of the time it had to wait. */
   static final int RESTS_PER_WAIT = 2;
 
-  /** The longest rest, so that large reads make progress on the busiest machine. */
+  /** The longest sleep, so that large reads make progress even on the busiest machine. */
   static final long MAX_REST_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
@@ -48,7 +47,7 @@ public final class LowPriorityExecutor extends ThreadPoolExecutor {
   interface Clocks {
     long nanos();
 
-    /** The processor time that this thread has used. */
+    /** The CPU time that this thread has used. */
     long cpuNanos();
 
     void rest(long nanos);

@@ -27,8 +27,9 @@ public final class NodeTls {
     /** None. */
     OFF,
     /**
-     * Those of callers who want it, and those to nodes that take it. It is a bridge to {@link
-     * #REQUIRE}, and protects nobody from an attacker who can change packets.
+     * Connections from callers that request TLS, and to nodes that accept it. This is a migration
+     * step toward {@link #REQUIRE}, and does not protect against an attacker who can modify
+     * packets.
      */
     ALLOW,
     /** All. */
@@ -70,7 +71,9 @@ public final class NodeTls {
     return mode == Mode.REQUIRE || takeTls.contains(api) ? context : Optional.empty();
   }
 
-  /** Remembers whether the node at {@code api} takes TLS. Tells whether that is new. */
+  /**
+   * Records whether the node at {@code api} accepts TLS. Returns whether this is new information.
+   */
   public boolean learn(String api, boolean takesTls) {
     boolean isNew = takesTls ? takeTls.add(api) : takeTls.remove(api);
     if (isNew) {
@@ -84,7 +87,10 @@ public final class NodeTls {
     return context.isEmpty() ? 0 : context.get().generation();
   }
 
-  /** Another number than before when {@link #to} or {@link #generation} may have another answer. */
+  /**
+   * A number that changes whenever the result of {@link #to} or {@link #generation} may have
+   * changed.
+   */
   public int changes() {
     return changes.get() + generation();
   }

@@ -6,13 +6,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Calculates how long a caller should wait before it retries after a queue was full. The rule is
- * the same for all queues, and each queue has its own instance.
+ * Calculates the backoff for callers that a full queue refused. All queues use the same rule, and
+ * each has its own instance.
  *
- * <p>Refused callers come back after the delay. If more callers were refused than served during the
- * last interval, too many come back, so the delay doubles. Otherwise it halves, once for each
- * interval that has passed. The delay is scaled by how full the queue is, and is never below {@link
- * #EDGE}. Callers add jitter, so that they don't all come back at once.
+ * <p>Refused callers retry after the delay. If more callers were refused than served during the
+ * last interval, too many are retrying, so the delay doubles. Otherwise it halves, once for each
+ * elapsed interval. The delay is scaled by how full the queue is, and is never below {@link #EDGE}.
+ * Callers add jitter, so that they don't all retry at once.
  *
  * <p>Thread-safe.
  */

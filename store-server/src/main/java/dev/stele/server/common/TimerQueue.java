@@ -6,13 +6,12 @@ import java.util.Optional;
 import java.util.TreeSet;
 
 /**
- * Timers in the order in which they are due. Those that are due at the same moment keep the order
- * in which they were scheduled. One thread.
+ * Timers ordered by due time, with ties in scheduling order. Single-threaded.
  *
- * <p>Each timer holds its own place in the order, so that a million of them take no more memory
- * than a sorted set.
+ * <p>Each timer stores its own sort key, so that a million timers take no more memory than a sorted
+ * set.
  *
- * @param <T> what has become due
+ * @param <T> the timer type
  */
 public final class TimerQueue<T extends TimerQueue.Timer> {
   /** Compares by difference: a ticker's nanoseconds may overflow. */
@@ -32,7 +31,7 @@ public final class TimerQueue<T extends TimerQueue.Timer> {
     private boolean scheduled;
   }
 
-  /** Makes {@code timer} due at {@code nanos}, and no longer when it was due before. */
+  /** Schedules {@code timer} for {@code nanos}, replacing any earlier schedule. */
   public void schedule(T timer, long nanos) {
     cancel(timer);
     Timer place = timer;
@@ -50,7 +49,7 @@ public final class TimerQueue<T extends TimerQueue.Timer> {
     }
   }
 
-  /** Takes {@code timer} out, if it is scheduled. */
+  /** Removes {@code timer}, if it is scheduled. */
   public void cancel(T timer) {
     Timer place = timer;
     if (place.scheduled) {
@@ -59,7 +58,7 @@ public final class TimerQueue<T extends TimerQueue.Timer> {
     }
   }
 
-  /** Takes out the first timer that is due at {@code now}. */
+  /** Removes and returns the first timer that is due at {@code now}. */
   public Optional<T> pollDue(long now) {
     if (order.isEmpty()) {
       return Optional.empty();

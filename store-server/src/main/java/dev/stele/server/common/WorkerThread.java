@@ -12,15 +12,15 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * A named thread that does its work in steps, and sleeps while there is nothing to do.
  *
- * <p><b>No wake-up is lost.</b> Whoever has new work first makes it visible and then calls {@link
- * #wake}. The thread sets its state to working before each step, and falls asleep only if the state
- * is the same after the step. So either the step has seen the new work, or {@link #wake} has
- * changed the state and another step follows at once. A step without work must therefore be cheap.
+ * <p><b>No wake-up is lost.</b> A producer first publishes its work and then calls {@link #wake}.
+ * The thread sets its state to working before each step, and sleeps only if the state is unchanged
+ * after the step. So either the step has seen the new work, or {@link #wake} has changed the state
+ * and another step follows immediately. A step without work must therefore be cheap.
  *
- * <p>After a step that throws, the thread ends and the fault policy is told.
+ * <p>If a step throws, the thread exits and notifies the fault policy.
  */
 public final class WorkerThread implements AutoCloseable {
-  /** A step returns this if the next one is only to follow {@link #wake}. */
+  /** Returned by a step to sleep until the next {@link #wake}. */
   public static final long UNTIL_WOKEN = Long.MAX_VALUE;
 
   private final Work work;
@@ -50,10 +50,10 @@ public final class WorkerThread implements AutoCloseable {
   }
 
   /**
-   * Prepares the thread; {@link #start} starts it.
+   * Creates the thread; {@link #start} starts it.
    *
    * @param name of the thread
-   * @param fault what the fault policy is told if a step throws, such as "the watches failed"
+   * @param fault the message for the fault policy if a step throws, such as "the watches failed"
    */
   public WorkerThread(String name, Work work, FaultPolicy faults, String fault) {
     this.work = work;
@@ -62,7 +62,7 @@ public final class WorkerThread implements AutoCloseable {
     thread = named(name).newThread(this::run);
   }
 
-  /** Makes daemon threads with this name, which the end of the process does not wait for. */
+  /** Creates daemon threads with this name, which do not delay process exit. */
   public static ThreadFactory named(String name) {
     return task -> {
       Thread thread = new Thread(task, name);
@@ -105,9 +105,9 @@ public final class WorkerThread implements AutoCloseable {
   }
 
   /**
-   * Waits within a step. {@link #wake} does not cut this short, {@link #close} does.
+   * Sleeps within a step. {@link #close} ends the sleep early, but {@link #wake} does not.
    *
-   * @return false if the thread is to end
+   * @return false if the thread should exit
    */
   public boolean rest(long nanos) {
     long began = Ticker.SYSTEM.nanos();
@@ -118,9 +118,9 @@ public final class WorkerThread implements AutoCloseable {
   }
 
   /**
-   * Ends the thread after the present step and waits for that, except on the thread itself: a fault
-   * policy may close everything from there. An interrupt of the caller does not cut the wait short;
-   * the caller finds it afterwards.
+   * Stops the thread after the current step and joins it, unless called on the thread itself: a
+   * fault policy may close everything from there. The wait is uninterruptible, and preserves the
+   * caller's interrupt flag.
    */
   @Override
   public void close() {
@@ -130,7 +130,7 @@ public final class WorkerThread implements AutoCloseable {
     }
   }
 
-  /** Like {@link #close}, but waits only so long: for work that may hang in a library. */
+  /** Like {@link #close}, but with a timeout, for work that may hang in a library. */
   public void close(Duration patience) {
     end();
     if (thread != Thread.currentThread()) {
@@ -139,7 +139,8 @@ public final class WorkerThread implements AutoCloseable {
   }
 
   /**
-   * Like {@link #close}, but interrupts the present step. What that step throws is no fault then.
+   * Like {@link #close}, but interrupts the current step. An exception from that step is then not
+   * treated as a fault.
    */
   public void interrupt() {
     interrupted = true;

@@ -11,28 +11,28 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The leases that are held, by name, and in the order in which they have to be checked.
+ * The held leases, by name and in the order of their next check.
  *
- * <p>A renewal extends the deadline of a lease and does not move the lease in that order. The lease
- * is checked when its previous deadline has passed, and only then gets its new place. So a renewal
- * costs nothing here, and each lease is checked at most once in a TTL. One thread changes them.
+ * <p>A renewal extends the deadline of a lease without moving it in that order. The lease is
+ * checked when its previous deadline has passed, and is only then rescheduled. So a renewal costs
+ * nothing here, and each lease is checked at most once per TTL. Modified by one thread.
  */
 final class GrantedLeases {
   private final Map<String, GrantedLease> byName = new ConcurrentHashMap<>();
   private final Map<String, Integer> byCaller = new ConcurrentHashMap<>();
   private final TimerQueue<GrantedLease> looks = new TimerQueue<>();
 
-  /** The holding of the lease {@code name}. Any thread. */
+  /** The held lease named {@code name}. Any thread. */
   Optional<GrantedLease> named(String name) {
     return Optional.ofNullable(byName.get(name));
   }
 
-  /** The holding with the name and token of {@code lease}. Any thread. */
+  /** The held lease with the name and token of {@code lease}. Any thread. */
   Optional<GrantedLease> find(LeaseRef lease) {
     return named(lease.name()).filter(held -> held.lease().token() == lease.token());
   }
 
-  /** Whether {@code held} is still the present holding. */
+  /** Whether {@code held} is still the current tenure of its lease. */
   boolean contains(GrantedLease held) {
     return byName.get(held.lease().name()) == held;
   }
@@ -41,7 +41,7 @@ final class GrantedLeases {
     return byName.containsKey(name);
   }
 
-  /** Adds a holding. An earlier one of the same name must have been removed. */
+  /** Adds a held lease. An earlier one of the same name must have been removed. */
   void add(GrantedLease held, long lookAt) {
     byName.put(held.lease().name(), held);
     byCaller.merge(held.by(), 1, Integer::sum);
@@ -65,30 +65,32 @@ final class GrantedLeases {
     looks.hasten(held, at);
   }
 
-  /** Takes out the next holding that has to be checked. */
+  /** Removes and returns the next lease whose check is due. */
   Optional<GrantedLease> pollDue(long now) {
     return looks.pollDue(now);
   }
 
-  /** All present holdings. */
+  /** All held leases. */
   List<GrantedLease> all() {
     return new ArrayList<>(byName.values());
   }
 
-  /** The holdings of {@code caller}, without that of the lease {@code except}. Any thread. */
+  /**
+   * The number of leases that {@code caller} holds, excluding the lease {@code except}. Any thread.
+   */
   int of(String caller, String except) {
     int all = byCaller.getOrDefault(caller, 0);
     return named(except).filter(held -> held.by().equals(caller)).isPresent() ? all - 1 : all;
   }
 
-  /** The number of holdings. Any thread. */
+  /** The number of held leases. Any thread. */
   int size() {
     return byName.size();
   }
 
   /**
-   * One holding of a lease, with the time that the leader counts for it. One thread writes; other
-   * threads may read some fields.
+   * One tenure of a lease, with the deadline that the leader tracks for it. One thread writes;
+   * other threads may read some fields.
    */
   static final class GrantedLease extends TimerQueue.Timer {
     private final LeaseRef lease;
@@ -102,7 +104,7 @@ final class GrantedLeases {
     private long checkpointAt;
 
     /**
-     * @param by the caller that it counts for; empty for none
+     * @param by the caller whose quota it counts against; empty for none
      * @param deadline in the leader's {@link LeaseTime}
      */
     GrantedLease(LeaseRef lease, String by, long ttlMillis, long deadline) {
@@ -153,7 +155,7 @@ final class GrantedLeases {
       }
     }
 
-    /** Whether its end was proposed and may still take effect. Any thread. */
+    /** Whether its expiry was proposed and may still take effect. Any thread. */
     boolean isClosing() {
       return closing;
     }
@@ -162,12 +164,12 @@ final class GrantedLeases {
       closing = true;
     }
 
-    /** No proposed end can take effect any more. */
+    /** Called when no proposed expiry can take effect any more. */
     void reopen() {
       closing = false;
     }
 
-    /** Whether the outcome of a proposed end is unknown. */
+    /** Whether the outcome of a proposed expiry is unknown. */
     boolean isEndUnknown() {
       return endUnknown;
     }
@@ -193,14 +195,18 @@ final class GrantedLeases {
       checkpointAt = at;
     }
 
-    /** Confirmed renewals that wait until the outcome of a proposed end or clear is known. */
+    /**
+     * Confirmed renewals that are held back until the outcome of a proposed expiry or checkpoint
+     * clear is known.
+     */
     RenewalList heldBack() {
       return heldBack;
     }
   }
 
   /**
-   * Renewals that wait for the same event. The list is only searched for late ones if there is one.
+   * Renewals that wait for the same event. The list is scanned for timed-out renewals only if there
+   * is one.
    */
   static final class RenewalList {
     private List<PendingRenewal> all = new ArrayList<>(0);
@@ -217,14 +223,14 @@ final class GrantedLeases {
       return all.isEmpty();
     }
 
-    /** Takes all renewals out, in the order of their arrival. */
+    /** Removes and returns all renewals, in arrival order. */
     List<PendingRenewal> takeAll() {
       List<PendingRenewal> taken = all;
       all = new ArrayList<>(0);
       return taken;
     }
 
-    /** Takes out the renewals whose deadline has passed at {@code ticks}. */
+    /** Removes and returns the renewals whose deadline has passed at {@code ticks}. */
     List<PendingRenewal> takeLate(long ticks) {
       if (all.isEmpty() || ticks - earliestNanos < 0) {
         return List.of();

@@ -17,8 +17,8 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The leases during one term in which this node is the leader. It starts with what the log contains
- * and ignores what earlier leaders counted, even if that was this node. It ends with the
+ * The leases during one term in which this node is the leader. It starts from what the log contains
+ * and ignores the timers of earlier leaders, even if that was this node. It ends with the
  * leadership. {@link Lessor} explains why this is safe.
  */
 final class LeaderLeases {
@@ -49,7 +49,7 @@ final class LeaderLeases {
   private long givenBackNanos;
 
   /**
-   * Starts to count. This node must have been ready in {@code term} before this call.
+   * Starts the lease timers. This node must have been ready in {@code term} before this call.
    *
    * @param time read for the first time after that
    */
@@ -118,7 +118,7 @@ final class LeaderLeases {
     }
     String name = change.key().name();
     if (change.row() instanceof Fact fact) {
-      // The holder counts from before it sent the request, which was earlier than now.
+      // The holder measures the TTL from before it sent the request, which was earlier than now.
       grant(
           new LeaseSource.Holding(
               name, revision, Leases.record(fact).ttlMillis(), OptionalLong.empty(), fact.by()));
@@ -132,12 +132,13 @@ final class LeaderLeases {
   }
 
   /**
-   * Reads the leases from the store: at the start, and after changes were missed. Holdings that are
+   * Reads the leases from the store: at the start, and after changes were missed. Leases that are
    * already known keep their deadlines.
    */
   void reload() {
     LeaseSource.Loaded loaded = source.load();
-    // Not earlier: a lease may have been acquired while this thread waited for the store.
+    // Read the clock only now: a lease may have been acquired while this thread waited for the
+    // store.
     long now = time.now();
     Set<GrantedLease> gone = new LinkedHashSet<>(leases.all());
     for (LeaseSource.Holding holding : loaded.holdings()) {
@@ -158,8 +159,8 @@ final class LeaderLeases {
   }
 
   /**
-   * Starts to count for a holding at {@code now}. It gets its whole TTL, or the remaining time of a
-   * checkpoint.
+   * Starts the timer of a lease at {@code now}. The lease gets its full TTL, or the remaining time
+   * of a checkpoint.
    */
   private void grant(LeaseSource.Holding holding, long now) {
     leases.named(holding.name()).ifPresent(this::replaced);
@@ -195,7 +196,9 @@ final class LeaderLeases {
     held.heldBack().takeAll().forEach(renewal -> effects.answer(renewal, answer));
   }
 
-  /** This node was the leader after all of these had arrived. */
+  /**
+   * Called when a quorum check shows that this node was the leader after all of these had arrived.
+   */
   private void roundConfirmed(List<PendingRenewal> renewals, List<GrantedLease> due) {
     long now = time.now();
     renewals.forEach(renewal -> confirmed(renewal, now));
@@ -265,7 +268,7 @@ final class LeaderLeases {
     leaseRenewals.begin(expirations.hasRoom());
   }
 
-  /** How long {@link #tick} need not be called unless something happens. */
+  /** How long the next {@link #tick} can wait if no event arrives. */
   long restNanos() {
     return timings.scanNanos() - (time.ticks() - scannedTicks);
   }
@@ -311,7 +314,7 @@ final class LeaderLeases {
     }
   }
 
-  /** Forgets everything and answers all who wait. */
+  /** Drops all state and responds to all waiting callers. */
   void end() {
     effects.end();
     leaseRenewals.end(NOT_LEADER);

@@ -13,16 +13,16 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Records the remaining time of long leases that nobody renews (a checkpoint), and clears the
- * record when a lease is renewed.
+ * Records the remaining TTL (a checkpoint) of long leases that are not being renewed, and clears
+ * the record when a lease is renewed.
  *
- * <p>A new leader gives a lease the time of its checkpoint. So once a checkpoint was proposed, a
- * renewal is only acknowledged after a later command has cleared it. Both commands are proposed by
- * this leader, so if both are in the log, they are in that order. No other checkpoint is proposed
- * in between.
+ * <p>A new leader gives a lease the time in its checkpoint. So once a checkpoint was proposed, a
+ * renewal is acknowledged only after a later command has cleared it. This leader proposes both
+ * commands, so if both are in the log, they are in that order. No other checkpoint is proposed in
+ * between.
  */
 final class LeaseCheckpoints {
-  /** The most commands in progress. */
+  /** The maximum number of commands in flight. */
   static final int MAX_UNDER_WAY = 256;
 
   private static final long NANOS_PER_MILLI = TimeUnit.MILLISECONDS.toNanos(1);
@@ -37,7 +37,7 @@ final class LeaseCheckpoints {
   private int underWay;
 
   /**
-   * @param cleared continues with a lease that has no checkpoint any more
+   * @param cleared called for a lease whose checkpoint has been cleared
    */
   LeaseCheckpoints(
       long term,
@@ -100,7 +100,7 @@ final class LeaseCheckpoints {
     }
   }
 
-  /** Schedules a clear of the checkpoint of {@code held}, unless one is in progress. */
+  /** Schedules a clear of the checkpoint of {@code held}, unless one is in flight. */
   void clear(GrantedLease held) {
     if (held.checkpoint() == GrantedLease.Checkpoint.WRITTEN) {
       toClear.add(held);
@@ -125,12 +125,13 @@ final class LeaseCheckpoints {
       held.checkpoint(GrantedLease.Checkpoint.NONE);
       cleared.accept(held);
     } else {
-      // The checkpoint may still be there. The next scan clears it again if somebody still waits.
+      // The checkpoint may still exist. The next scan retries the clear if a renewal is still
+      // waiting.
       held.checkpoint(GrantedLease.Checkpoint.WRITTEN);
     }
   }
 
-  /** Schedules further clears for those of {@code waitedFor} whose last one failed. */
+  /** Retries the clear for each lease in {@code waitedFor} whose last clear failed. */
   void scan(Collection<GrantedLease> waitedFor) {
     for (GrantedLease held : waitedFor) {
       if (!held.isClosing()) {

@@ -7,8 +7,8 @@ import dev.stele.server.port.Leadership.Confirmer.Confirmation;
 import java.util.function.Consumer;
 
 /**
- * How a Lessor affects the rest of the node. Nothing here blocks or calls back at once. Outcomes
- * arrive later, as events of their own on the Lessor's thread.
+ * How a Lessor affects the rest of the node. No method blocks or calls back synchronously. Outcomes
+ * arrive later, as separate events on the Lessor's thread.
  */
 interface LeaseEffects {
   /**
@@ -18,7 +18,7 @@ interface LeaseEffects {
    */
   void propose(Command command, long deadlineNanos, Consumer<Proposal> outcome);
 
-  /** Asks for a confirmation that this node is the leader. The round starts after this call. */
+  /** Requests a quorum check that this node is the leader. The check starts after this call. */
   void confirm(long deadlineNanos, Consumer<Confirmation> outcome);
 
   /** Answers {@code renewal}. Called once for each. */

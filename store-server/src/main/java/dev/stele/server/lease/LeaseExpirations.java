@@ -12,12 +12,11 @@ import dev.stele.server.port.CommandLog.Proposal.Unknown;
 import java.util.function.Consumer;
 
 /**
- * Ends leases that were not renewed in time. Once the end of a lease was proposed, the lease is
- * closing, and no renewal of it is acknowledged until it is certain that no proposed end can take
- * effect.
+ * Expires leases that were not renewed in time. Once its expiry was proposed, a lease is closing:
+ * no renewal of it is acknowledged until it is certain that no proposed expiry can take effect.
  */
 final class LeaseExpirations {
-  /** The most ends in progress: as many as fit into one log entry. */
+  /** The maximum number of expiries in flight: as many as fit into one log entry. */
   static final int MAX_UNDER_WAY = 512;
 
   private final long term;
@@ -31,8 +30,8 @@ final class LeaseExpirations {
   private int underWay;
 
   /**
-   * @param ended continues after the end of a lease
-   * @param reopened continues with a lease that still exists, once no proposed end can take effect
+   * @param ended called after a lease has ended
+   * @param reopened called for a lease that still exists, once no proposed expiry can take effect
    */
   LeaseExpirations(
       long term,
@@ -53,12 +52,12 @@ final class LeaseExpirations {
     this.notes = notes;
   }
 
-  /** Whether another end may be proposed now. */
+  /** Whether another expiry may be proposed now. */
   boolean hasRoom() {
     return underWay < MAX_UNDER_WAY;
   }
 
-  /** Proposes the end of {@code held}. Only if there is room. */
+  /** Proposes the expiry of {@code held}. Call it only below the in-flight limit. */
   void close(GrantedLease held) {
     held.close();
     underWay++;
@@ -69,8 +68,8 @@ final class LeaseExpirations {
   }
 
   /**
-   * Proposes the end again if the outcome of the last proposal is unknown. If that one was lost,
-   * the new one decides. If it still takes effect, the new one does nothing.
+   * Retries the expiry if the outcome of the last proposal is unknown. If that proposal was lost,
+   * the retry decides. If it still takes effect, the retry does nothing.
    */
   void again(GrantedLease held) {
     if (hasRoom()) {

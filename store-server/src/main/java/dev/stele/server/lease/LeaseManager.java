@@ -43,22 +43,23 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The leases of a node. One thread runs a {@link Lessor}, and other threads reach it through a
- * mailbox. The manager runs at every node, but only the leader counts time.
+ * mailbox. The manager runs on every node, but only the leader runs lease timers.
  *
- * <p>The mailbox is limited by what its events are about. There are at most {@link #MAX_RENEWALS}
- * unanswered renewals and {@link #MAX_WAITERS_ALL} unanswered waits, with up to three events each
+ * <p>The mailbox is bounded by the sources of its events. There are at most {@link #MAX_RENEWALS}
+ * pending renewals and {@link #MAX_WAITERS_ALL} pending waits, with up to three events each
  * (arrival, cancellation, end of the turn). The other events are the outcomes of the Lessor's own
- * proposals, which are limited too. Changes of leases come through a {@link ChangeQueue}.
+ * proposals, which are also limited. Changes of leases come through a {@link ChangeQueue}.
  */
 public final class LeaseManager implements LeaseRequests, AutoCloseable {
-  /** The most unanswered renewals: one for each lease. */
+  /** The maximum number of pending renewals: one per lease. */
   static final int MAX_RENEWALS = (int) Limits.LEASES_MAX;
 
-  /** The most waiting callers for all leases together. */
+  /** The maximum number of waiting callers across all leases. */
   static final int MAX_WAITERS_ALL = 100_000;
 
   /**
-   * The longest wait that counts. The value comes from callers and decides the order of waiting.
+   * The cap on the reported time already waited. Callers supply that value, and it determines their
+   * queue order.
    */
   private static final long LONGEST_WAITED_NANOS = Duration.ofDays(1).toNanos();
 
@@ -74,7 +75,8 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   private final WorkerThread thread;
 
   /**
-   * Held while the Lessor is called: by the thread, and after its end by threads with late events.
+   * Held while the Lessor is called: by the lease thread, and after that thread exits, by threads
+   * with late events.
    */
   private final Object turn = new Object();
 
@@ -115,7 +117,8 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   }
 
   /**
-   * Starts the leases of a node. Time is counted as soon as this node is the leader and ready.
+   * Starts the lease manager of a node. The timers start as soon as this node is the leader and
+   * ready.
    *
    * <p>Close it before the store. Close it before consensus too, so that waiting callers still
    * learn why their wait ends.
@@ -178,8 +181,8 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
   }
 
   /**
-   * Ends the thread. All waiting callers, and all later ones, are told that this node is not the
-   * leader.
+   * Stops the thread. All waiting callers, and all later ones, get the response that this node is
+   * not the leader.
    */
   @Override
   public void close() {
@@ -340,7 +343,7 @@ public final class LeaseManager implements LeaseRequests, AutoCloseable {
     private final Counter notConfirmed;
 
     /**
-     * @param held the number of leases that this node counts time for
+     * @param held the number of leases whose expiry this node tracks
      * @param waiters the number of callers that wait here for a lease
      */
     LeaseMetrics(MeterRegistry meters, Supplier<Number> held, Supplier<Number> waiters) {

@@ -6,13 +6,13 @@ import java.time.Duration;
 
 /** Reports what happens to leases, for metrics and log lines. */
 interface LeaseNotes {
-  /** This node has started to count time for {@code leases} leases. */
+  /** This node has started the timers of {@code leases} leases. */
   void began(long term, int leases);
 
-  /** This node has stopped counting. */
+  /** This node has stopped its lease timers. */
   void ended(long term);
 
-  /** Nobody holds {@code lease} any more. */
+  /** {@code lease} is no longer held. */
   void lost(LeaseRef lease, Loss loss);
 
   /** The process or the thread was paused. All deadlines were extended by that time. */

@@ -13,9 +13,9 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * Confirms this node's leadership for renewals, and for leases past their deadline. One round of
- * confirmation is in progress at a time, and whatever arrives meanwhile takes part in the next one.
- * If a round fails, everything in it waits for another round after the next scan.
+ * Confirms this node's leadership with a quorum check, for renewals and for leases past their
+ * deadline. One round is in flight at a time, and whatever arrives meanwhile joins the next one. If
+ * a round fails, everything in it is retried in another round after the next scan.
  */
 final class LeaseRenewals {
   private final long term;
@@ -46,12 +46,12 @@ final class LeaseRenewals {
     this.roundConfirmed = roundConfirmed;
   }
 
-  /** Continues after a successful round. */
+  /** The callback for a successful round. */
   interface ConfirmedRound {
     /**
-     * The round has shown: after each of {@code renewals} had arrived, and after each of {@code
-     * due} was past its deadline, there was a moment at which this node was the leader in this
-     * term, and no later term had a leader.
+     * The round proves that this node was the leader in this term, and no later term had a leader,
+     * at some moment after each of {@code renewals} had arrived and each of {@code due} was past
+     * its deadline.
      */
     void roundConfirmed(List<PendingRenewal> renewals, List<GrantedLease> due);
   }
@@ -79,7 +79,7 @@ final class LeaseRenewals {
     underWay = true;
     waiting.takeAll().forEach(inRound::add);
     dueInRound = new ArrayList<>();
-    // Not more leases than could be ended, so that a round does not go through very many of them.
+    // Take no more leases than can be expired at once, to bound the work of a round.
     while (!dueWaiting.isEmpty() && dueInRound.size() < LeaseExpirations.MAX_UNDER_WAY) {
       dueInRound.add(dueWaiting.remove());
     }
@@ -104,16 +104,14 @@ final class LeaseRenewals {
     dueWaiting.addAll(due);
   }
 
-  /**
-   * Answers renewals that have waited too long, and lets those from a failed round take part again.
-   */
+  /** Responds to renewals that have timed out, and requeues those from a failed round. */
   void scan() {
     resting = false;
     waiting.takeLate(time.ticks()).forEach(late -> effects.answer(late, notConfirmed));
     inRound.takeLate(time.ticks()).forEach(late -> effects.answer(late, notConfirmed));
   }
 
-  /** Gives everybody the same answer. */
+  /** Completes all pending renewals with {@code answer}. */
   void end(Renewal answer) {
     waiting.takeAll().forEach(renewal -> effects.answer(renewal, answer));
     inRound.takeAll().forEach(renewal -> effects.answer(renewal, answer));

@@ -8,11 +8,12 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * What the rest of the node asks the leader's leases for. Any thread; never blocks. Futures always
- * complete, and never exceptionally. They complete on a thread that must not be blocked.
+ * The interface through which the rest of the node uses the leader's leases. Any thread; never
+ * blocks. Futures always complete, and never exceptionally. They complete on a thread that must not
+ * be blocked.
  */
 public interface LeaseRequests {
-  /** The most callers that wait for one lease. */
+  /** The maximum number of callers that wait for one lease. */
   int MAX_WAITERS = 10_000;
 
   /**
@@ -24,12 +25,12 @@ public interface LeaseRequests {
   CompletableFuture<Renewal> renew(LeaseRef lease, long deadlineNanos);
 
   /**
-   * Waits until {@code name} is free. Callers get their turns in the order of their arrival.
+   * Waits until {@code name} is free. Callers get their turns in arrival order.
    *
    * @param tag of the write that will acquire the lease. A later wait with the same tag replaces
-   *     this one, which is then told so
-   * @param waitedNanos how long the caller has already waited at another node; it gets its place as
-   *     if it had arrived that much earlier
+   *     this one, which is then notified
+   * @param waitedNanos how long the caller has already waited at another node; it is queued as if
+   *     it had arrived that much earlier
    * @param deadlineNanos on the node's {@link dev.stele.server.port.Ticker}. Cancel the future to
    *     stop waiting earlier
    */

@@ -4,7 +4,7 @@ package dev.stele.server.lease;
 import java.util.List;
 import java.util.OptionalLong;
 
-/** Where a leader finds the held leases when it starts to count. */
+/** Where a leader loads the held leases from when it starts its timers. */
 @FunctionalInterface
 interface LeaseSource {
   /** The leases that are held in the applied state of this node. */
@@ -16,15 +16,15 @@ interface LeaseSource {
   record Loaded(long revision, List<Holding> holdings) {}
 
   /**
-   * A lease that is held.
+   * A held lease.
    *
-   * @param token of the present holding
+   * @param token its current fencing token
    * @param checkpointMillis the recorded remaining time; empty if there is none
    * @param by the caller that acquired it or handed it over; empty if it has no name
    */
   record Holding(
       String name, long token, long ttlMillis, OptionalLong checkpointMillis, String by) {
-    /** Of a caller without a name. */
+    /** A lease of an anonymous caller. */
     Holding(String name, long token, long ttlMillis, OptionalLong checkpointMillis) {
       this(name, token, ttlMillis, checkpointMillis, "");
     }

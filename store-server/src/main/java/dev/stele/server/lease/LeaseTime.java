@@ -4,9 +4,9 @@ package dev.stele.server.lease;
 import dev.stele.server.port.Ticker;
 
 /**
- * The time in which deadlines are kept: the node's ticker without the pauses of the process. During
- * a pause, renewals may arrive that the node would otherwise have handled in time. So a pause does
- * not count. This time never runs faster than the ticker, so nothing expires early.
+ * The clock for lease deadlines: the node's ticker minus process pauses. During a pause, renewals
+ * may arrive that the node would otherwise have handled in time, so a pause does not count. This
+ * clock never runs faster than the ticker, so nothing expires early.
  *
  * <p>One thread reads the time; any thread may ask how much was subtracted.
  */
@@ -23,8 +23,8 @@ final class LeaseTime {
   }
 
   /**
-   * The present time. It is read at least once in {@link LeaseTimings#scanNanos}. If the last
-   * reading is clearly longer ago, the process was paused, and the additional time is subtracted.
+   * The current time. It is read at least once per {@link LeaseTimings#scanNanos}. A clearly longer
+   * gap since the last reading means that the process was paused, and the excess is subtracted.
    */
   long now() {
     long ticks = ticker.nanos();

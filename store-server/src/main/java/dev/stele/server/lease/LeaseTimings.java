@@ -7,13 +7,13 @@ import java.time.Duration;
  * Intervals and timeouts of a Lessor, in nanoseconds. Tests use shorter ones.
  *
  * @param scanNanos the interval at which deadlines are checked
- * @param stallNanos the gap between two readings of the clock from which on it counts as a pause;
- *     greater than {@code scanNanos}
+ * @param stallNanos the minimum gap between two clock readings that counts as a pause; greater than
+ *     {@code scanNanos}
  * @param longTtlNanos leases with a longer TTL get checkpoints of their remaining time
  * @param checkpointNanos the time without a renewal after which such a lease gets a checkpoint
- * @param confirmNanos the timeout for a confirmation of the leadership
+ * @param confirmNanos the timeout for a quorum check of the leadership
  * @param proposeNanos the timeout for a command
- * @param retryNanos the delay before a command with an unknown outcome is proposed again
+ * @param retryNanos the delay before a command with an unknown outcome is retried
  */
 record LeaseTimings(
     long scanNanos,

@@ -79,7 +79,7 @@ final class LeaseWaitQueues {
     }
   }
 
-  /** Nobody holds {@code name} any more. */
+  /** Called when the lease {@code name} becomes free. */
   void freed(String name) {
     WaitQueue queue = queues.get(name);
     if (queue != null) {
@@ -187,7 +187,7 @@ final class LeaseWaitQueues {
           && turn.stream().anyMatch(one -> one.write().equals(waiter.write()));
     }
 
-    /** Takes out the caller that waits for the same write as {@code waiter}. */
+    /** Removes and returns the waiter for the same write as {@code waiter}. */
     Optional<Waiter> takeEarlierTry(Waiter waiter) {
       Optional<Waiter> earlier = waiter.write().map(byWrite::get);
       earlier.ifPresent(this::take);
@@ -200,7 +200,7 @@ final class LeaseWaitQueues {
       length = waiting.size();
     }
 
-    /** Takes out {@code waiter}. Returns whether it was waiting. */
+    /** Removes {@code waiter}. Returns whether it was waiting. */
     boolean take(Waiter waiter) {
       boolean waited = waiting.remove(waiter);
       if (waited) {
@@ -210,7 +210,7 @@ final class LeaseWaitQueues {
       return waited;
     }
 
-    /** Takes out the caller that has waited longest. */
+    /** Removes and returns the caller that has waited longest. */
     Optional<Waiter> takeFirst() {
       if (waiting.isEmpty()) {
         return Optional.empty();

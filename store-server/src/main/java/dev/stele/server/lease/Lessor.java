@@ -142,18 +142,21 @@ public final class Lessor {
     leaderLeases.ifPresent(LeaderLeases::tick);
   }
 
-  /** How long {@link #tick} need not be called unless something happens. */
+  /** How long the next {@link #tick} can wait if no event arrives. */
   long restNanos() {
     return leaderLeases.map(LeaderLeases::restNanos).orElse(timings.scanNanos());
   }
 
-  /** Ends the counting. All waiting callers get an answer, and so do all later ones. */
+  /** Stops the lease timers. All waiting callers get a response, and so do all later ones. */
   void close() {
     closed = true;
     endLeadership();
   }
 
-  /** The time until {@code lease} expires. Empty if this node does not count for that holding. */
+  /**
+   * The time until {@code lease} expires. Empty if this node does not track the lease with that
+   * token.
+   */
   OptionalLong remainingMillis(LeaseRef lease) {
     return leaderLeases.stream()
         .flatMap(leading -> leading.leases().find(lease).map(leading::remainingMillis).stream())
@@ -166,12 +169,12 @@ public final class Lessor {
     return leaderLeases.map(leading -> leading.waiters(name)).orElse(0);
   }
 
-  /** The leases of {@code caller}, without the one called {@code except}. */
+  /** The number of leases that {@code caller} holds, excluding the lease named {@code except}. */
   int heldBy(String caller, String except) {
     return leaderLeases.map(leading -> leading.leases().of(caller, except)).orElse(0);
   }
 
-  /** The number of leases that this node counts for. */
+  /** The number of leases whose expiry this node tracks. */
   int held() {
     return leaderLeases.map(leading -> leading.leases().size()).orElse(0);
   }
@@ -192,8 +195,8 @@ public final class Lessor {
 
   private void begin(long term) {
     TermEffects own = new TermEffects(effects, this::look);
-    // Read the clock after the standing. So everything that an earlier leader acknowledged was sent
-    // before.
+    // Read the clock after the leadership state, so that everything an earlier leader acknowledged
+    // was sent before this reading.
     LeaseTime time = new LeaseTime(ticker, timings);
     leaderLeases = Optional.of(new LeaderLeases(term, time, timings, source, own, notes));
   }

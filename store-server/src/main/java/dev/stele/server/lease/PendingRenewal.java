@@ -4,7 +4,7 @@ package dev.stele.server.lease;
 import dev.stele.server.core.model.LeaseRef;
 import java.util.concurrent.CompletableFuture;
 
-/** An unanswered renewal. It is the future that the caller has. */
+/** A pending renewal. It is also the future that the caller holds. */
 class PendingRenewal extends CompletableFuture<Renewal> {
   private final LeaseRef lease;
   private final long deadlineNanos;

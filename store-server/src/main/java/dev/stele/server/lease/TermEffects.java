@@ -7,8 +7,9 @@ import dev.stele.server.port.Leadership.Confirmer.Confirmation;
 import java.util.function.Consumer;
 
 /**
- * The proposals and questions of one leadership. Answers that arrive after its end are dropped: the
- * next leadership counts anew, and must not take them for answers to its own questions.
+ * The proposals and quorum checks of one leader term. Responses that arrive after the term ends are
+ * dropped: the next term restarts its timers, and must not mistake them for responses to its own
+ * requests.
  */
 final class TermEffects {
   private final LeaseEffects effects;
@@ -23,7 +24,7 @@ final class TermEffects {
     this.look = look;
   }
 
-  /** Drops all answers from now on. */
+  /** Drops all responses from now on. */
   void end() {
     over = true;
   }

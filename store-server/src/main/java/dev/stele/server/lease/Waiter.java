@@ -6,7 +6,7 @@ import dev.stele.server.core.kind.SessionTag;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
-/** A caller that waits for a lease. It is the future that the caller has. */
+/** A caller that waits for a lease. It is also the future that the caller holds. */
 class Waiter extends CompletableFuture<LeaseRequests.Turn> {
   private final String name;
   private final Optional<Write> write;

@@ -11,18 +11,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs what administrators did to the permissions and the cluster: a line each, with who and what,
- * and never with bodies or credentials. The leader logs it, because it knows the outcome.
+ * Logs administrative changes to the permissions and the cluster: one line each, with the caller
+ * and the change, and never with bodies or credentials. The leader logs them, because it knows the
+ * outcome.
  */
 public final class AdminLog {
-  /** The most changes of one transaction that its line names. */
+  /** The maximum number of changes listed in one transaction's log line. */
   static final int NAMED_MAX = 10;
 
   private static final Logger LOG = LoggerFactory.getLogger(AdminLog.class);
 
   private AdminLog() {}
 
-  /** Logs a change of the cluster's nodes that is done. */
+  /** Logs a completed membership change. */
   public static void changed(Principal caller, Membership.Change change) {
     if (change instanceof Membership.Add add) {
       log(caller, "add node " + add.id() + " at " + add.node().api());

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /** One call. Thread-safe: the event loop may cancel it while other threads work on it. */
 public final class Call extends StageClock {
-  /** A longer wait for memory would make the refusal late. */
+  /** A longer wait for memory would delay the refusal too much. */
   private static final Duration MEMORY_WAIT = Duration.ofSeconds(3);
 
   private final Source source;
@@ -69,17 +69,17 @@ public final class Call extends StageClock {
     return root.span == null ? null : root.span.context();
   }
 
-  /** Takes what {@link CallTiming#ended} returned at the leader. */
+  /** Records what {@link CallTiming#ended} returned at the leader. */
   public void leaderReported(@Nullable String stages) {
     root.leaderStages = stages;
   }
 
-  /** Where it comes from. */
+  /** The origin of the call. */
   public Source source() {
     return source;
   }
 
-  /** Who makes it; the client, if another node forwards it. */
+  /** The caller; the original client if another node forwarded the call. */
   public Caller caller() {
     return source.caller();
   }
@@ -98,7 +98,7 @@ public final class Call extends StageClock {
     return Duration.ofNanos(Math.max(0, Math.min(MEMORY_WAIT.toNanos(), remainingNanos / 2)));
   }
 
-  /** Declares that this call of a write method changes nothing, so it may be repeated. */
+  /** Declares that this call of a write method changes nothing, so it may be retried. */
   public void readOnly() {
     readOnly = true;
   }
@@ -134,7 +134,7 @@ public final class Call extends StageClock {
     return deadlineNanos + extraReadNanos;
   }
 
-  /** Whether the caller no longer waits for the answer. */
+  /** Whether the caller has stopped waiting for the response. */
   public synchronized boolean cancelled() {
     return cancelled;
   }
@@ -150,7 +150,7 @@ public final class Call extends StageClock {
     action.run();
   }
 
-  /** The caller no longer waits for the answer. */
+  /** Called when the caller stops waiting for the response. */
   public void cancel() {
     List<Runnable> actions;
     synchronized (this) {

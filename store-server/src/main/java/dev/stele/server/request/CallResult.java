@@ -5,7 +5,7 @@ import dev.stele.server.core.model.Bytes;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The answer to a call.
+ * The result of a call.
  *
  * @param <R> its response
  */

@@ -22,11 +22,11 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Refuses reads of what their callers may not read. The snapshot that answers a read decides: it
- * has the permissions that belong to its data. So a read is never judged by newer or older rules
- * than those that stood when its answer was true.
+ * Refuses unauthorized reads. The check uses the snapshot that serves the read, which has the
+ * permissions that match its data. So a read is never checked against newer or older rules than
+ * those in effect when its response was current.
  *
- * <p>The refusals contain nothing but what the caller asked for.
+ * <p>The refusals contain only what the caller asked for.
  */
 public final class CallRights {
   private final AccessGuard accesses;
@@ -82,7 +82,7 @@ public final class CallRights {
     }
   }
 
-  /** The rights of {@code caller}, if this node can still know them. */
+  /** The rights of {@code caller}, provided that this node's permissions are not too stale. */
   private Rights rights(Snapshot snapshot, Principal caller) {
     Rights rights = snapshot.rights(caller);
     if (accesses.isTooStaleFor(rights)) {
@@ -120,8 +120,8 @@ public final class CallRights {
   }
 
   /**
-   * Why {@code caller} may not do {@code write}. The log has the last word; this keeps refusals out
-   * of it. Empty if it may.
+   * Why {@code caller} may not do {@code write}. Empty if it may. The check in the log is
+   * authoritative; this one only keeps refused writes out of the log.
    */
   Optional<Refusal> refusal(Snapshot snapshot, Principal caller, Command write) {
     return new CallerCommand(caller, write)

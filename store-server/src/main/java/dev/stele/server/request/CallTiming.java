@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 public final class CallTiming {
   public static final CallTiming OFF = new CallTiming(null, null);
 
-  /** The leader reports its stages once they take one part in this many of the threshold. */
+  /** The leader reports its stages once they take the threshold divided by this number. */
   private static final int REPORTED_PART = 4;
 
   private final @Nullable SlowCalls slow;

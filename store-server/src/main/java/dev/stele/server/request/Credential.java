@@ -5,10 +5,10 @@ import java.util.Optional;
 
 /**
  * The certificate and token with which a call was admitted. A stream outlives that check, so it
- * asks again. A listener does this for every streaming method. Thread-safe.
+ * rechecks them. A listener does this for every streaming method. Thread-safe.
  */
 public interface Credential {
-  /** One that is never withdrawn. */
+  /** A credential that is never revoked. */
   Credential PERMANENT =
       new Credential() {
         @Override
@@ -28,8 +28,8 @@ public interface Credential {
       };
 
   /**
-   * Why it is no longer accepted, by all that this node has applied. Empty if it is. Compares one
-   * number unless the permissions have changed.
+   * Why the credential is no longer accepted, according to this node's applied state. Empty if it
+   * is accepted. Compares only one number unless the permissions have changed.
    */
   Optional<Failure> refusal();
 
@@ -37,8 +37,8 @@ public interface Credential {
   long lifeMillis();
 
   /**
-   * Runs {@code listener} soon after each change of the permissions, until the result is run. The
-   * listener must not block.
+   * Runs {@code listener} soon after each change of the permissions. Run the returned action to
+   * unsubscribe. The listener must not block.
    */
   Runnable onChange(Runnable listener);
 }

@@ -12,12 +12,12 @@ import java.util.TreeMap;
 /**
  * Why a call failed.
  *
- * @param field of the request that is wrong, in the notation of its proto file ({@code
- *     then[3].put.key}); empty if none is
- * @param message for people
- * @param details for programs; unmodifiable
- * @param retryAfter zero stands for the delay of the error table
- * @param deadlinePassed whether the call ended by its deadline
+ * @param field the invalid request field, in the notation of its proto file ({@code
+ *     then[3].put.key}); empty if there is none
+ * @param message human-readable
+ * @param details machine-readable; unmodifiable
+ * @param retryAfter zero selects the default delay from the error table
+ * @param deadlinePassed whether the call timed out
  */
 public record Failure(
     Reason reason,
@@ -29,7 +29,7 @@ public record Failure(
   /** Key in {@link #details}: the oldest revision that can be read. */
   public static final String FLOOR = "floor";
 
-  /** Key in {@link #details}: the node that leads. */
+  /** Key in {@link #details}: the leader. */
   public static final String LEADER = "leader";
 
   /** Key in {@link #details}: the leader's address for clients. */
@@ -74,7 +74,7 @@ public record Failure(
     return new Failure(reason, otherField, message, details, retryAfter, deadlinePassed);
   }
 
-  /** The same with a delay of its own, instead of that of the error table. */
+  /** A copy with an explicit retry delay instead of the error table's default. */
   public Failure retryAfter(Duration delay) {
     return new Failure(reason, field, message, details, delay, deadlinePassed);
   }

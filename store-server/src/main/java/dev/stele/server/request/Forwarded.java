@@ -7,9 +7,9 @@ package dev.stele.server.request;
  * @param <R> its response
  */
 public sealed interface Forwarded<R> {
-  /** The caller can be answered. */
+  /** There is a response for the caller. */
   record Answered<R>(CallResult<R> answer) implements Forwarded<R> {}
 
-  /** Nothing was sent, so nothing has happened, and the call may be tried again. */
+  /** Nothing was sent, so the call had no effect and may be retried. */
   record NotSent<R>(String message) implements Forwarded<R> {}
 }

@@ -32,15 +32,16 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Finds out whom a JWT names. Its issuer must be a fact, which has the keys too: nodes fetch
- * nothing. Only signatures that outsiders can't make count, so a secret that both sides know is no
- * key. The reasons that it gives are for the node's log, and have no part of the JWT but names.
+ * Verifies a JWT and identifies its caller. The issuer must exist as a fact, which also holds the
+ * keys: nodes fetch nothing. Only signatures that outsiders can't create are accepted, so a shared
+ * secret is not a valid key. The failure reasons are for the node's log, and contain no part of the
+ * JWT except names.
  */
 public final class JwtVerifier {
-  /** The longest time from the issue of a JWT to its expiry. */
+  /** The maximum lifetime of a JWT, from issue to expiry. */
   public static final Duration LIFE_MAX = Duration.ofHours(24);
 
-  /** How much the clocks of issuer and node may differ. */
+  /** The allowed clock skew between issuer and node. */
   public static final Duration LEEWAY = Duration.ofSeconds(60);
 
   private static final String NO_TIMES = "lacks the 'iat' or 'exp' claim";
@@ -75,8 +76,8 @@ public final class JwtVerifier {
   }
 
   /**
-   * What the valid key {@code text} says about itself that keeps it from verifying JWTs. Empty if
-   * nothing does. Key sets often have keys for encryption too, so one such key is no error.
+   * The metadata of the valid key {@code text} that prevents it from verifying JWTs. Empty if there
+   * is none. Key sets often include encryption keys, so one such key is not an error.
    */
   public static Optional<String> restriction(String text) {
     try {
@@ -182,7 +183,7 @@ public final class JwtVerifier {
       long keyExpiresAtMillis) {
     String prefix = Principal.JWT + issuer.name() + "/";
     String name = prefix + claims.getSubject();
-    // A subject that begins like a group could pass for it.
+    // A subject that begins like a group name could impersonate that group.
     if (claims.getSubject() == null || !isName(name) || claims.getSubject().startsWith("@")) {
       return new Bad(
           "a JWT of issuer " + issuer.name() + " has no valid name in 'sub'", issuer.name());
@@ -228,7 +229,7 @@ public final class JwtVerifier {
         && name.chars().noneMatch(Character::isISOControl);
   }
 
-  /** The names of the caller's groups; empty if the claim is not what it should be. */
+  /** The names of the caller's groups; empty if the JWT's groups claim is malformed. */
   private static Optional<List<String>> groups(JwtIssuer issuer, JWTClaimsSet claims) {
     Object claim = issuer.groupsClaim().isEmpty() ? null : claims.getClaim(issuer.groupsClaim());
     if (claim == null) {
@@ -250,7 +251,7 @@ public final class JwtVerifier {
         : Optional.empty();
   }
 
-  /** What follows the name of the JWT if it is not valid now. */
+  /** Why the JWT is not valid now, as text that follows the JWT's name. */
   private static Optional<String> wrongTime(JWTClaimsSet claims, Instant now) {
     if (claims.getIssueTime() == null || claims.getExpirationTime() == null) {
       return Optional.of(NO_TIMES);
@@ -275,19 +276,19 @@ public final class JwtVerifier {
         : Optional.empty();
   }
 
-  /** What a stranger says, in one line. */
+  /** Formats untrusted text as a single line. */
   private static String shown(Object text) {
     String line = String.valueOf(text).replaceAll("\\p{Cntrl}", "?");
     return line.length() <= SHOWN_MAX_CHARS ? line : line.substring(0, SHOWN_MAX_CHARS) + "…";
   }
 
-  /** What a token is worth. */
+  /** The result of verifying a token. */
   public sealed interface Verdict {}
 
   /**
    * @param expiresAtMillis since 1970; {@link Long#MAX_VALUE} for never
-   * @param iss how the issuer of a JWT calls itself; empty for other tokens
-   * @param issuer by whose keys a JWT was verified
+   * @param iss the JWT's {@code iss} claim; empty for other tokens
+   * @param issuer the issuer whose keys verified the JWT
    */
   public record Good(Caller caller, long expiresAtMillis, String iss, Optional<JwtIssuer> issuer)
       implements Verdict {}

@@ -12,12 +12,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * Brings one call to the leader. If this node leads, the call is served here. If another node
- * leads, the call is forwarded to it. If no leader is known, the call waits and looks again, until
- * its deadline.
+ * Routes one call to the leader. If this node is the leader, the call is served here. If another
+ * node is, the call is forwarded to it. If no leader is known, the call waits and retries until its
+ * deadline.
  *
- * <p>A node never forwards a call that was forwarded to it: two nodes that take each other for the
- * leader would send it back and forth.
+ * <p>A node never forwards a call that was forwarded to it: two nodes that each consider the other
+ * the leader would send it back and forth.
  *
  * @param <R> the response
  */
@@ -33,20 +33,20 @@ public final class LeaderCall<R> implements Runnable {
   private final CompletableFuture<CallResult<R>> outcome = new CompletableFuture<>();
 
   /**
-   * Why it is unknown whether an earlier attempt changed something; empty when none may have. Only
-   * with {@link Repeat#IDEMPOTENT}.
+   * Why the outcome of an earlier attempt is unknown; empty if no attempt may have changed
+   * anything. Only with {@link Repeat#IDEMPOTENT}.
    */
   private volatile String unknownAttempt = "";
 
-  /** Whether the call may be sent again when it is unknown what an earlier attempt did. */
+  /** Whether the call may be retried when the outcome of an earlier attempt is unknown. */
   public enum Repeat {
-    /** No. Whatever the leader answers is the answer, and a lost answer is an unknown outcome. */
+    /** No. The leader's response is final, and a lost response is an unknown outcome. */
     NEVER,
     /** Yes, because it changes nothing. */
     READ,
     /**
-     * Yes, because to do it twice changes no more than to do it once. A later leader's refusal does
-     * not prove that the earlier attempt changed nothing, so the outcome is then unknown.
+     * Yes, because it is idempotent. A later leader's refusal does not prove that the earlier
+     * attempt changed nothing, so the outcome is then unknown.
      */
     IDEMPOTENT
   }
@@ -61,7 +61,7 @@ public final class LeaderCall<R> implements Runnable {
   }
 
   /**
-   * @param lookEvery pause between two looks for a leader
+   * @param lookEvery the interval between checks for a leader
    */
   LeaderCall(
       ServerContext context,
@@ -79,13 +79,13 @@ public final class LeaderCall<R> implements Runnable {
     this.lookEvery = lookEvery;
   }
 
-  /** Begins. The future always completes. */
+  /** Starts the call. The future always completes. */
   CompletableFuture<CallResult<R>> start() {
     run();
     return outcome;
   }
 
-  /** Looks who leads, and goes on there. */
+  /** Finds the leader and routes the call to it. */
   @Override
   public void run() {
     attempt(this::findLeader);
@@ -150,8 +150,8 @@ public final class LeaderCall<R> implements Runnable {
   }
 
   /**
-   * Answers the caller with what this node decided as the leader. NOT_LEADER is no decision: the
-   * next leader is asked, unless the call was forwarded to this node.
+   * Responds with what this node decided as the leader. NOT_LEADER is not a decision: the call is
+   * retried at the next leader, unless it was forwarded to this node.
    */
   void complete(CallResult<R> answer) {
     if (!(answer instanceof CallResult.Failed<R> failed)) {
@@ -169,7 +169,7 @@ public final class LeaderCall<R> implements Runnable {
         new CallResult.Failed<>(unknownAttempt.isEmpty() ? failure : unknown(failure.message())));
   }
 
-  /** The same, and tells the caller where the leader is. */
+  /** The same, and includes the leader's address. */
   void fail(Reason reason, String message) {
     fail(context.withLeader(Failure.of(reason, message)));
   }
@@ -181,9 +181,10 @@ public final class LeaderCall<R> implements Runnable {
   }
 
   /**
-   * This node can't serve the call, and nothing has happened: asks whoever leads after a pause.
+   * Retries at the current leader after a pause, when this node can't serve the call and it has had
+   * no effect.
    *
-   * @param why the caller is told if its deadline comes first
+   * @param why the error message if the deadline passes first
    */
   void findLeaderAgain(String why) {
     call.stages().enter(Stage.FORWARD);
@@ -191,8 +192,8 @@ public final class LeaderCall<R> implements Runnable {
   }
 
   /**
-   * Goes on with {@code next} when {@code step} is done. The outcome is a future of its own: a
-   * chain of futures would keep every look of a long wait in memory.
+   * Continues with {@code next} when {@code step} completes. The outcome is a separate future: a
+   * chain of futures would keep every retry of a long wait in memory.
    */
   <T> void then(CompletableFuture<T> step, Consumer<T> next) {
     CompletableFuture<T> unused =
@@ -208,7 +209,7 @@ public final class LeaderCall<R> implements Runnable {
             });
   }
 
-  /** Runs {@code action}; if it throws, the caller is still answered. */
+  /** Runs {@code action}; if it throws, the caller still gets a response. */
   void attempt(Runnable action) {
     try {
       action.run();

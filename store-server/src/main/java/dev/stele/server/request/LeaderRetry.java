@@ -9,9 +9,9 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Wakes the calls that wait for a leader, each after its pause. A node that is stopping refuses
- * them instead: a node that was removed from the cluster never hears of a leader again, and any
- * other node serves the callers at once. Thread-safe.
+ * Wakes the calls that wait for a leader, each after its retry delay. A node that is stopping
+ * refuses them instead: a node that was removed from the cluster never hears from a leader again,
+ * and any other node can serve the callers immediately. Thread-safe.
  */
 public final class LeaderRetry {
   private static final String STOPPING = "this node is stopping";
@@ -23,7 +23,7 @@ public final class LeaderRetry {
     this.timer = timer;
   }
 
-  /** Refuses new calls that find no leader, and those that wait when they look next. */
+  /** Refuses new calls that find no leader, and waiting calls at their next retry. */
   public void stop() {
     stopping = true;
   }
@@ -31,7 +31,7 @@ public final class LeaderRetry {
   /**
    * Runs {@code look} after {@code pause}.
    *
-   * @param why the call has to look again
+   * @param why the reason for the retry
    * @return why {@code look} will not run; empty if it will
    */
   Optional<String> schedule(Call call, Runnable look, Duration pause, String why) {

@@ -96,7 +96,7 @@ final class PermissionWrites {
         : restrictions.get(0).map(why -> "has no key that may verify a JWT: the first " + why);
   }
 
-  /** A denial holds in every mode, so its author could not take it back. */
+  /** A denial applies in every mode, so its author could not undo it. */
   private Optional<String> ownDenial(Key key, Bytes body) {
     return Permissions.NONE
         .after(new Fact(key, body, 1, Position.NONE, 1, Optional.empty()))

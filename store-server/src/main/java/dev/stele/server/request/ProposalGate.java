@@ -4,15 +4,15 @@ package dev.stele.server.request;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Says when a write may be proposed. The leader asks it; if leadership changes, so does the next
- * leader.
+ * Decides when a write may be proposed. The leader consults it, and so does the next leader if
+ * leadership changes.
  */
 @FunctionalInterface
 public interface ProposalGate {
   /**
    * Asks whether the write of {@code call} may be proposed; never blocks. The future always
-   * completes, on a thread that must not be blocked, and only exceptionally by being cancelled:
-   * when the caller goes away, the gate gives its request up.
+   * completes, on a thread that must not be blocked. It completes exceptionally only by
+   * cancellation: when the caller goes away, the gate abandons its request.
    */
   CompletableFuture<Permit> permit(Call call);
 
@@ -29,6 +29,6 @@ public interface ProposalGate {
   /** The write is refused. */
   record Denied(Failure failure) implements Permit {}
 
-  /** This node no longer leads, or is not ready to: another leader has to be asked. */
+  /** This node is no longer the leader, or is not ready yet: retry at another leader. */
   record Elsewhere(String message) implements Permit {}
 }

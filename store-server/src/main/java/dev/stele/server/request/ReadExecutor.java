@@ -42,7 +42,9 @@ public final class ReadExecutor {
 
   static final Failure STOPPING = Failure.of(Reason.NO_QUORUM, "this node is stopping");
 
-  /** A page that takes longer starts over on {@link #longReaders}, behind others like it. */
+  /**
+   * A page read that takes longer restarts on {@link #longReaders}, queued behind other slow reads.
+   */
   private static final Duration PAGE_TURN = Duration.ofMillis(250);
 
   private final ServerContext context;
@@ -57,9 +59,9 @@ public final class ReadExecutor {
   private final RetryDelay retryDelay = new RetryDelay(served);
 
   /**
-   * @param readers serve reads that look at little
-   * @param pageReaders serve reads that may look at much, so that small reads find a free reader
-   * @param longReaders serve the reads that turned out to take long
+   * @param readers serve small reads
+   * @param pageReaders serve reads that may scan many rows, so that small reads find a free reader
+   * @param longReaders serve the reads that turned out to be slow
    */
   ReadExecutor(
       ServerContext context, Executor readers, Executor pageReaders, Executor longReaders) {
@@ -77,7 +79,7 @@ public final class ReadExecutor {
     rights = new CallRights(context.accesses());
   }
 
-  /** Refuses what callers may not read. */
+  /** The permission checks for reads. */
   public CallRights rights() {
     return rights;
   }
@@ -88,7 +90,9 @@ public final class ReadExecutor {
     R read(StateStore.Snapshot snapshot);
   }
 
-  /** Starts on a snapshot what may end later; may throw {@link RefusedException}. */
+  /**
+   * Starts an operation on a snapshot that may complete later; may throw {@link RefusedException}.
+   */
   @FunctionalInterface
   public interface SnapshotStep<R> {
     /** The snapshot is closed when this returns. */
@@ -100,7 +104,7 @@ public final class ReadExecutor {
     return new ReadBatch();
   }
 
-  /** Runs {@code read} with a batch of its own, and starts the batch. */
+  /** Runs {@code read} in its own batch, and starts the batch. */
   public <T> T alone(Function<ReadBatch, T> read) {
     ReadBatch batch = newBatch();
     T answer = read.apply(batch);
@@ -114,19 +118,19 @@ public final class ReadExecutor {
     return alone(batch -> batch.read(call, consistency, read));
   }
 
-  /** The same for a read that may look at much. */
+  /** The same for a read that may scan many rows. */
   public <R> CompletableFuture<CallResult<R>> readPage(
       Call call, ReadConsistency consistency, SnapshotRead<R> read) {
     return begin(call, consistency, snapshot -> CallResult.now(read.read(snapshot)), pageReaders);
   }
 
-  /** As {@link #read}, for an answer that takes longer than the read itself. */
+  /** Like {@link #read}, for a response that completes after the read itself. */
   public <R> CompletableFuture<CallResult<R>> begin(
       Call call, ReadConsistency consistency, SnapshotStep<R> step) {
     return begin(call, consistency, step, readers);
   }
 
-  /** As {@link #readPage}, for an answer that takes longer than the read itself. */
+  /** Like {@link #readPage}, for a response that completes after the read itself. */
   public <R> CompletableFuture<CallResult<R>> beginPage(
       Call call, ReadConsistency consistency, SnapshotStep<R> step) {
     return begin(call, consistency, step, pageReaders);
@@ -162,14 +166,14 @@ public final class ReadExecutor {
     }
     if (consistency instanceof ReadConsistency.At at
         && at.revision() > context.store().meta().revision()) {
-      // History that is applied here does not change. Only for a later revision must a majority say
-      // whether it exists.
+      // History that this node has applied is immutable. Only a later revision needs a quorum check
+      // to learn whether it exists.
       return context.readIndex().linearizable(call.deadlineNanos());
     }
     return CompletableFuture.completedFuture(new ReadIndex.Admitted());
   }
 
-  /** A read with an answer of its own; the others are in a {@link ReadBatch}. */
+  /** A read that is served alone; the others are in a {@link ReadBatch}. */
   private record SingleRead<R>(
       Call call,
       ReadConsistency consistency,
@@ -185,7 +189,7 @@ public final class ReadExecutor {
     }
   }
 
-  /** A page has taken longer than others should wait for it. */
+  /** A page read has exceeded its time slice. */
   private static final class TurnOverException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
@@ -194,7 +198,7 @@ public final class ReadExecutor {
     }
   }
 
-  // Whatever is thrown goes to the listener, which tells a fault of the store from other errors.
+  // Any exception goes to the listener, which distinguishes store faults from other errors.
   @SuppressWarnings("CatchingUnchecked")
   private <R> void serve(SingleRead<R> read, Executor threads) {
     Call call = read.call();
@@ -228,8 +232,8 @@ public final class ReadExecutor {
                     }
                   });
     } catch (TurnOverException e) {
-      // It starts over: to keep what it has found, it would have to keep its snapshot open, and the
-      // store could not free what the snapshot holds.
+      // Restart the read: keeping its partial result would keep its snapshot open, and the store
+      // could not free what the snapshot pins.
       execute(read, longReaders);
     } catch (RefusedException e) {
       answer.complete(new CallResult.Failed<>(e.failure()));
@@ -331,8 +335,8 @@ public final class ReadExecutor {
   }
 
   /**
-   * A snapshot that checks every few rows whether the read should go on. A request does not show
-   * how many rows its read has to pass over, for instance deleted ones.
+   * A snapshot that checks every few rows whether the read should continue. A request does not
+   * reveal how many rows its read has to skip, for instance deleted ones.
    */
   static final class CancellableSnapshot implements StateStore.Snapshot {
     /** Rows between two checks: some milliseconds if each row comes from the disk. */
@@ -529,7 +533,7 @@ public final class ReadExecutor {
                   });
     }
 
-    /** If one read's deadline has ended the wait, the others wait on. */
+    /** If one read's deadline ended the wait, the others keep waiting. */
     private void denied(List<BatchedRead<?>> reads, ReadIndex.Denied denied) {
       List<BatchedRead<?>> late = new ArrayList<>();
       List<BatchedRead<?>> inTime = new ArrayList<>();
@@ -559,7 +563,7 @@ public final class ReadExecutor {
       }
     }
 
-    // Whatever is thrown goes to the listener, which tells a fault of the store from other errors.
+    // Any exception goes to the listener, which distinguishes store faults from other errors.
     @SuppressWarnings("CatchingUnchecked")
     private void serve(List<BatchedRead<?>> reads) {
       served.add(reads.size());

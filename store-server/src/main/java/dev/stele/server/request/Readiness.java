@@ -13,11 +13,10 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells whether this node is ready to serve. After a start it is ready once it has applied
- * everything that was acknowledged before. Then it stays ready while it hears from a leader and
- * applies committed entries within a second. The lag is measured in time and not in entries,
- * because an entry has from one to hundreds of commands. A node whose state may be wrong is not
- * ready.
+ * Reports whether this node is ready to serve. After a start, it is ready once it has applied
+ * everything that was acknowledged before. It then stays ready while it hears from a leader and
+ * applies committed entries within a second. The lag is measured in time, not entries, because an
+ * entry has from one to hundreds of commands. A node whose state may be wrong is not ready.
  *
  * <p>Thread-safe; never blocks.
  */
@@ -28,7 +27,7 @@ public final class Readiness {
   /** How long a committed entry may stay unapplied. */
   public static final Duration MAX_UNAPPLIED = Duration.ofSeconds(1);
 
-  /** Deadline of the read that tells whether the node has caught up after its start. */
+  /** Timeout of the read that checks whether the node has caught up after its start. */
   private static final Duration ASK = Duration.ofSeconds(2);
 
   private final ServerContext context;
@@ -50,7 +49,7 @@ public final class Readiness {
     stopping = true;
   }
 
-  /** Why this node is not ready, for people; empty if it is. */
+  /** A human-readable reason why this node is not ready; empty if it is ready. */
   public synchronized Optional<String> obstacle() {
     if (stopping) {
       return Optional.of("is stopping");

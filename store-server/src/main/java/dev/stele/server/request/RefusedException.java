@@ -4,7 +4,7 @@ package dev.stele.server.request;
 import dev.stele.server.core.model.Reason;
 
 /**
- * Brings a failure from a parser to the code that answers the call. It is thrown for wrong
+ * Carries a failure from a parser to the code that responds to the call. It is thrown for invalid
  * requests, so it has no stack trace.
  */
 public final class RefusedException extends RuntimeException {

@@ -146,10 +146,10 @@ public final class RequestLayer implements AutoCloseable {
   }
 
   /**
-   * Has the leader answer a call that proposes no command of its own.
+   * Routes a call that proposes no command to the leader.
    *
-   * @param local answers while this node leads. If it fails with NOT_LEADER, the next leader is
-   *     asked
+   * @param local serves the call while this node is the leader. If it fails with NOT_LEADER, the
+   *     call is retried at the next leader
    */
   public <R> CompletableFuture<CallResult<R>> atLeader(
       Call call, Repeat repeat, Supplier<CompletableFuture<CallResult<R>>> local) {

@@ -35,14 +35,14 @@ import java.util.function.Supplier;
  * @param membership changes the nodes of the cluster
  * @param watches the watches at this node. The listener does not close them
  * @param namedWatchers the named watchers at this node
- * @param leases the leases, which this node knows while it leads
+ * @param leases the leases, which this node knows while it is the leader
  * @param reports settings for the reports of members
- * @param checkpoints the copying of this node's state, and of another node's to this one
+ * @param checkpoints snapshot transfer from and to this node
  * @param identity with which nodes authenticate each other
  * @param tls how connections are encrypted
- * @param accesses tells what callers may not do
- * @param version of this build, for people
- * @param maxFeatureLevel the highest feature level that this build knows
+ * @param accesses reports unauthorized calls
+ * @param version of this build, for display
+ * @param maxFeatureLevel the highest feature level that this build supports
  * @param faults stops the node if its store fails during a read
  */
 public record ServerContext(
@@ -93,11 +93,12 @@ public record ServerContext(
   }
 
   /**
-   * What the listener needs to send this node's state to others.
+   * What the listener needs to send this node's state to peers.
    *
    * @param configuration the Raft entry of the last applied configuration; empty if there is none
-   * @param bytesPerSecond the most that is sent to all nodes together
-   * @param copying tells people what this node copies from another one; empty if nothing
+   * @param bytesPerSecond the total rate limit for all peers
+   * @param copying describes the snapshot that this node is installing from a peer; empty if there
+   *     is none
    */
   public record CheckpointSetup(
       Checkpoints checkpoints,

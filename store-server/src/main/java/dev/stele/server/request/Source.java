@@ -9,10 +9,10 @@ import java.util.Optional;
 /**
  * Where a call comes from.
  *
- * @param peer id of the node that calls, which it has proved; empty for clients
+ * @param peer authenticated id of the calling node; empty for clients
  * @param forwarded whether that node forwards a client's call
- * @param origin the client's connection, also if another node has it
- * @param caller who makes the call; the client, if a node forwards it
+ * @param origin the client's connection, even if it is to another node
+ * @param caller the caller; the original client if a node forwards the call
  * @param credential with which the call was admitted
  * @param memory the call's account
  */
@@ -24,7 +24,7 @@ public record Source(
     Credential credential,
     Account memory) {
 
-  /** One whose credential is never checked again. */
+  /** A source whose credential is never rechecked. */
   public Source(Optional<String> peer, boolean forwarded, Origin origin, Caller caller) {
     this(peer, forwarded, origin, caller, Credential.PERMANENT, Account.UNTRACKED);
   }

@@ -31,12 +31,12 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Has the leader decide writes. The leader checks a write, proposes it to the log, and answers with
- * what the log decided.
+ * Routes writes to the leader. The leader checks a write, proposes it to the log, and responds with
+ * the outcome.
  */
 public final class WriteRouter {
 
-  /** How often a write that waits for a leader looks whether there is one now. */
+  /** How often a write that waits for a leader checks for one. */
   private static final Duration LOOK_EVERY = Duration.ofMillis(10);
 
   /** The same for writes that may wait long, thousands of them at a time. */
@@ -45,7 +45,7 @@ public final class WriteRouter {
   /** A response exists as the log's result, as a message, and encoded. */
   private static final int RESPONSE_COPIES = 2;
 
-  /** The most that checking the bodies of one write may take. */
+  /** The timeout for checking the bodies of one write. */
   private static final Duration CHECK_TIME = Duration.ofSeconds(5);
 
   private final ServerContext context;
@@ -59,8 +59,8 @@ public final class WriteRouter {
   private final boolean isPatient;
 
   /**
-   * @param readers threads that may wait for the store
-   * @param checker checks bodies where that takes long
+   * @param readers threads that may block on the store
+   * @param checker runs the slow body checks
    */
   WriteRouter(
       ServerContext context,
@@ -109,9 +109,9 @@ public final class WriteRouter {
   }
 
   /**
-   * Has the leader decide {@code command}.
+   * Routes {@code command} to the leader.
    *
-   * @param answer makes the response from the decision
+   * @param answer builds the response from the decision
    */
   public <R> CompletableFuture<CallResult<R>> write(
       Call call, Command command, Function<Result, CallResult<R>> answer) {
@@ -225,8 +225,8 @@ public final class WriteRouter {
     }
 
     /**
-     * Has the bodies checked by a thread that has the time for it. This one may be an event loop,
-     * which moves the bytes of many connections.
+     * Runs the body checks on a thread that can afford their duration. The current thread may be an
+     * event loop, which does the I/O of many connections.
      */
     private void check() {
       call.stages().enter(Stage.CHECK);
@@ -243,7 +243,10 @@ public final class WriteRouter {
       }
     }
 
-    /** Why the caller may not do this. The log has the last word; this keeps refusals out of it. */
+    /**
+     * Why the caller may not do this. The check in the log is authoritative; this one only keeps
+     * refused writes out of the log.
+     */
     private Optional<Verdict> refusedToCaller(Footprint footprint) {
       Principal caller = call.caller().principal();
       Optional<Refusal> mistyped = new PermissionWrites(context.store(), caller).refusal(footprint);
@@ -306,8 +309,8 @@ public final class WriteRouter {
     }
 
     /**
-     * Whether the log has decided this write before. Then the core repeats its answer, whatever the
-     * policies say now.
+     * Whether the log has decided this write before. If so, the core repeats its response,
+     * regardless of the current policies.
      */
     private boolean wasDecided() {
       try (StateStore.Snapshot snapshot = context.store().snapshot()) {
@@ -332,8 +335,8 @@ public final class WriteRouter {
     }
 
     /**
-     * A caller that has waited here goes to the next leader itself, and tells it how long it may
-     * still wait. Forwarded by this node, its request would ask for the whole wait again.
+     * A caller that has waited here retries at the next leader itself, with its remaining wait
+     * time. If this node forwarded the request, it would ask for the full wait again.
      */
     private void leadsNoMore(String why) {
       if (context.leadership().role() == Leadership.Role.LEADER) {
@@ -352,7 +355,7 @@ public final class WriteRouter {
               : CallerCommand.of(caller.principal(), command, context.store().meta());
       CompletableFuture<Proposal> proposal =
           context.log().propose(sent, call.deadlineNanos(), call.source().origin(), call.stages());
-      // If nobody waits for the answer, a command that is still in the queue need not be proposed.
+      // If the caller cancels, a command that is still queued need not be proposed.
       call.onCancel(() -> proposal.cancel(false));
       leaderCall.then(proposal, this::proposed);
       Runnable release = settled;

@@ -14,10 +14,10 @@ import java.util.TreeMap;
  * Decides whether the required watchers have applied a revision. The result depends only on what
  * the nodes reported.
  *
- * <p>It never guesses that a revision was applied. If a node was not heard, it may have the newest
+ * <p>It never assumes that a revision was applied. A node that did not respond may have the newest
  * stream of any watcher, so the outcome is INCOMPLETE whatever the other nodes reported. A watcher
- * without a stream counts as not having applied the revision, because nobody knows what it has done
- * since. If no watcher is known, nobody has applied anything.
+ * without a stream counts as not having applied the revision, because its state since then is
+ * unknown. If no watcher is known, the revision counts as not applied.
  */
 public final class AppliedDecision {
   private AppliedDecision() {}
@@ -49,7 +49,7 @@ public final class AppliedDecision {
 
   /**
    * @param newest report for each name that is known and may count
-   * @param complete whether every node was heard
+   * @param complete whether every node responded
    */
   public static AppliedVerdict decide(
       AppliedQuestion question, Map<String, WatcherProgress> newest, boolean complete) {

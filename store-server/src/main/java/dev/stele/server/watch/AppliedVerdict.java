@@ -13,7 +13,7 @@ public record AppliedVerdict(Outcome outcome, List<Judged> watchers) {
     watchers = List.copyOf(watchers);
   }
 
-  /** Whether the outcome is final, as far as anybody knows: waiting would not change it. */
+  /** Whether the outcome is final as far as is known: waiting would not change it. */
   public boolean settled() {
     return outcome == Outcome.APPLIED || outcome == Outcome.REFUSED;
   }
@@ -26,7 +26,7 @@ public record AppliedVerdict(Outcome outcome, List<Judged> watchers) {
     LAGGING,
     /** Too many watchers have refused the revision. */
     REFUSED,
-    /** A node was not heard, so the question can't be answered. */
+    /** A node did not respond, so the outcome can't be determined. */
     INCOMPLETE
   }
 

@@ -14,12 +14,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A ring buffer of the latest revisions, shared by all watches. One thread writes and never waits.
- * Any thread reads without waiting, and finds a revision completely or not at all.
+ * Any thread reads without waiting, and sees a revision either completely or not at all.
  *
- * <p>The buffer is limited in revisions and in bytes. An encoded event is counted when it is made;
- * old revisions are dropped to make room for it when the next revision comes. An event with its
- * previous value can be far larger than its change, so a revision is also dropped at once when its
- * encoding takes the buffer beyond twice its size.
+ * <p>The buffer is limited in revisions and in bytes. An encoded event is counted when it is
+ * created; old revisions are evicted to make up for it when the next revision arrives. An event
+ * with its previous value can be far larger than its change, so a revision is also evicted
+ * immediately if its encoding takes the buffer beyond twice its size.
  */
 public final class EventBuffer {
   /**

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads history from the event buffer and, if necessary, from one snapshot of the store. The
- * snapshot tells how far history was reclaimed, and has the rest as of the same moment. One thread
- * uses it, for a short time.
+ * snapshot records how far history was reclaimed, and holds the remaining history as of the same
+ * moment. Short-lived and single-threaded.
  */
 final class HistoryReader implements AutoCloseable {
   private final StateStore store;
@@ -44,7 +44,7 @@ final class HistoryReader implements AutoCloseable {
   }
 
   /**
-   * Shows the changes from {@code from} on, as they are in the store.
+   * Visits the stored changes from {@code from} on.
    *
    * @throws ReclaimedException if some of them were deleted
    */

@@ -6,8 +6,8 @@ import dev.stele.server.port.Ticker;
 import java.time.Duration;
 
 /**
- * Whether this node hears from a leader. Watches survive an election, but not a longer silence. One
- * thread updates it; any thread asks.
+ * Tracks whether this node has contact with a leader. Watches survive an election, but not a longer
+ * loss of contact. One thread updates it; any thread may read it.
  */
 final class LeaderMonitor {
   /** How long a leader may be silent before it counts as missing. */
@@ -36,8 +36,8 @@ final class LeaderMonitor {
   }
 
   /**
-   * Whether a leader is known. A leader that appeared after the last check counts at once, so that
-   * nobody is refused because of old information.
+   * Whether a leader is known. A leader that appeared after the last check counts immediately, so
+   * that no caller is refused on stale information.
    */
   boolean isKnown() {
     return known || isHeard(leadership.standing());

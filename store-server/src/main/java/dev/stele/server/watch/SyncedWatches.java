@@ -18,11 +18,11 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The watches that keep up with new revisions. Each revision is read once, and sent to the watches
- * that it concerns; the others cost nothing. Only for the watch thread.
+ * The watches that keep up with new revisions. Each revision is read once and sent to the matching
+ * watches; the others cost nothing. Watch thread only.
  */
 final class SyncedWatches {
-  /** The most revisions that are delivered before other work gets a turn. */
+  /** The maximum number of revisions delivered before other work gets a turn. */
   static final int TURN_REVISIONS = 256;
 
   /** A watch that is at most this far behind is brought up to date at once. */
@@ -96,9 +96,9 @@ final class SyncedWatches {
       recent.events().forEach(event -> deliver(event, reader));
       return revision + 1;
     }
-    // The buffer has dropped this revision, because this thread is far behind or the revision is
-    // large. The store still has it, because our position holds it. Read the rest of this turn from
-    // the store too: finding a place in history costs more than reading on.
+    // The buffer has evicted this revision, because this thread is far behind or the revision is
+    // large. The store still has it, because our position pins it. Read the rest of this turn from
+    // the store too: seeking in history costs more than reading sequentially.
     long[] last = {revision};
     long[] next = {until + 1};
     reader.scan(
@@ -168,7 +168,7 @@ final class SyncedWatches {
         return false;
       }
     } catch (ReclaimedException gone) {
-      // A reader of the pool will find out what can still be read.
+      // A pool reader will determine what can still be read.
       watcher.retreat();
       return false;
     }
@@ -232,7 +232,7 @@ final class SyncedWatches {
     /** Watches that asked for a notification about revisions that were not delivered yet. */
     private final Set<Watcher> asked = new LinkedHashSet<>();
 
-    /** Streams that asked for one notification for all their watches, with its least revision. */
+    /** Streams that requested one notification for all their watches, with its minimum revision. */
     private final Map<WatchStream, Long> askedForAll = new LinkedHashMap<>();
 
     /** Timers are compared by their distance from this moment, so that the ticker may overflow. */
@@ -337,7 +337,8 @@ final class SyncedWatches {
           return false;
         }
         if (synced.deliveredTo(watcher) != position) {
-          // A watch that has just caught up is ahead only briefly, unlike one of the future.
+          // A watch that has just caught up is ahead only briefly, unlike one that starts at a
+          // future revision.
           return synced.deliveredTo(watcher) > context.store().meta().revision();
         }
       }
@@ -345,7 +346,7 @@ final class SyncedWatches {
       return true;
     }
 
-    /** Is called after each turn of deliveries, even if it had no revisions. */
+    /** Called after each delivery turn, even if it had no revisions. */
     void delivered() {
       if (!asked.isEmpty()) {
         retry(asked);
@@ -355,7 +356,7 @@ final class SyncedWatches {
       }
     }
 
-    /** Is called when the stream accepts messages again. */
+    /** Called when the stream accepts messages again. */
     void ready(WatchStream stream) {
       if (!stream.unmarked().isEmpty()) {
         retry(stream.unmarked());

@@ -18,11 +18,11 @@ import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads for watches that are behind, on the threads of a pool. A watch first needs the pages of its
+ * Serves the watches that are behind, on a thread pool. A watch first needs the pages of its
  * initial state, then changes from the event buffer or from the store's history. Each watch gets a
  * limited turn and then goes to the end of the queue, so that a watch that is far behind does not
- * delay others for long. Watches of a stream that want the same from the same position have their
- * turns together: one of them reads, and all get its messages.
+ * delay others for long. Watches of one stream that need the same events from the same position
+ * share their turns: one of them reads, and all get its messages.
  */
 final class UnsyncedWatches {
   /** The changes that one turn reads. It may read more to complete a revision. */
@@ -96,7 +96,7 @@ final class UnsyncedWatches {
     RingRevision recent = reader.recent(watcher.cursor().revision());
     Outcome outcome = recent == null ? history(watcher, reader) : buffer(watcher, recent, reader);
     if (!(outcome instanceof Blocked) && watcher.cursor().index() == 0) {
-      // If nothing matches for long, the watcher must still see that the stream is alive.
+      // If nothing matches for a long time, the watcher must still see that the stream is alive.
       watcher.withTwins().stream()
           .filter(Watcher::isMarkDue)
           .forEach(due -> due.mark(due.cursor().revision() - 1));
@@ -221,7 +221,7 @@ final class UnsyncedWatches {
     private int range;
     private KeyRange rest;
 
-    /** What follows the page that was read last in its range; null if nothing does. */
+    /** The rest of the range after the last page read; null if nothing is left. */
     private @Nullable KeyRange afterPage;
 
     /**

@@ -7,11 +7,11 @@ import dev.stele.server.core.model.Reason;
  * Why a request was refused, or why a watch ended.
  *
  * @param field of the request, as a Protobuf path; empty if none is at fault
- * @param message for people
+ * @param message human-readable
  * @param floor with COMPACTED, the oldest revision whose state can be read; 0 otherwise
  */
 public record WatchError(Reason reason, String field, String message, long floor) {
-  /** Refuses or ends a watch that does not want to stay without a leader. */
+  /** Refuses or ends a watch that requires a leader. */
   public static final WatchError NO_LEADER =
       of(Reason.NO_QUORUM, "", "this node has no contact with a leader");
 

@@ -96,7 +96,7 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
 
   /** Revisions that readers protect from reclaiming, each for a limited time. Any thread. */
   static final class Holds {
-    /** The longest time. A reader that needs more ends as COMPACTED. */
+    /** The maximum duration of a hold. A reader that needs longer ends with COMPACTED. */
     static final Duration LONGEST = Duration.ofSeconds(60);
 
     private final Ticker ticker;

@@ -20,8 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The life of watches: they start, keep up, fall behind, catch up and end. Only for the watch
- * thread.
+ * The lifecycle of watches: they start, keep up, fall behind, catch up and end. Watch thread only.
  */
 final class WatchLifecycle {
   private final WatchContext context;
@@ -55,7 +54,7 @@ final class WatchLifecycle {
     starter.begin(watcher);
   }
 
-  /** Refuses to create a watch. {@code why} is the only answer that it gets. */
+  /** Refuses to create a watch. {@code why} is the only response that the caller gets. */
   void refuse(Watcher watcher, WatchError why) {
     drop(watcher);
     watcher.send(new WatchMessage.Refused(why));
@@ -97,7 +96,7 @@ final class WatchLifecycle {
   void deliver() {
     List<Watcher> stuck = synced.deliver();
     stuck.forEach(this::fallBehind);
-    // Only now, so that those that want the same wait together.
+    // Only after all are queued, so that watches that need the same events wait together.
     stuck.forEach(watcher -> pump(watcher.stream()));
     notifier.delivered();
   }
@@ -176,7 +175,7 @@ final class WatchLifecycle {
     context.metrics().ended(watcher);
   }
 
-  /** The stream is gone, so nobody is told anything. */
+  /** The stream is gone, so no messages are sent. */
   void abandon(WatchStream stream) {
     for (Watcher watcher : List.copyOf(stream.watchers())) {
       if (watcher.state() == Watcher.State.READING) {
@@ -206,10 +205,7 @@ final class WatchLifecycle {
     List.copyOf(streams).forEach(stream -> stream.end(why));
   }
 
-  /**
-   * Checks whether there is a leader. If none is known, ends the watches that don't want to stay
-   * without one.
-   */
+  /** Checks whether there is a leader. If none is known, ends the watches that require one. */
   void look() {
     context.leader().look();
     if (!context.leader().isKnown()) {
@@ -247,7 +243,7 @@ final class WatchLifecycle {
 
     void begin(Watcher watcher) {
       if (!context.leader().isKnown() && !watcher.spec().stayWithoutLeader()) {
-        // The next check would end the watch, and its owner would come back at once.
+        // The next leader check would end the watch, and its owner would retry immediately.
         lifecycle.refuse(watcher, WatchError.NO_LEADER);
         return;
       }
@@ -256,8 +252,8 @@ final class WatchLifecycle {
           watcher.spec().start() instanceof WatchSpec.FromAny
               || (watcher.spec().start() instanceof WatchSpec.From from
                   && from.revision() <= meta.revision() + 1);
-      // This node may not have applied yet what declares a kind, or what gives the caller its
-      // right.
+      // This node may not yet have applied the entry that declares a kind or grants the caller's
+      // permission.
       if (settled && unknownKind(watcher.spec()).isEmpty() && !isForbidden(watcher)) {
         settle(watcher, meta);
         return;

@@ -22,13 +22,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * The watches of a node. One thread reads each new revision once and sends it to the watches that
- * it concerns. A small pool of threads reads for watches that are behind. Neither the thread that
- * applies entries nor the watch thread ever waits for a watcher, so a watcher that stops reading
- * costs the others nothing.
+ * The watches of a node. One thread reads each new revision once and sends it to the matching
+ * watches. A small thread pool serves the watches that are behind. Neither the apply thread nor the
+ * watch thread ever waits for a watcher, so a watcher that stops reading does not affect the
+ * others.
  *
- * <p>Other threads put their requests into an inbox. It is limited by the number of streams: each
- * has at most one request and two tasks of the pool in it.
+ * <p>Other threads put their requests into an inbox. It is bounded by the number of streams: each
+ * has at most one request and two pool tasks in it.
  */
 public final class WatchManager implements AutoCloseable {
   /** Tasks of the inbox that run before new revisions get a turn. */
@@ -52,7 +52,7 @@ public final class WatchManager implements AutoCloseable {
    *
    * @param feed must exist before the first entry is applied
    * @param named stores what named watchers report
-   * @param accesses refuses watches of what their callers may not read
+   * @param accesses refuses unauthorized watches
    */
   public record Setup(
       WatchFeed feed,
@@ -131,8 +131,8 @@ public final class WatchManager implements AutoCloseable {
   }
 
   /**
-   * Ends all streams in an orderly way, and all that are opened from now on: their owners are told
-   * to go to another node. Returns when that has begun.
+   * Gracefully ends all streams, including those opened from now on, and directs their clients to
+   * another node. Returns once that has begun.
    */
   public void stop() {
     CountDownLatch told = new CountDownLatch(1);
@@ -150,11 +150,11 @@ public final class WatchManager implements AutoCloseable {
     }
   }
 
-  /** Ends at once without telling anybody. The store may be closed afterwards. */
+  /** Stops immediately, without notifying clients. The store may be closed afterwards. */
   @Override
   public void close() {
     context.closing().set(true);
-    // The thread gives tasks to the pool, so it ends first.
+    // The thread submits tasks to the pool, so it stops first.
     thread.close();
     if (context.pool() instanceof ExecutorService readers) {
       readers.shutdownNow();

@@ -23,7 +23,7 @@ public sealed interface WatchMessage {
    * @param last whether this is the last page; changes after the revision follow
    */
   record Initial(long revision, List<Fact> facts, boolean last) implements WatchMessage {
-    /** What an encoded fact takes beside its key and body. */
+    /** The overhead of an encoded fact, beyond its key and body. */
     private static final int FACT_BYTES = 48;
 
     long sizeBytes() {
@@ -60,6 +60,6 @@ public sealed interface WatchMessage {
   /** A request was refused. */
   record Refused(WatchError problem) implements WatchMessage {}
 
-  /** The last message of a watch. It has no problem if the watch was cancelled. */
+  /** The last message of a watch. {@code problem} is empty if the watch was cancelled. */
   record Ended(Optional<WatchError> problem) implements WatchMessage {}
 }

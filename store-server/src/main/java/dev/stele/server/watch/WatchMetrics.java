@@ -57,7 +57,7 @@ final class WatchMetrics {
     return watcher.stream().sink().caller().name();
   }
 
-  /** The watches of the caller {@code name}. */
+  /** The number of watches of the caller {@code name}. */
   int of(String name) {
     return byCaller.getOrDefault(name, 0);
   }

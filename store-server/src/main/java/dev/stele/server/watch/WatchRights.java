@@ -17,11 +17,11 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether the caller of a watch may still have what it watches. It is asked before each message.
+ * Checks before each message whether the caller of a watch may still read what it watches.
  *
- * <p>The newest state that this node has applied decides. A node applies entries in order, and
- * sends only changes that it has applied. So when it sends a change, it knows each revocation
- * before that change. One thread at a time uses this.
+ * <p>The check uses the newest state that this node has applied. A node applies entries in order,
+ * and sends only changes that it has applied. So when it sends a change, it knows every revocation
+ * before that change. Used by one thread at a time.
  */
 final class WatchRights {
   private static final long NEVER = -1;
@@ -32,13 +32,13 @@ final class WatchRights {
   private final StateStore store;
   private final AccessGuard accesses;
 
-  /** Whether the watch is about the permissions themselves. Any other watch leaves them out. */
+  /** Whether the watch targets the permissions themselves. Any other watch omits them. */
   private final boolean seesPermissions;
 
-  /** The last change of permissions by which the watch was allowed. */
+  /** The revision of the permissions at which the watch was last authorized. */
   private long allowedSince = NEVER;
 
-  /** What the caller may do since then. */
+  /** The caller's rights at that revision. */
   private @Nullable Rights rights;
 
   WatchRights(
@@ -58,7 +58,7 @@ final class WatchRights {
   Optional<WatchError> refusal() {
     StoreMeta meta = store.meta();
     if (!meta.hasPermissions() || meta.authRevision() == 0) {
-      // Nobody has ever written a permission: every watch may go on.
+      // No permission has ever been written, so every watch may continue.
       return Optional.empty();
     }
     Rights known = rights;

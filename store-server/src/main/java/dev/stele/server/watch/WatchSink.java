@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * throw. Messages for a closed stream are dropped.
  */
 public interface WatchSink {
-  /** Who gets the messages. */
+  /** The caller that receives the messages. */
   default Principal caller() {
     return Principal.ANONYMOUS;
   }
@@ -46,7 +46,7 @@ public interface WatchSink {
   /** Sends {@code message} for the watch {@code watchId}, or for none if that is 0. */
   void send(long watchId, WatchMessage message);
 
-  /** Sends {@code events} to several watches, all of which take shared ones. */
+  /** Sends {@code events} to several watches, all of which accept shared events. */
   default void sendToAll(List<Long> watchIds, WatchMessage.Events events) {
     watchIds.forEach(id -> send(id, events));
   }

@@ -9,8 +9,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The options of a watch. Everything that can be checked without the state of the store was
- * checked.
+ * The options of a watch, already validated as far as possible without the store's state.
  *
  * @param id at least 1
  * @param kinds the selector's kinds, in the order of the request
@@ -22,7 +21,8 @@ import java.util.OptionalLong;
  * @param progressMillis the time without any message after which a progress notification is sent
  * @param stayWithoutLeader whether the watch continues while no leader is known
  * @param watcher whose reports are stored
- * @param sharedEvents whether the caller takes one message for several watches that get the same
+ * @param sharedEvents whether the caller accepts one message for several watches that get the same
+ *     events
  */
 public record WatchSpec(
     long id,
@@ -37,10 +37,10 @@ public record WatchSpec(
     boolean stayWithoutLeader,
     Optional<WatcherName> watcher,
     boolean sharedEvents) {
-  /** The most kinds of one selector. */
+  /** The maximum number of kinds in one selector. */
   public static final int KINDS_MAX = 32;
 
-  /** The most prefixes that narrow one selector. */
+  /** The maximum number of prefixes that narrow one selector. */
   public static final int PREFIXES_MAX = 256;
 
   /** The objects of a watch, here and in its listener. */
@@ -52,7 +52,7 @@ public record WatchSpec(
   /** A named watcher's entry in the registry. */
   private static final int NAMED_BYTES = 1 << 10;
 
-  /** The interval of progress notifications if the request says nothing. */
+  /** The default interval of progress notifications. */
   public static final long PROGRESS_DEFAULT_MILLIS = 10_000;
 
   public static final long PROGRESS_MIN_MILLIS = 100;
@@ -96,8 +96,8 @@ public record WatchSpec(
   }
 
   /**
-   * Whether both get the same events from the same position on, and their caller takes one message
-   * for both.
+   * Whether both watches get the same events from the same position on, and their caller accepts
+   * one message for both.
    */
   boolean sharesEventsWith(WatchSpec other) {
     return sharedEvents

@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WatchStream {
   /**
-   * The most readers of the pool that work for one stream at a time, so that other streams get
-   * their turns.
+   * The maximum number of pool readers that work for one stream at a time, so that other streams
+   * get their turns.
    */
   private static final int READS_MAX = 2;
 
@@ -42,7 +42,9 @@ public final class WatchStream {
   private boolean closed;
   private boolean draining;
 
-  /** The last events for watches that take shared ones. Others may get the same. */
+  /**
+   * The latest events for watches that accept shared events. More watches may get the same ones.
+   */
   private @Nullable SharedEvents shared;
 
   /** Why the whole stream ends. Null as long as it continues. */
@@ -120,7 +122,7 @@ public final class WatchStream {
     take(() -> sink.send(watchId, new WatchMessage.Refused(problem)));
   }
 
-  /** Ends a watch. No event follows the answer. */
+  /** Ends a watch. No event follows the response. */
   public void cancel(long watchId) {
     String field = "cancel.watch_id";
     take(() -> known(watchId, field).ifPresent(it -> lifecycle.end(it, Optional.empty())));
@@ -298,8 +300,8 @@ public final class WatchStream {
   }
 
   /**
-   * Sends {@code events} to a live watch that takes shared ones. They leave when other events
-   * follow, or with {@link #sendShared}. Returns false if there is no memory for them.
+   * Queues {@code events} for a live watch that accepts shared events. They are sent when different
+   * events follow, or by {@link #sendShared}. Returns false if there is no memory for them.
    */
   boolean share(long watchId, WatchMessage.Events events) {
     if (shared == null || !shared.events().equals(events)) {
@@ -314,7 +316,7 @@ public final class WatchStream {
     return true;
   }
 
-  /** Sends the events that were shared last, if they have not left yet. */
+  /** Sends the latest shared events, if they have not been sent yet. */
   void sendShared() {
     if (shared != null) {
       sink.sendToAll(shared.watchIds(), shared.events());
@@ -349,7 +351,7 @@ public final class WatchStream {
     return reader < READS_MAX && !waiting.isEmpty();
   }
 
-  /** Takes the next watch that waits, together with those behind it that want the same. */
+  /** Takes the next waiting watch, together with the later ones that need the same events. */
   Watcher nextWaiting() {
     Iterator<Watcher> rest = waiting.iterator();
     Watcher next = rest.next();

@@ -53,10 +53,10 @@ final class Watcher {
 
   private State state = State.STARTING;
 
-  /** The first position that was not passed yet. A live watch may already be further than this. */
+  /** The first position that has not been processed yet. A live watch may already be past it. */
   private Position cursor = Position.NONE;
 
-  /** They are read for together with this one, and get what it is sent. */
+  /** Watches that share this watch's reads and receive the same messages. */
   private List<Watcher> twins = List.of();
 
   private boolean blocked;
@@ -122,7 +122,7 @@ final class Watcher {
     twins.forEach(twin -> twin.cursor(next));
   }
 
-  /** Whether one reading can serve this watch and {@code other}, which are behind. */
+  /** Whether one read can serve both this watch and {@code other}, which are behind. */
   boolean isTwinOf(Watcher other) {
     return initial == null
         && other.initial == null
@@ -130,12 +130,12 @@ final class Watcher {
         && spec.sharesEventsWith(other.spec);
   }
 
-  /** From now on, {@code same} are read for together with this watch. */
+  /** Makes the watches in {@code same} share this watch's reads from now on. */
   void twins(List<Watcher> same) {
     twins = same;
   }
 
-  /** This watch and those that are read for together with it. */
+  /** This watch and those that share its reads. */
   List<Watcher> withTwins() {
     List<Watcher> all = new ArrayList<>(twins.size() + 1);
     all.add(this);
@@ -284,13 +284,15 @@ final class Watcher {
         .send(spec.id(), new WatchMessage.Large(new LargeRevision(revision, this, context)));
   }
 
-  /** Not afterwards, because the report may come back at once. */
+  /** Must run before the send, because the watcher's report may arrive immediately. */
   private void beforeSending(long through) {
     told = Math.max(told, through);
     lastSentNanos = context.ticker().nanos();
   }
 
-  /** Ends the watch soon if its caller may not have it any more. Returns whether that is so. */
+  /**
+   * Ends the watch soon if its caller is no longer authorized. Returns whether that is the case.
+   */
   boolean endIfForbidden() {
     Optional<WatchError> refusal = rights.refusal();
     refusal.ifPresent(why -> stream.end(this, why));
@@ -393,7 +395,7 @@ final class Watcher {
     return stopping;
   }
 
-  /** Whether this watch, or one that is read for together with it, is to stop. */
+  /** Whether this watch, or one that shares its reads, was asked to stop. */
   boolean isAnyStopping() {
     return stopping || twins.stream().anyMatch(Watcher::isStopping);
   }
@@ -409,7 +411,7 @@ final class Watcher {
    * thread at a time uses it.
    */
   static final class EventBatch {
-    /** The most bytes of a message. A single event may be larger. */
+    /** The maximum size of a message, in bytes. A single event may be larger. */
     static final int MESSAGE_BYTES = 1 << 20;
 
     /** A message of this size takes no further revision. */
@@ -472,7 +474,10 @@ final class Watcher {
       return bytes >= ENOUGH_BYTES || bytes + event.length() > MESSAGE_BYTES;
     }
 
-    /** Makes room within a revision: sends the revisions before it, or else a part of it. */
+    /**
+     * Frees space in the middle of a revision: sends the earlier revisions, or else a fragment of
+     * this one.
+     */
     private boolean cut(Bytes event) {
       if (revisionStart > 0) {
         List<Bytes> before = List.copyOf(events.subList(0, revisionStart));

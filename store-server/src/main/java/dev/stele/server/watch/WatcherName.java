@@ -9,7 +9,7 @@ import java.util.Optional;
  * @param incarnation at least 1; the watcher raises it for each stream that it opens, at any node
  */
 public record WatcherName(String name, long incarnation) {
-  /** The most characters in a name. */
+  /** The maximum number of characters in a name. */
   public static final int MAX_CHARS = 120;
 
   /** Why {@code name} is not valid, as text that follows the name of its field. */

@@ -4,7 +4,7 @@ package dev.stele.server.watch;
 import java.util.Comparator;
 
 /**
- * How far a named watcher is, according to one node.
+ * The progress of a named watcher, according to one node.
  *
  * @param node that has, or had, its stream; empty if no node knows the watcher
  * @param incarnation 0 if no node knows the watcher

@@ -19,14 +19,14 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The named watchers of this node and their reports. They are only kept in memory, within limits.
+ * The named watchers of this node and their reports. They are kept only in memory, within limits.
  * After a restart, watchers report again.
  *
- * <p>Thread-safe. Methods hold a lock for a short time only, those that go through all watchers for
- * a few steps of each.
+ * <p>Thread-safe. Methods hold the lock only briefly; those that iterate over all watchers do only
+ * a few steps per watcher.
  */
 public final class WatcherRegistry implements NamedWatchers {
-  /** The most names that are kept, including those of watchers that are gone. */
+  /** The maximum number of names kept, including those of disconnected watchers. */
   public static final int NAMES_MAX = 10_000;
 
   /** How long a watcher is remembered after its stream ended. */
@@ -36,7 +36,8 @@ public final class WatcherRegistry implements NamedWatchers {
   public static final int REFUSALS_MAX = 4;
 
   /**
-   * The most characters in the texts of all refusals. Further refusals are kept without their text.
+   * The maximum total characters in all refusal texts. Further refusals are kept without their
+   * text.
    */
   public static final int TEXTS_MAX_CHARS = 4 << 20;
 
@@ -232,7 +233,7 @@ public final class WatcherRegistry implements NamedWatchers {
     }
   }
 
-  /** The stream that has a name at present. All fields are guarded by the registry's lock. */
+  /** The stream that currently holds a name. All fields are guarded by the registry's lock. */
   private final class WatcherSession implements Seat {
     private final String name;
     private final long incarnation;

@@ -12,7 +12,7 @@ public enum Access {
     this.verb = verb;
   }
 
-  /** How rules that allow this begin. */
+  /** The first word of the rules that allow this access. */
   public String verb() {
     return verb;
   }

@@ -10,11 +10,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a fact of kind {@code stele-auth} says. Its body is text, so that operators read in the
- * store what they wrote. The key tells the type.
+ * The content of a fact of kind {@code stele-auth}. The body is text, so that operators read back
+ * what they wrote. The key determines the type.
  *
- * <p>Each type has a method {@code parse}. Its exceptions have messages that follow the name of the
- * body, for instance {@code has in line 2 …}.
+ * <p>Each type has a {@code parse} method. Its exception messages follow the body's field name, for
+ * instance {@code has in line 2 …}.
  */
 sealed interface AuthRecord {
 
@@ -30,13 +30,13 @@ sealed interface AuthRecord {
   }
 
   /**
-   * {@code grant/G}: who has which roles, and how much of the store. The lines are {@code name
-   * NAME}, {@code role ROLE} and {@code limit WHAT MOST}, where WHAT is a {@link CallerLimit.Of}.
+   * {@code grant/G}: assigns roles and quotas to callers. The lines are {@code name NAME}, {@code
+   * role ROLE} and {@code limit WHAT MOST}, where WHAT is a {@link CallerLimit.Of}.
    *
-   * @param names of callers; a last {@code *} stands for any end of a name, but never makes a name
-   *     match {@code anonymous}
-   * @param roles of which some may not exist yet
-   * @param limits of which the greatest of all a caller's grants counts
+   * @param names of callers; a trailing {@code *} matches any suffix, but never makes a name match
+   *     {@code anonymous}
+   * @param roles some may not exist yet
+   * @param limits the highest limit among all of a caller's grants applies
    */
   record Grant(List<String> names, List<String> roles, Map<CallerLimit.Of, Integer> limits)
       implements AuthRecord {
@@ -97,7 +97,7 @@ sealed interface AuthRecord {
       return name;
     }
 
-    /** The names, with a {@code *} in front where they have one at the end, to search by order. */
+    /** The names, with any trailing {@code *} moved to the front, for ordered lookups. */
     List<String> terms() {
       return names.stream().map(Grant::term).toList();
     }
@@ -108,9 +108,9 @@ sealed interface AuthRecord {
   }
 
   /**
-   * {@code token/T}: how to recognise the caller {@code token:T}. The lines are {@code sha256 HASH}
-   * or {@code sha256 HASH until MILLIS}. Two hashes let it change its token while the old one still
-   * works.
+   * {@code token/T}: authenticates the caller {@code token:T}. The lines are {@code sha256 HASH} or
+   * {@code sha256 HASH until MILLIS}. Two hashes allow token rotation while the old token stays
+   * valid.
    */
   record Token(List<Token.Hash> hashes) implements AuthRecord {
     private static final String SHA256 = "sha256 ";
@@ -135,18 +135,19 @@ sealed interface AuthRecord {
     }
 
     /**
-     * @param expiresAtMillis by the clock of the node that is called, since 1970; 0 for never
+     * @param expiresAtMillis since 1970, by the clock of the node that receives the call; 0 for
+     *     never
      */
     record Hash(String sha256, long expiresAtMillis) {}
   }
 
   /**
-   * {@code issuer/I}: whose JWTs name callers. The lines are {@code iss ISSUER}, {@code aud
-   * AUDIENCE}, {@code groups CLAIM} if a claim has groups, and {@code key JWK} for each public key,
-   * which is JSON in one line.
+   * {@code issuer/I}: an issuer whose JWTs authenticate callers. The lines are {@code iss ISSUER},
+   * {@code aud AUDIENCE}, {@code groups CLAIM} if a JWT claim lists groups, and {@code key JWK} for
+   * each public key, as single-line JSON.
    *
    * @param groupsClaim empty if there is none
-   * @param keys are checked where they are put and where they are used
+   * @param keys validated both when they are put and when they are used
    */
   record Issuer(String iss, String audience, String groupsClaim, List<String> keys)
       implements AuthRecord {
@@ -198,13 +199,13 @@ sealed interface AuthRecord {
   }
 
   /**
-   * {@code deny/D}: somebody who may do nothing any more, whatever the grants say. The only line is
-   * {@code SUBJECT}, or {@code SUBJECT issued before MILLIS} for the JWTs from before a time.
+   * {@code deny/D}: denies all access to a subject, regardless of grants. The only line is {@code
+   * SUBJECT}, or {@code SUBJECT issued before MILLIS} for JWTs issued before that time.
    *
    * @param subject the name of a caller or of a group, or {@code sha256:} and the hash of a
    *     certificate or token, or {@code key-sha256:} and the hash of a public key
-   * @param issuedBeforeMillis since 1970; {@link Long#MAX_VALUE} if all that the subject shows is
-   *     denied. It is compared with the time in the JWT, and with no clock
+   * @param issuedBeforeMillis since 1970; {@link Long#MAX_VALUE} to deny all of the subject's
+   *     credentials. It is compared with the time in the JWT, never with a clock
    */
   record Denial(String subject, long issuedBeforeMillis) implements AuthRecord {
     private static final String BEFORE = " issued before ";
@@ -234,7 +235,7 @@ sealed interface AuthRecord {
 
   /** {@code mode}: what happens to a call that no rule allows. The only line is the value. */
   enum Mode implements AuthRecord {
-    /** It is served. This also holds while there is no such fact. */
+    /** The call is served. This is also the mode while the fact does not exist. */
     OPEN("open"),
     /** It is served and counted. */
     OBSERVE("observe"),

@@ -4,16 +4,16 @@ package dev.stele.server.core.auth;
 import dev.stele.server.core.model.KindNames;
 
 /**
- * How much a caller may have of something, by the grant that allows the most.
+ * A caller's quota for one resource, from its most generous grant.
  *
- * @param grant its name
+ * @param grant the name of that grant
  */
 public record CallerLimit(CallerLimit.Of of, int most, String grant) {
   CallerLimit orGreater(CallerLimit other) {
     return other.most > most ? other : this;
   }
 
-  /** The line that says so, and where it stands. */
+  /** The line that sets this limit, and its location. */
   @Override
   public String toString() {
     return "'limit " + of.word() + " " + most + "' of " + KindNames.AUTH + "/grant/" + grant;
@@ -21,7 +21,7 @@ public record CallerLimit(CallerLimit.Of of, int most, String grant) {
 
   /** What can be limited. */
   public enum Of {
-    /** Writes a second that the caller has proposed, whatever they are. A transaction is one. */
+    /** Writes of any type that the caller proposes per second. A transaction counts as one. */
     WRITES("writes"),
     /** Connections at one node. */
     CONNECTIONS("connections"),
@@ -36,7 +36,7 @@ public record CallerLimit(CallerLimit.Of of, int most, String grant) {
       this.word = word;
     }
 
-    /** How a grant calls it. */
+    /** The keyword for this limit in a grant. */
     public String word() {
       return word;
     }

@@ -4,9 +4,11 @@ package dev.stele.server.core.auth;
 import dev.stele.server.core.auth.AuthRecord.Role;
 import java.util.List;
 
-/** A role in a form that answers quickly. */
+/** A role compiled for fast permission checks. */
 record CompiledRole(CompiledRole.Reach read, CompiledRole.Reach write) {
-  /** The built-in role {@code backup}. It may also read the permissions, which no rule can say. */
+  /**
+   * The built-in role {@code backup}. It may also read the permissions, which no rule can express.
+   */
   static final CompiledRole BACKUP =
       of(
           new Role(
@@ -27,7 +29,7 @@ record CompiledRole(CompiledRole.Reach read, CompiledRole.Reach write) {
    * What may be read, or written.
    *
    * @param watchers names of watchers
-   * @param cluster whether the cluster itself
+   * @param cluster whether the cluster itself is included
    */
   record Reach(KeySet keys, KeySet watchers, boolean cluster) {
     private static Reach of(Role role, Access access) {

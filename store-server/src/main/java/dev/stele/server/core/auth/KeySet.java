@@ -10,7 +10,10 @@ import org.jspecify.annotations.Nullable;
 
 /** A set of keys or names, as sorted ranges that neither overlap nor touch. Immutable. */
 final class KeySet {
-  /** Greater than every key and every name, because they are UTF-8. It ends ranges without end. */
+  /**
+   * Greater than every key and every name, because they are UTF-8. Used as the end of unbounded
+   * ranges.
+   */
   static final Bytes END = Bytes.wrap(new byte[] {(byte) 0xff});
 
   private final Bytes[] from;

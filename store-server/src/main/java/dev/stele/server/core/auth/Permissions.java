@@ -23,8 +23,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What all facts of kind {@code stele-auth} say together. Immutable: each changed fact makes a new
- * one, which costs little more than a look-up. Decisions do not depend on the order of the changes.
+ * The combined content of all facts of kind {@code stele-auth}. Immutable: each changed fact
+ * creates a new instance, which costs little more than a lookup. Decisions do not depend on the
+ * order of the changes.
  */
 public final class Permissions {
   /** A store without such facts: everything is allowed, except for these facts themselves. */
@@ -43,22 +44,22 @@ public final class Permissions {
   /** The fact that says what happens to a call that no rule allows. */
   public static final Key MODE = Key.of(KindNames.AUTH + "/mode");
 
-  /** How the names of facts begin that have issuers of JWTs. */
+  /** The name prefix of the facts that define JWT issuers. */
   public static final String ISSUER = "issuer/";
 
-  /** How the lines of such a fact begin that have a key. */
+  /** The prefix of the lines in such a fact that hold a key. */
   public static final String ISSUER_KEY = Issuer.KEY;
 
-  /** The role that may do everything. Nobody can define it differently. */
+  /** The role that may do everything. It cannot be redefined. */
   public static final String ADMIN = "admin";
 
   /** The role that may take full backups. A fact that defines a role of this name replaces it. */
   public static final String BACKUP = "backup";
 
-  /** How the denial of one certificate or token begins. Its SHA-256 follows. */
+  /** The prefix of a denial of one certificate or token, followed by its SHA-256. */
   public static final String CERTIFICATE = "sha256:";
 
-  /** How the denial of all certificates for a public key begins. The key's SHA-256 follows. */
+  /** The prefix of a denial of all certificates for a public key, followed by the key's SHA-256. */
   public static final String PUBLIC_KEY = "key-sha256:";
 
   private final PersistentMap<CompiledRole> roles;
@@ -213,8 +214,8 @@ public final class Permissions {
   }
 
   /**
-   * What {@code caller} may do at the highest feature level. Ask once for all that a caller does at
-   * one moment.
+   * What {@code caller} may do at the highest feature level. Call it once for all of a caller's
+   * checks at one moment.
    */
   public Rights of(Principal caller) {
     if (caller.kind() == Kind.STORE) {
@@ -252,17 +253,17 @@ public final class Permissions {
     return Rights.of(mode, admin, backup, held, limits);
   }
 
-  /** Whether rules are enforced that {@code caller} could not change back. */
+  /** Whether the enforced rules would prevent {@code caller} from reverting them. */
   public boolean locksOut(Principal caller) {
     return mode == Mode.ENFORCE && !of(caller).isAdmin();
   }
 
-  /** Whether {@code caller} may do nothing any more, whatever else is said of it. */
+  /** Whether {@code caller} is denied all access, regardless of other permissions. */
   public boolean isDenied(Principal caller) {
     return denial(caller).isPresent();
   }
 
-  /** What is denied of {@code caller}, as a sentence. Empty if nothing is. */
+  /** The denial that applies to {@code caller}, as a sentence. Empty if there is none. */
   public Optional<String> denial(Principal caller) {
     if (denials.size() == 0) {
       return Optional.empty();
@@ -291,8 +292,8 @@ public final class Permissions {
   }
 
   /**
-   * Whether {@code caller} shows a token that still exists, a JWT of an issuer that still exists,
-   * or has a name that needs neither.
+   * Whether {@code caller} presents a token that still exists, a JWT of an issuer that still
+   * exists, or has a name that needs neither.
    */
   private boolean hasValidCredential(Principal caller) {
     if (caller.name().startsWith(Principal.JWT)) {
@@ -308,7 +309,7 @@ public final class Permissions {
     return tokens.get(name).filter(token -> token.has(caller.credential())).isPresent();
   }
 
-  /** Who has the token with this SHA-256, in hexadecimal. Empty if nobody has. */
+  /** The holder of the token with this SHA-256, in hexadecimal. Empty if there is none. */
   public Optional<TokenHolder> holder(String sha256) {
     return tokens.containing(sha256).stream()
         .findFirst()
@@ -320,12 +321,12 @@ public final class Permissions {
     return mode == Mode.OPEN;
   }
 
-  /** Whether JWTs name no caller, and callers without a name are served. */
+  /** Whether JWTs are ignored and anonymous callers are served. */
   public boolean ignoresJwts() {
     return issuers.size() == 0 && mode != Mode.ENFORCE;
   }
 
-  /** The issuer that calls itself {@code iss} in its JWTs. Empty if none does. */
+  /** The issuer whose JWTs carry this {@code iss}. Empty if there is none. */
   public Optional<JwtIssuer> issuer(String iss) {
     return issuers.containing(iss).stream()
         .findFirst()
@@ -344,18 +345,18 @@ public final class Permissions {
         .orElseThrow();
   }
 
-  /** The grants that contain {@code name}, or the beginning of it with a last {@code *}. */
+  /** The grants that contain {@code name}, or a prefix of it with a trailing {@code *}. */
   private List<String> grantsFor(String name) {
     if (name.startsWith(Grant.ANY_END)) {
-      // Otherwise it would be taken for a term of a grant.
+      // Otherwise the name would be mistaken for a term of a grant.
       return List.of();
     }
     List<String> found = grants.containing(name);
     if (name.equals(Principal.ANONYMOUS.name())) {
       return found;
     }
-    // The longest beginning of a text is the greatest term before it, or shares more of the text
-    // with that term than any other beginning does. So each step shortens the text.
+    // The longest matching prefix of a text is either the greatest term before the text, or shares
+    // more of the text with that term than any other prefix does. So each step shortens the text.
     String at = Grant.ANY_END + name;
     while (!at.isEmpty()) {
       String term = grants.floorTerm(at);
@@ -383,9 +384,9 @@ public final class Permissions {
   }
 
   /**
-   * Where a fact of kind {@code stele-auth} stands.
+   * The location of a fact of kind {@code stele-auth}.
    *
-   * @param name of the record, which is a part of the key
+   * @param name of the record, which is part of the key
    */
   private record Place(Place.Type type, String name) {
     static Optional<Place> of(Key key) {
@@ -427,7 +428,7 @@ public final class Permissions {
   }
 
   /**
-   * Who has a token.
+   * The holder of a token.
    *
    * @param name of the caller
    * @param expiresAtMillis since 1970; {@link Long#MAX_VALUE} for never
@@ -435,11 +436,11 @@ public final class Permissions {
   public record TokenHolder(String name, long expiresAtMillis) {}
 
   /**
-   * Somebody whose JWTs name callers.
+   * An issuer whose JWTs authenticate callers.
    *
    * @param name of its fact
-   * @param audience that its JWTs must be for
-   * @param groupsClaim the claim with a caller's groups; empty if there is none
+   * @param audience required in its JWTs
+   * @param groupsClaim the JWT claim with a caller's groups; empty if there is none
    * @param keys its public keys, each a JWK
    */
   public record JwtIssuer(String name, String audience, String groupsClaim, List<String> keys) {}

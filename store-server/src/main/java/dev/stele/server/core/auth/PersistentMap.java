@@ -5,9 +5,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An immutable sorted map. A changed copy shares all but a few entries with the original, so that
- * readers keep the rules of their snapshot while the next ones are made. It is an AVL tree: the
- * heights of two neighbours differ by one at most, whatever the order of the changes.
+ * An immutable sorted map. A modified copy shares all but a few entries with the original, so that
+ * readers keep the rules of their snapshot while new rules are built. It is an AVL tree: the
+ * heights of sibling subtrees differ by at most one, whatever the order of the changes.
  */
 final class PersistentMap<V> {
   private final @Nullable Node<V> root;
@@ -26,7 +26,7 @@ final class PersistentMap<V> {
     return size;
   }
 
-  /** The number of entries on the longest way from the root. */
+  /** The number of entries on the longest path from the root. */
   int height() {
     return height(root);
   }
@@ -102,7 +102,10 @@ final class PersistentMap<V> {
     return balanced(next, node.left, remove(node.right, next.key));
   }
 
-  /** The entry of {@code node} above two trees whose heights differ by two at most. */
+  /**
+   * A balanced tree from the entry of {@code node} and two subtrees whose heights differ by at most
+   * two.
+   */
   private static <V> Node<V> balanced(
       Node<V> node, @Nullable Node<V> left, @Nullable Node<V> right) {
     if (left != null && height(left) > height(right) + 1) {
@@ -141,7 +144,7 @@ final class PersistentMap<V> {
       this.height = 1 + Math.max(height(left), height(right));
     }
 
-    /** This entry above two other trees. */
+    /** A copy of this node with different subtrees. */
     Node<V> above(@Nullable Node<V> newLeft, @Nullable Node<V> newRight) {
       return new Node<>(key, value, newLeft, newRight);
     }

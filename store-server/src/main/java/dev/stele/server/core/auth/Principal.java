@@ -4,12 +4,12 @@ package dev.stele.server.core.auth;
 import java.util.List;
 
 /**
- * Who asks for something, as the log and the permissions know it.
+ * The identity of a caller, as the log and the permissions see it.
  *
  * @param name such as {@code spiffe://prod/client/alice}, {@code token:ci} or {@code anonymous}
- * @param credential SHA-256, in hexadecimal, of the certificate or the token that proved the name;
- *     empty if nothing did
- * @param groups further names, by which grants and denials may call it: {@code jwt:ISSUER/@GROUP}
+ * @param credential SHA-256, in hexadecimal, of the certificate or token that authenticated the
+ *     name; empty if there is none
+ * @param groups additional names that grants and denials can match: {@code jwt:ISSUER/@GROUP}
  * @param issuedAtMillis when its JWT was issued, since 1970; 0 without one
  * @param publicKey SHA-256, in hexadecimal, of its certificate's public key; empty without a
  *     certificate, and in log entries below feature level 4
@@ -27,10 +27,10 @@ public record Principal(
   /** Callers with a JWT are called {@code jwt:ISSUER/SUBJECT}, after the issuer's fact. */
   public static final String JWT = "jwt:";
 
-  /** Whoever shows nothing that tells who it is. */
+  /** A caller that presents no credentials. */
   public static final Principal ANONYMOUS = new Principal("anonymous", Kind.ANONYMOUS, "");
 
-  /** The store itself: it ends leases and drains, and forgets sessions and history. */
+  /** The store itself: it ends leases and drains, expires sessions and compacts history. */
   public static final Principal STORE = new Principal("store", Kind.STORE, "");
 
   /** A caller without a JWT, whose public key is not known. */
@@ -51,12 +51,12 @@ public record Principal(
         : new Principal(name, kind, credential, groups, issuedAtMillis, sha256);
   }
 
-  /** The name that the store keeps with what the caller does. Empty for {@link #ANONYMOUS}. */
+  /** The name that the store records with the caller's changes. Empty for {@link #ANONYMOUS}. */
   public String keptName() {
     return kind == Kind.ANONYMOUS ? "" : name;
   }
 
-  /** What somebody is. */
+  /** The type of a principal. */
   public enum Kind {
     /** The store itself. No caller can be this. */
     STORE,

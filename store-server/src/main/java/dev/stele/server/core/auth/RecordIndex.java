@@ -26,7 +26,7 @@ final class RecordIndex<R> {
     this.byTerm = byTerm;
   }
 
-  /** An index without records. {@code terms} tells which terms a record contains. */
+  /** An empty index. {@code terms} returns the terms that a record contains. */
   static <R> RecordIndex<R> by(Function<R, List<String>> terms) {
     return new RecordIndex<>(terms, PersistentMap.empty(), PersistentMap.empty());
   }

@@ -16,7 +16,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** What one caller may do, by the {@link Permissions} of one moment. */
+/** What one caller may do, according to one version of the {@link Permissions}. */
 public final class Rights {
   private final Mode mode;
   private final boolean admin;
@@ -27,7 +27,7 @@ public final class Rights {
   private final List<CompiledRole> roles;
   private final Map<CallerLimit.Of, CallerLimit> limits;
 
-  /** Why the caller may do nothing in any mode; null if it is not excluded. */
+  /** Why the caller is denied all access in every mode; null if it is not excluded. */
   private final @Nullable String exclusion;
 
   /** Whether only admins read the permissions, in every mode. */
@@ -75,8 +75,8 @@ public final class Rights {
   }
 
   /**
-   * These rights as replicas decide commands of {@code featureLevel}. At level 3 an excluded caller
-   * is one without roles, and only admins read the permissions.
+   * These rights as replicas apply them to commands at {@code featureLevel}. At level 3, an
+   * excluded caller is treated as having no roles, and only admins read the permissions.
    */
   public Rights inLogAt(int featureLevel) {
     return featureLevel < FeatureLevels.STRICT_DENIALS
@@ -85,7 +85,7 @@ public final class Rights {
   }
 
   /**
-   * The message of a refusal: why the caller may do nothing at all, if that is so, and otherwise
+   * The message of a refusal: the reason for the exclusion if the caller is excluded, otherwise
    * {@code missing}.
    */
   public String explain(String missing) {
@@ -133,9 +133,9 @@ public final class Rights {
   }
 
   /**
-   * What a caller that is no admin may do with the permissions. It never writes them, so that no
-   * grant is planted before the rules are enforced. It reads them like any other fact, because a
-   * full backup contains them.
+   * A non-admin caller's access to the permissions. It can never write them, so that it cannot
+   * plant a grant before the rules are enforced. It reads them like any other fact, because a full
+   * backup contains them.
    */
   private Verdict permissions(Access access) {
     if (access == Access.WRITE || hidesPermissions) {
@@ -193,7 +193,7 @@ public final class Rights {
     return admin || backup || isOpen() || !roles.isEmpty() ? Verdict.ALLOWED : unlessAllowed();
   }
 
-  /** How much the caller may have of something. Empty if no grant limits it. */
+  /** The caller's quota for a resource. Empty if no grant limits it. */
   public Optional<CallerLimit> limit(CallerLimit.Of of) {
     return Optional.ofNullable(limits.get(of));
   }
@@ -207,7 +207,10 @@ public final class Rights {
     return mode == Mode.ENFORCE || exclusion != null ? Verdict.REFUSED : Verdict.OBSERVED;
   }
 
-  /** Walks through {@code range}: each role that contains a key leads on to the end of its part. */
+  /**
+   * Walks through {@code range}: each role that contains the current key advances it to the end of
+   * that role's range.
+   */
   private boolean covers(KeyRange range, Function<CompiledRole, KeySet> allowed) {
     Bytes end = range.to().orElse(KeySet.END);
     Bytes last = end.compareTo(KeySet.END) < 0 ? end : KeySet.END;

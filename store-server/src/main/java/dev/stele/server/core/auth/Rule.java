@@ -10,12 +10,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * One permission of a role. There are no rules that forbid.
+ * One permission of a role. There are no deny rules.
  *
  * @param target {@code desired/prod/web} for one key; {@code desired/prod/} for all keys below;
- *     {@code /} for every key; {@code cluster} for the nodes and what the operator does with them;
- *     {@code watcher:NAME} for the reports of a named watcher, where a last {@code *} stands for
- *     any end of the name
+ *     {@code /} for every key; {@code cluster} for the nodes and their administration; {@code
+ *     watcher:NAME} for the reports of a named watcher, where a trailing {@code *} matches any
+ *     suffix
  */
 record Rule(Access access, String target) {
   private static final String EVERY_KEY = "/";
@@ -27,7 +27,8 @@ record Rule(Access access, String target) {
   /**
    * Parses {@code read TARGET} or {@code write TARGET}.
    *
-   * @throws MalformedException if {@code line} is no rule; the message follows what names the line
+   * @throws MalformedException if {@code line} is not a rule; the message follows the text that
+   *     identifies the line
    */
   static Rule parse(String line) throws MalformedException {
     for (Access access : Access.values()) {
@@ -56,7 +57,7 @@ record Rule(Access access, String target) {
     if (target.startsWith(KindNames.AUTH + "/")) {
       return Optional.of("names the kind " + KindNames.AUTH + ", which is for the role admin");
     }
-    // What stands before the last slash is a kind or a key.
+    // The part before the last slash is a kind or a key.
     String whole = target.endsWith("/") ? target.substring(0, target.length() - 1) : target;
     return whole.contains("/") ? Key.violation(Bytes.utf8(whole)) : KindNames.violation(whole);
   }
@@ -70,12 +71,12 @@ record Rule(Access access, String target) {
   }
 
   /**
-   * The keys that the rule is about. {@link Rights} refuses those of kind {@code stele-auth} before
-   * it looks at rules.
+   * The keys that the rule covers. {@link Rights} refuses those of kind {@code stele-auth} before
+   * it checks rules.
    */
   List<KeyRange> keys() {
     if (target.equals(EVERY_KEY)) {
-      // Whoever could write policies could make the store refuse the writes of others.
+      // A caller that could write policies could make the store refuse other callers' writes.
       return access == Access.READ
           ? List.of(KeyRange.ALL)
           : List.of(
@@ -87,7 +88,7 @@ record Rule(Access access, String target) {
         target.endsWith("/") ? KeyRange.prefix(bytes) : KeyRange.single(Key.trusted(bytes)));
   }
 
-  /** The names of the watchers that the rule is about. */
+  /** The watcher names that the rule covers. */
   KeyRange watchers() {
     String name = watcher();
     return name.endsWith("*")
@@ -99,7 +100,7 @@ record Rule(Access access, String target) {
     return target.substring(WATCHER.length());
   }
 
-  /** The range that has {@code name} alone. */
+  /** The range that contains only {@code name}. */
   static KeyRange only(String name) {
     Bytes bytes = Bytes.utf8(name);
     return new KeyRange(bytes, Optional.of(bytes.next()));

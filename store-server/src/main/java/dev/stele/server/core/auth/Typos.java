@@ -34,7 +34,10 @@ public final class Typos {
 
   private Typos() {}
 
-  /** What is wrong with {@code line} in the fact at {@code key}. It follows the line's number. */
+  /**
+   * What is wrong with {@code line} in the fact at {@code key}, as text that follows the line
+   * number.
+   */
   public static Optional<String> inLine(Key key, String line) {
     String type = key.name().substring(0, Math.max(0, key.name().indexOf('/')));
     if (type.equals("deny")) {

@@ -21,8 +21,8 @@ public record CallerCommand(Principal caller, Command command) implements Comman
   }
 
   /**
-   * {@code command} as {@code caller} sends it to the store of {@code meta}. Without the caller, if
-   * that has no name or the store knows no callers yet.
+   * Wraps {@code command} with {@code caller} for the store of {@code meta}. Omits the caller if it
+   * has no name, or if the store does not support callers yet.
    */
   public static Command of(Principal caller, Command command, StoreMeta meta) {
     if (!meta.hasPermissions() || caller.kind() == Principal.Kind.ANONYMOUS) {
@@ -38,8 +38,9 @@ public record CallerCommand(Principal caller, Command command) implements Comman
   }
 
   /**
-   * What the caller may not do of this, as far as {@code view} tells. The leader asks, to keep what
-   * will be refused out of the log. Empty if it may do all of it.
+   * The permission that the caller lacks for this command, according to {@code view}. The leader
+   * checks it to keep commands that will be refused out of the log. Empty if the whole command is
+   * allowed.
    */
   public Optional<CommandRights.Objection> objection(View view) {
     return CommandRights.objection(named(view), command);

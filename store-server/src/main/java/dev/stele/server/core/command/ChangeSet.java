@@ -60,7 +60,7 @@ final class ChangeSet {
   private long contentHash;
   private long loadedBytes;
 
-  /** Of the etcd keys that deletes have found. */
+  /** Total bytes of the etcd keys that deletes have found. */
   private long deletedKeyBytes;
 
   ChangeSet(View below) {
@@ -111,7 +111,7 @@ final class ChangeSet {
     return loadedBytes;
   }
 
-  /** The store's numbers after the changes so far. */
+  /** The store's metadata after the changes so far. */
   private StoreMeta meta() {
     long hash = contentHash + bonds.hashChange();
     return view.meta().changed(revisionAfter(), usage, kindsRevision, hash);
@@ -199,7 +199,7 @@ final class ChangeSet {
                 + ": use another lease"));
   }
 
-  /** Puts a fact, whatever the limits are. */
+  /** Puts a fact without checking limits. */
   void set(Key key, Bytes body, Optional<LeaseRef> lease) {
     new Step(key, body, lease).take();
   }
@@ -480,7 +480,7 @@ final class ChangeSet {
       return hashChange;
     }
 
-    /** Why {@code key} may not be bound to {@code lease}. {@code before} is its present lease. */
+    /** Why {@code key} may not be bound to {@code lease}. {@code before} is its current lease. */
     static Optional<Refusal> refusal(
         View view, Key key, Optional<Fact> before, LeaseRef lease, String field) {
       Optional<Refusal> fenced = LeaseGuards.refusal(view, lease, field);

@@ -190,16 +190,16 @@ public final class ClaimCommands {
   }
 
   /**
-   * Asks the owner of a claim to give it back within a deadline, or changes that deadline. The
-   * owner keeps the claim until then, and the claim stays bound to its lease. The leader counts the
-   * time.
+   * Asks the owner of a claim to release it within a deadline, or changes that deadline. The owner
+   * keeps the claim until then, and the claim stays bound to its lease. The leader tracks the
+   * deadline.
    *
-   * <p>NOT_FOUND if the pool has no such claim. COMPARE_FAILED if the epoch differs or nobody owns
-   * the claim.
+   * <p>NOT_FOUND if the pool has no such claim. COMPARE_FAILED if the epoch differs or the claim
+   * has no owner.
    *
    * @param key of the claim
    * @param epoch that the claim must have; empty for any
-   * @param deadlineMillis from now on, 1 to {@link Limits#DRAIN_MAX_MILLIS}
+   * @param deadlineMillis relative to now, 1 to {@link Limits#DRAIN_MAX_MILLIS}
    */
   public record DrainClaim(Key key, OptionalLong epoch, long deadlineMillis)
       implements ClientWrite {
@@ -274,12 +274,12 @@ public final class ClaimCommands {
   }
 
   /**
-   * Takes a claim away from an owner that did not give it back in time, as if the owner's lease had
-   * ended. The leader of {@code term} proposes this.
+   * Revokes a claim that its owner did not release in time, as if the owner's lease had ended. The
+   * leader of {@code term} proposes this.
    *
    * <p>NOT_LEADER in an entry of another term. NOT_FOUND if the pool has no such claim.
    * COMPARE_FAILED unless the claim has been draining since {@code revision}: if its deadline was
-   * changed, the new deadline counts.
+   * changed, the new deadline applies.
    *
    * @param term in which the command was proposed
    * @param key of the claim
@@ -450,8 +450,8 @@ public final class ClaimCommands {
     }
 
     /**
-     * Refuses because {@code claim} is not as {@code field} expects it. The refusal tells the
-     * epoch.
+     * Refuses because {@code claim} does not match what {@code field} expects. The refusal includes
+     * the epoch.
      */
     static Refusal otherwise(String field, ClaimRecord claim, String message) {
       SortedMap<String, String> details = new TreeMap<>();
@@ -498,7 +498,7 @@ public final class ClaimCommands {
       return tally;
     }
 
-    /** Why the owner may not take another claim, which is {@code standing} so far. */
+    /** Why the owner may not take another claim, whose current state is {@code standing}. */
     Optional<Refusal> gateRefusal(ClaimRecord standing) {
       long owned = tally.owned() - (standing.isOwned() ? 1 : 0);
       if (pool.maxOwned() > 0 && owned >= pool.maxOwned()) {
@@ -532,8 +532,8 @@ public final class ClaimCommands {
     }
 
     /**
-     * Takes the claim {@code key}, which is {@code standing} so far. {@code field} is the field
-     * that led to it.
+     * Takes the claim {@code key}, whose current state is {@code standing}. {@code field} is the
+     * request field that selected it.
      */
     Decision take(Key key, ClaimRecord standing, String field) {
       ClaimRecord after = standing.ownedBy(owner);

@@ -37,13 +37,14 @@ public final class ClusterCommands {
   private ClusterCommands() {}
 
   /**
-   * Gives a new cluster its identity, its feature level, its first policies and its mode of
-   * permissions. A leader that finds no identity proposes this. The first such command wins, and
-   * later ones change nothing.
+   * Sets a new cluster's identity, feature level, initial policies and authorization mode. A leader
+   * that finds no identity proposes this. The first such command wins, and later ones change
+   * nothing.
    *
    * @param featureLevel at least 1
    * @param kinds valid policies by kind; unmodifiable
-   * @param authMode the body of {@code stele-auth/mode}, which the level must know; empty for none
+   * @param authMode the body of {@code stele-auth/mode}, which the level must support; empty for
+   *     none
    */
   public record FormCluster(
       ClusterIdentity identity,
@@ -70,7 +71,7 @@ public final class ClusterCommands {
       OverlayView formed = new OverlayView(view);
       formed.setMeta(view.meta().withFeatureLevel(featureLevel));
       if (!authMode.isEmpty()) {
-        // Nobody has a role yet, and only the store itself may enforce rules without one.
+        // No caller has a role yet, and only the store itself may enable enforcement without one.
         formed.setCaller(Principal.STORE);
       }
       ChangeSet changeSet = new ChangeSet(formed);
@@ -124,8 +125,8 @@ public final class ClusterCommands {
   }
 
   /**
-   * Raises the feature level by one. The new rules apply from the next command on. Whoever proposes
-   * this must make sure that every node supports the new level.
+   * Raises the feature level by one. The new rules apply from the next command on. The proposer
+   * must ensure that every node supports the new level.
    *
    * @param to the new level; nothing changes if the store is already there
    */
@@ -223,11 +224,11 @@ public final class ClusterCommands {
   }
 
   /**
-   * Makes the revisions before {@code revision} unreadable by raising the floor. Nothing else
-   * changes. Each replica deletes the history below the floor at its own pace.
+   * Makes the revisions before {@code revision} unreadable by raising the compaction revision (the
+   * floor). Nothing else changes. Each replica deletes the compacted history at its own pace.
    *
-   * @param revision the oldest one that stays readable, from 1 to the store's own. The floor never
-   *     goes back, so a lower revision changes nothing
+   * @param revision the oldest one that stays readable, from 1 to the store's current revision. The
+   *     floor never decreases, so a lower revision changes nothing
    */
   public record Compact(long revision) implements ClientWrite {
     private static final String REVISION = "revision";
@@ -287,8 +288,8 @@ public final class ClusterCommands {
   }
 
   /**
-   * Forgets sessions that the leader found expired. This command checks them again by store time,
-   * so a session that was used meanwhile stays.
+   * Removes sessions that the leader found expired. This command rechecks them against store time,
+   * so a session that was used in the meantime stays.
    *
    * @param ids at most {@link dev.stele.server.core.model.Limits#EXPIRE_MAX_SESSIONS}
    */
@@ -332,7 +333,7 @@ public final class ClusterCommands {
       return (long) ids.size() * SessionId.BYTES;
     }
 
-    /** The number of sessions that were forgotten. */
+    /** The number of sessions that were removed. */
     public record Expired(int count) implements Result {}
   }
 }

@@ -21,19 +21,20 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks that a caller may do all of a command. Every replica does this on the state that the
- * commands before have left. So once a revocation is in the log, no later write of that caller
- * takes effect, whatever way it came.
+ * Checks that a caller is authorized for the whole command. Every replica checks this on the state
+ * left by the preceding commands. So once a revocation is in the log, no later write of that caller
+ * takes effect, however it arrived.
  *
- * <p>A command without a caller counts as one of {@link Principal#ANONYMOUS}, except for those that
- * only the store itself proposes. The refusal names what is missing and nothing of the state.
+ * <p>A command without a caller is attributed to {@link Principal#ANONYMOUS}, except for those that
+ * only the store itself proposes. The refusal names the missing permission and reveals nothing
+ * about the state.
  */
 public final class CommandRights {
   private final View view;
   private final Principal caller;
   private final Rights rights;
 
-  /** Whether to look for what the mode {@code observe} lets through, too. */
+  /** Whether to also detect violations that the mode {@code observe} lets through. */
   private final boolean observes;
 
   /** The first thing that the caller may not do. */
@@ -53,8 +54,8 @@ public final class CommandRights {
   }
 
   /**
-   * Decides {@code command} if the caller of {@code view} may do it. A command with a caller of its
-   * own, and one that may have been decided before, check that themselves.
+   * Decides {@code command} if the caller of {@code view} is authorized. Commands that carry their
+   * own caller, or that may have been decided before, do this check themselves.
    */
   static Decision decide(View view, Stamp stamp, Command command) {
     boolean checksItself = command instanceof CallerCommand || command instanceof IdempotentWrite;
@@ -87,8 +88,8 @@ public final class CommandRights {
   }
 
   /**
-   * Whether the caller of {@code view} may be told what stands at {@code key}. A refusal tells
-   * others at which revision it stands, and no more.
+   * Whether the caller of {@code view} may see the content of {@code key}. For other callers, a
+   * refusal reveals only the fact's revision.
    */
   static boolean mayRead(View view, Key key) {
     return !view.meta().hasPermissions() || inLog(view).key(Access.READ, key) != Verdict.REFUSED;

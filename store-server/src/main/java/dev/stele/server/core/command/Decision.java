@@ -8,17 +8,17 @@ import dev.stele.server.core.model.StoreMeta;
 import java.util.List;
 
 /**
- * What a command changes, and what its caller is told.
+ * The changes of a command, and the result for its caller.
  *
  * @param result for the caller
  * @param changes all at one revision, in the order of their positions; empty if nothing changed
  * @param sessions changes of client sessions
  * @param leases changes of lease states and bindings
- * @param meta the store's numbers after the command
- * @param loadedBytes bytes of keys and bodies that the command had to read. They decide which
+ * @param meta the store's metadata after the command
+ * @param loadedBytes bytes of keys and bodies that the command had to read. They determine which
  *     commands of the entry are deferred ({@link
- *     dev.stele.server.core.model.Limits#ENTRY_LOADED_BYTES}). So the rules define what counts, and
- *     not what a replica has in its caches
+ *     dev.stele.server.core.model.Limits#ENTRY_LOADED_BYTES}), so the rules define what counts,
+ *     independently of a replica's caches
  */
 public record Decision(
     Result result,

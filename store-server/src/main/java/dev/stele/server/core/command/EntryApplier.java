@@ -14,9 +14,9 @@ public final class EntryApplier {
   private EntryApplier() {}
 
   /**
-   * Decides {@code commands} on {@code base}, which stays as it is.
+   * Decides {@code commands} without modifying {@code base}.
    *
-   * @return what to store, in one step, and what to tell the callers
+   * @return the effects to store atomically, and the results for the callers
    */
   public static Decided decide(View base, Stamp stamp, List<Command> commands) {
     List<Result> results = new ArrayList<>(commands.size());

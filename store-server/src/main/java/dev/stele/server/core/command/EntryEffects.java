@@ -10,7 +10,7 @@ import java.util.List;
 /**
  * What one log entry changes in the state.
  *
- * @param meta the store's numbers after the entry
+ * @param meta the store's metadata after the entry
  * @param changes of all its commands, in the order of their positions; may be empty
  * @param sessions changes of client sessions, one for each session
  * @param leases changes of lease states and bindings

@@ -38,7 +38,7 @@ public final class EntryRun {
   private long loadedBytes;
 
   /**
-   * @param base stays as it is; includes the changes of the commands before {@code from}
+   * @param base is not modified; includes the changes of the commands before {@code from}
    */
   public EntryRun(View base, Stamp stamp, EntryProgress from) {
     this.stamp = stamp;
@@ -106,7 +106,7 @@ public final class EntryRun {
     return Decision.refused(Refusal.of(Reason.LIMIT_REACHED, "", cause.getMessage()), view.meta());
   }
 
-  /** What to store for the commands of this run, in one step. */
+  /** The effects of this run's commands, to be stored atomically. */
   public EntryEffects effects() {
     return new EntryEffects(view.meta(), changes, view.sessionChanges(), view.leaseChanges());
   }
@@ -137,8 +137,8 @@ public final class EntryRun {
   }
 
   /**
-   * Store time never goes back, and one stamp advances it by at most a second. So a wrong clock
-   * can't make anything expire.
+   * Store time is monotonic, and one stamp advances it by at most a second. So a wrong clock can't
+   * make anything expire.
    */
   private static StoreMeta advanced(StoreMeta meta, Stamp stamp) {
     long now = meta.storeTimeMillis();

@@ -18,11 +18,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A transaction with etcd's semantics; also a lone Put or DeleteRange. All compares, nested ones
- * too, see the state before the transaction. Steps see the steps before them, and all changes share
- * one revision. The result is an {@link EtcdOutcome} or a {@link Refusal}.
+ * A transaction with etcd's semantics; also a standalone Put or DeleteRange. All compares,
+ * including nested ones, see the state before the transaction. Steps see the steps before them, and
+ * all changes share one revision. The result is an {@link EtcdOutcome} or a {@link Refusal}.
  *
- * <p>It is no {@link ClientWrite}, because etcd's protocol has no sessions.
+ * <p>It is not a {@link ClientWrite}, because etcd's protocol has no sessions.
  */
 public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<EtcdStep> orElse)
     implements Command, EtcdStep {

@@ -279,7 +279,9 @@ public final class FactCommands {
               : Refusal.of(Reason.FENCED, field, message(guard, standing)));
     }
 
-    /** Tells a fenced caller who holds the lease now, like the refusal of an acquisition does. */
+    /**
+     * The refusal for a fenced caller. It names the current holder, as a refused acquisition does.
+     */
     private static Refusal heldByAnother(Fact lease, LeaseRef guard, String field) {
       String holder = Leases.record(lease).holder();
       SortedMap<String, String> details = new TreeMap<>();

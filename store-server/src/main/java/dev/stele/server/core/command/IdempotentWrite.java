@@ -17,20 +17,19 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A write that takes effect only once, however often it is sent, and gets the same answer each
+ * A write that takes effect only once, however often it is sent, and gets the same response each
  * time.
  *
- * <p>Why it never takes effect twice: as long as the session is remembered, a write that was
- * already decided gets the answer that the session keeps. A session is forgotten only after the TTL
- * has passed in store time without a write. So the tags of all its writes have a store time that is
- * at least as old as the TTL, and a write with such an old tag and without a stored answer is
- * refused. An answer that was dropped has a sequence below the mark, and a write below the mark is
- * refused.
+ * <p>Why it never takes effect twice: while the session exists, a write that was already decided
+ * gets the response stored in the session. A session expires only after the TTL has passed in store
+ * time without a write. So the tags of all its writes have a store time at least as old as the TTL,
+ * and a write with such an old tag and no stored response is refused. A dropped response has a
+ * sequence below the acknowledged mark, and a write below that mark is refused.
  *
- * <p>If the write itself is refused, that is its answer, and the session keeps it. If the rules of
- * the session refuse the write, or its caller may not do it, nothing changes, not even the session.
- * A write that was decided before gets its answer, whatever its caller may do now: nobody is told
- * that nothing happened when it did.
+ * <p>If the write itself is refused, the session stores the refusal as its response. If the
+ * session's rules refuse the write, or its caller is not authorized, nothing changes, not even the
+ * session. A write that was already decided gets its response regardless of the caller's current
+ * permissions: a write that took effect is never reported as having had none.
  */
 public record IdempotentWrite(SessionTag tag, ClientWrite write) implements Command {
   private static final String SEQUENCE = "header.session.sequence";
@@ -41,7 +40,7 @@ public record IdempotentWrite(SessionTag tag, ClientWrite write) implements Comm
     Optional<Session> known = view.session(tag.id());
     Session session = known.isPresent() ? known.get() : Session.opened(tag.id());
     if (!session.isOpenTo(view.caller().keptName())) {
-      // Before anything else: the stored replies tell what their caller may read.
+      // Checked first: the stored replies reveal data that their caller may read.
       return refused(Reason.SESSION_EXPIRED, SESSION, "the session is another caller's", view);
     }
     if (tag.sequence() < session.acknowledgedBelow()) {
@@ -202,9 +201,9 @@ public record IdempotentWrite(SessionTag tag, ClientWrite write) implements Comm
   }
 
   /**
-   * The answer to the write.
+   * The response to the write.
    *
-   * @param duplicate whether an earlier attempt took effect and this is its answer
+   * @param duplicate whether this is the response of an earlier attempt that took effect
    */
   public record Answered(Result result, boolean duplicate) implements Result {}
 }

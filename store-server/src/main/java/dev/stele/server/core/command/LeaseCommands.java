@@ -105,7 +105,7 @@ public final class LeaseCommands {
 
     /**
      * Refuses even a holder of the same name: two processes may use the same name, and only one of
-     * them has the lease. Tells who holds it to whoever may read the lease.
+     * them has the lease. Names the holder if the caller may read the lease.
      */
     static Refusal heldRefusal(View view, String name, Fact fact, String field) {
       String by = "";
@@ -152,7 +152,7 @@ public final class LeaseCommands {
     public record Acquired(long token) implements Result {}
   }
 
-  /** Gives a lease up. FENCED unless it is held with that token. */
+  /** Releases a lease. FENCED unless it is held with that token. */
   public record ReleaseLease(LeaseRef lease) implements ClientWrite {
     @Override
     public Decision decide(View view, Stamp stamp) {
@@ -293,8 +293,8 @@ public final class LeaseCommands {
 
   /**
    * Ends a lease that was not renewed in time. The leader of {@code term} proposes this. NOT_LEADER
-   * in an entry of another term, because that term's leader counts the time itself. FENCED unless
-   * the lease is held with that token.
+   * in an entry of another term, because that term's leader tracks expiry itself. FENCED unless the
+   * lease is held with that token.
    *
    * @param term in which the command was proposed
    */
@@ -318,8 +318,8 @@ public final class LeaseCommands {
   }
 
   /**
-   * Records how much time is left of a long lease that nobody renews, or clears that record.
-   * Without it, each new leader would give the lease its whole TTL, and elections could keep it
+   * Records the remaining TTL of a long lease that is not being renewed, or clears that record.
+   * Without it, each new leader would give the lease its full TTL, and elections could keep it
    * alive. The command changes no fact and no revision. It is refused like {@link ExpireLease}.
    *
    * @param term in which the command was proposed
@@ -354,9 +354,9 @@ public final class LeaseCommands {
   }
 
   /**
-   * Ends a lease in one revision. First the lease's fact is deleted. Then each fact that is bound
-   * to it is treated as the policy of its kind, or of its pool, says, in key order. No limit
-   * applies: otherwise a lease could be held for ever.
+   * Ends a lease in one revision. First the lease's fact is deleted. Then the policy of the kind or
+   * pool is applied to each bound fact, in key order. No limit applies: otherwise a lease could be
+   * held forever.
    */
   static final class LeaseEnd {
     private final ChangeSet changeSet;
@@ -448,8 +448,8 @@ public final class LeaseCommands {
   public record LeaseEnded(long revision) implements Result {}
 
   /**
-   * Checks commands that the leader proposes because some time has passed. They count only in an
-   * entry of the same term: the next leader counts the time anew.
+   * Checks commands that the leader proposes when a timer expires. They are valid only in an entry
+   * of the same term, because the next leader restarts the timers.
    */
   static final class OwnTerm {
     private OwnTerm() {}

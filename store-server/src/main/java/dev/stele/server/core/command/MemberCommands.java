@@ -40,14 +40,14 @@ public final class MemberCommands {
   private MemberCommands() {}
 
   /**
-   * Registers a member that has started. In one revision, it acquires the lease {@code
-   * member/<name>} anew, even if the member's previous incarnation still holds it. Then it applies
-   * the policies to everything else that was bound to that lease, as if the lease had ended. Then
-   * it writes the member and its endpoints, bound to the new holding.
+   * Registers a member that has started. In one revision, it reacquires the lease {@code
+   * member/<name>}, even if the member's previous incarnation still holds it. Then it applies the
+   * policies to everything else that was bound to that lease, as if the lease had ended. Then it
+   * writes the member and its endpoints, bound to the newly acquired lease.
    *
    * <p>FENCED if a newer incarnation is registered, or if this incarnation is registered and its
-   * lease is held: another process has replaced the caller. LEASE_HELD if somebody other than this
-   * member holds the lease. ALREADY_EXISTS if the key of an endpoint belongs to something else.
+   * lease is held: another process has replaced the caller. LEASE_HELD if the lease has a holder
+   * other than this member. ALREADY_EXISTS if the key of an endpoint belongs to something else.
    *
    * @param name without the kind; also the holder of the lease, so it is limited like a holder's
    *     name
@@ -377,10 +377,10 @@ public final class MemberCommands {
   }
 
   /**
-   * Removes a member that stops in an orderly way. In one revision, its lease ends, the policies
-   * are applied to what is bound to the lease, and the member itself is deleted, whatever its
-   * policy says: it is not lost. FENCED unless the lease is held with that token. NOT_FOUND if no
-   * member is bound to it.
+   * Removes a member that shuts down gracefully. In one revision, its lease ends, the policies are
+   * applied to the bound facts, and the member itself is deleted regardless of its policy, because
+   * it is not lost. FENCED unless the lease is held with that token. NOT_FOUND if no member is
+   * bound to it.
    *
    * @param lease from the member's registration
    */

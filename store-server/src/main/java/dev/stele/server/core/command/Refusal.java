@@ -7,28 +7,28 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The result of a command that was refused. Nothing changed. Every replica comes to the same
+ * The result of a command that was refused. Nothing changed. Every replica produces the same
  * refusal.
  *
- * @param field the field of the request that is at fault, as a Protobuf path ({@code
- *     then[3].put.key}); may be empty
- * @param message for people. Sessions keep it, so it is replicated state: a new wording is a new
- *     rule and needs a new feature level
- * @param details for programs, for instance the present revision of a fact; unmodifiable
+ * @param field the request field at fault, as a Protobuf path ({@code then[3].put.key}); may be
+ *     empty
+ * @param message human-readable. Sessions store it, so it is replicated state: a new wording is a
+ *     new rule and needs a new feature level
+ * @param details machine-readable, for instance the current revision of a fact; unmodifiable
  */
 public record Refusal(
     Reason reason, String field, String message, SortedMap<String, String> details)
     implements Result {
-  /** In {@link #details}: the present revision of the fact. */
+  /** In {@link #details}: the current revision of the fact. */
   public static final String REVISION = "revision";
 
   /** In {@link #details}: who holds the lease. */
   public static final String HOLDER = "holder";
 
-  /** In {@link #details}: the present token of the lease. */
+  /** In {@link #details}: the current fencing token of the lease. */
   public static final String TOKEN = "token";
 
-  /** In {@link #details}: the present epoch of the claim. */
+  /** In {@link #details}: the current epoch of the claim. */
   public static final String EPOCH = "epoch";
 
   public Refusal {

@@ -17,7 +17,7 @@ import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
 import dev.stele.server.core.command.MemberCommands.RegisterMember;
 import dev.stele.server.core.command.MemberCommands.UpdateMember;
 
-/** What the caller of a command is told. */
+/** The result that the caller of a command receives. */
 public sealed interface Result
     permits Refusal,
         FormCluster.Formed,

@@ -26,9 +26,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A transaction: compares some facts, then runs one of two branches, all at one revision. If a
- * compare does not hold, that is no refusal: the other branch runs, and the result says so. If one
- * operation is refused, the whole transaction is refused.
+ * A transaction: compares some facts, then runs one of two branches, all at one revision. A failed
+ * compare is not a refusal: the other branch runs, and the result says so. If one operation is
+ * refused, the whole transaction is refused.
  */
 public record Txn(
     List<Txn.Compare> compares,

@@ -135,8 +135,8 @@ final class WriteRules {
   }
 
   /**
-   * When a fact that says what callers may do can be put or deleted. Whoever changes rules that are
-   * enforced must still be able to change them afterwards.
+   * When a permission fact may be put or deleted. A caller that changes enforced rules must still
+   * be able to change them afterwards.
    */
   static final class AuthRule {
     private AuthRule() {}
@@ -199,8 +199,8 @@ final class WriteRules {
     }
 
     /**
-     * Checks the keys that the items of a range will have. They are created later, when nobody
-     * could be told that a key is invalid.
+     * Checks the keys that the items of a range will have. They are created later, when an invalid
+     * key could no longer be reported.
      */
     private static Optional<Refusal> nameRefusal(String name, PoolRecord pool, String field) {
       int most = Limits.NAME_MAX_BYTES - 1 - Limits.RANGE_ITEM_MAX_BYTES;
@@ -306,7 +306,9 @@ final class WriteRules {
           : ownedRefusal(view, Optional.of(claim), field);
     }
 
-    /** Refuses because {@code claim} has an owner, and tells who it is to whoever may read it. */
+    /**
+     * Refuses because {@code claim} has an owner. Names the owner if the caller may read the claim.
+     */
     static Refusal owned(View view, Fact claim, String field) {
       ClaimRecord record = Pools.claim(claim);
       SortedMap<String, String> details = new TreeMap<>();

@@ -4,12 +4,12 @@ package dev.stele.server.core.kind;
 import java.util.Optional;
 
 /**
- * The body of a fact of kind {@code claim}: who owns one item of a pool. The core understands it,
- * because the end of a lease changes it.
+ * The body of a fact of kind {@code claim}: the ownership of one item of a pool. The core decodes
+ * it, because the end of a lease changes it.
  *
- * @param owner empty if nobody owns the item
- * @param epoch raised by one with each change of owner
- * @param drainMillis how long the owner has to give the claim back, as counted by the leader; 0
+ * @param owner empty if the item has no owner
+ * @param epoch incremented with each change of owner
+ * @param drainMillis how long the owner has to release the claim, as measured by the leader; 0
  *     unless it is draining
  */
 public record ClaimRecord(String owner, long epoch, State state, long drainMillis) {
@@ -26,7 +26,7 @@ public record ClaimRecord(String owner, long epoch, State state, long drainMilli
     return state == State.RETIRED ? this : new ClaimRecord("", epoch, State.IDLE);
   }
 
-  /** The same claim, never to be used again. It keeps its owner, for people to read. */
+  /** The same claim, permanently retired. It keeps its owner, for information only. */
   public ClaimRecord retired() {
     return new ClaimRecord(owner, epoch, State.RETIRED);
   }
@@ -46,7 +46,7 @@ public record ClaimRecord(String owner, long epoch, State state, long drainMilli
     return new ClaimRecord(owner, epoch, State.DRAINING, millis);
   }
 
-  /** Whether somebody owns it, draining or not. */
+  /** Whether the claim has an owner, draining or not. */
   public boolean isOwned() {
     return state == State.OWNED || state == State.DRAINING;
   }

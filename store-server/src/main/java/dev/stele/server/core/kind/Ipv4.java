@@ -3,7 +3,7 @@ package dev.stele.server.core.kind;
 
 import java.util.OptionalLong;
 
-/** Converts IPv4 addresses between text and unsigned 32-bit numbers. Asks no resolver. */
+/** Converts IPv4 addresses between text and unsigned 32-bit numbers. Does no DNS lookups. */
 public final class Ipv4 {
   /** The number of bits in an address. */
   public static final int BITS = 32;

@@ -32,7 +32,7 @@ public record KindPolicy(
           "",
           Optional.empty());
 
-  /** The policy of the kind of policies itself. Nobody can change it. */
+  /** The fixed policy of the kind that holds policies. */
   public static final KindPolicy OF_KINDS =
       new KindPolicy(
           BodyType.BUILT_IN,
@@ -42,15 +42,12 @@ public record KindPolicy(
           "",
           Optional.empty());
 
-  /**
-   * The policy of the facts that say what callers may do. Nobody can change it. How many there can
-   * be depends on their type.
-   */
+  /** The fixed policy of the permission facts. Their maximum number depends on their type. */
   public static final KindPolicy OF_PERMISSIONS =
       new KindPolicy(
           BodyType.BYTES, 64 * 1024, Long.MAX_VALUE, Optional.empty(), "", Optional.empty());
 
-  /** The policy of the keys of etcd clients. Nobody can change it. */
+  /** The fixed policy of the keys of etcd clients. */
   public static final KindPolicy OF_ETCD =
       new KindPolicy(
           BodyType.BYTES,

@@ -10,7 +10,7 @@ public enum LeaseLoss {
   DELETE(1),
   /** The health of a member becomes LOST. */
   MARK_LOST(2),
-  /** A claim becomes RETIRED. It keeps its owner, for people to read. */
+  /** A claim becomes RETIRED. It keeps its owner, for information only. */
   RETIRE(3),
   /** A claim becomes IDLE and has no owner. */
   IDLE(4);

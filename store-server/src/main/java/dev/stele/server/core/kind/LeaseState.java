@@ -5,13 +5,14 @@ import dev.stele.server.core.model.Fingerprint;
 import java.util.OptionalLong;
 
 /**
- * What the store keeps for a lease outside its fact. A change of the fact would change the token;
- * these values change without that. A lease with nothing to keep has no such state, and the state
- * goes when the lease ends.
+ * The state of a lease that is stored outside its fact. Changing the fact would change the fencing
+ * token; these values can change without that. A lease with nothing to store has no such state, and
+ * the state is deleted when the lease ends.
  *
  * @param boundFacts the number of facts that are bound to the lease
- * @param checkpointMillis the remaining TTL that a leader recorded while nobody renewed the lease.
- *     The next leader gives the lease this time and not its whole TTL. Empty if nothing is recorded
+ * @param checkpointMillis the remaining TTL that a leader recorded while the lease was not being
+ *     renewed. The next leader gives the lease this time instead of its full TTL. Empty if nothing
+ *     is recorded
  */
 public record LeaseState(long boundFacts, OptionalLong checkpointMillis) {
   /** Nothing to keep. */

@@ -37,9 +37,9 @@ public record PoolRecord(Loss onLoss, long maxOwned, long maxOwnedPerOwner, Pool
 
   /** What happens to a claim when its owner's lease ends. */
   public enum Loss {
-    /** Somebody else may take the claim. */
+    /** Another owner may take the claim. */
     IDLE(0),
-    /** Nobody may take the claim again. */
+    /** The claim can never be taken again. */
     RETIRE(1);
 
     private final int number;

@@ -10,16 +10,16 @@ import java.util.Optional;
 import java.util.RandomAccess;
 
 /**
- * What the store remembers of a client session, so that a write that is sent again takes effect
- * only once (Lee et al., "Implementing Linearizability at Large Scale and Low Latency", SOSP 2015,
- * section 3; Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 6.3).
+ * The stored state of a client session, which makes retried writes idempotent (Lee et al.,
+ * "Implementing Linearizability at Large Scale and Low Latency", SOSP 2015, section 3; Ongaro,
+ * "Consensus: Bridging Theory and Practice", 2014, section 6.3).
  *
- * @param acknowledgedBelow the mark: the client knows the outcome of every write with a lower
- *     sequence
+ * @param acknowledgedBelow the acknowledged mark: the client knows the outcome of every write with
+ *     a lower sequence
  * @param lastUsedMillis store time of the session's last new write
  * @param replies to the decided writes at or above the mark, by sequence; unmodifiable
- * @param owner the name of the caller that writes in this session, so that nobody else gets its
- *     replies. Empty until a caller with a name does
+ * @param owner the name of the caller that writes in this session, so that no other caller gets its
+ *     replies. Empty until a named caller writes
  */
 public record Session(
     SessionId id,
@@ -62,7 +62,7 @@ public record Session(
     return at >= 0 ? Optional.of(replies.get(at)) : Optional.empty();
   }
 
-  /** Whether {@code caller}, which is empty for one without a name, may use the session. */
+  /** Whether {@code caller}, which is empty if anonymous, may use the session. */
   public boolean isOpenTo(String caller) {
     return owner.isEmpty() || owner.equals(caller);
   }
@@ -76,9 +76,7 @@ public record Session(
     return new Session(id, mark, nowMillis, Replies.of(replies).with(mark, decided), caller);
   }
 
-  /**
-   * Whether the session may be forgotten: its last write is longer ago than the TTL, in store time.
-   */
+  /** Whether the session may be removed: its last write is older than the TTL, in store time. */
   public boolean expired(long nowMillis) {
     return nowMillis - lastUsedMillis >= Limits.SESSION_TTL_MILLIS;
   }
@@ -98,12 +96,12 @@ public record Session(
     return HEAP_OVERHEAD_BYTES + named + Replies.of(replies).heapBytes();
   }
 
-  /** Whether any of its replies is stored apart. */
+  /** Whether any of its replies is stored separately. */
   public boolean hasRepliesApart() {
     return Replies.of(replies).apart() > 0;
   }
 
-  /** The sequences below {@code mark} whose replies are stored apart. */
+  /** The sequences below {@code mark} whose replies are stored separately. */
   List<Long> apartBelow(long mark) {
     if (!hasRepliesApart()) {
       return List.of();
@@ -147,19 +145,19 @@ public record Session(
   }
 
   /**
-   * The replies that a session keeps, by sequence. An immutable value: each change makes a new one.
+   * The replies that a session keeps, by sequence. Immutable: each change creates a new instance.
    *
-   * <p>It keeps only a limited number of reply bytes in memory. A reply that exceeds the limit is
-   * stored apart. So hundreds of sessions can be loaded at the same time.
+   * <p>Only a limited number of reply bytes stay in memory, so that hundreds of sessions can be
+   * loaded at the same time. A reply that exceeds the limit is stored separately.
    *
-   * <p>Each write appends one reply and drops a few at the beginning, with hundreds in between. To
-   * avoid copies, successive values share one array. A value only looks at its own part of it. The
-   * next value puts its reply into the next free slot, which no older value looks at. Each slot is
-   * filled once; a second value that is derived from the same one copies the array. One thread at a
-   * time makes new values; any thread may read them.
+   * <p>Each write appends one reply and drops a few from the front, with hundreds in between. To
+   * avoid copies, successive instances share one array, and each reads only its own slice. The next
+   * instance puts its reply into the next free slot, which no older instance reads. Each slot is
+   * filled once; a second instance derived from the same parent copies the array. One thread at a
+   * time creates instances; any thread may read them.
    *
-   * <p>Dropped replies stay in the array, because older values may still look at them. To free them
-   * soon, a value copies the array before most of its content is dropped.
+   * <p>Dropped replies stay in the array, because older instances may still read them. To free them
+   * soon, an instance copies the array before most of its content is dropped.
    */
   static final class Replies extends AbstractList<StoredReply> implements RandomAccess {
     /**
@@ -238,7 +236,7 @@ public record Session(
 
     /**
      * The replies from {@code mark} on, followed by {@code decided}. The bytes of {@code decided}
-     * are stored apart if there are too many.
+     * are stored separately if there are too many.
      */
     Replies with(long mark, StoredReply decided) {
       int first = from;
@@ -261,7 +259,7 @@ public record Session(
       return copied(first, kept, left);
     }
 
-    /** Copies the array with as much free space again, so that copies are rare. */
+    /** Copies the replies into an array of twice their number, so that copies are rare. */
     private Replies copied(int first, StoredReply decided, Sums all) {
       int kept = to - first;
       Slots copy = new Slots(2 * (kept + 1));
@@ -301,7 +299,7 @@ public record Session(
       return sums.hash;
     }
 
-    /** The number of replies that are stored apart. */
+    /** The number of replies that are stored separately. */
     int apart() {
       return sums.apart;
     }

@@ -9,19 +9,19 @@ import java.util.Optional;
 /**
  * What an entry changes in a session.
  *
- * @param after empty if the session is forgotten
- * @param apart changes of the replies that are stored apart, in order
+ * @param after empty if the session is removed
+ * @param apart changes of the separately stored replies, in order
  */
 public record SessionChange(SessionId id, Optional<Session> after, List<Apart> apart) {
-  /** A change of a session that has, and had, no replies stored apart. */
+  /** A change of a session that has no separately stored replies, before or after. */
   public SessionChange(SessionId id, Optional<Session> after) {
     this(id, after, List.of());
   }
 
   /**
-   * A change of a reply that is stored apart.
+   * A change of a separately stored reply.
    *
-   * @param reply empty if the reply is deleted, because nobody will ask for it again
+   * @param reply empty if the reply is deleted, because it will not be requested again
    */
   public record Apart(long sequence, Optional<Bytes> reply) {}
 
@@ -38,7 +38,7 @@ public record SessionChange(SessionId id, Optional<Session> after, List<Apart> a
     return new SessionChange(after.id(), Optional.of(after), apart);
   }
 
-  /** The change by which {@code before} is forgotten. */
+  /** The change that removes {@code before}. */
   public static SessionChange forgotten(Session before) {
     return new SessionChange(before.id(), Optional.empty(), gone(before, Long.MAX_VALUE));
   }
@@ -61,7 +61,7 @@ public record SessionChange(SessionId id, Optional<Session> after, List<Apart> a
     return new SessionChange(id, next.after, both);
   }
 
-  /** The reply to {@code sequence}, if this change stored it apart. */
+  /** The reply to {@code sequence}, if this change stored it separately. */
   public Optional<Bytes> reply(long sequence) {
     Optional<Bytes> found = Optional.empty();
     for (Apart one : apart) {

@@ -7,14 +7,15 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reply to a write, kept for a retry. The bytes of a long reply are stored apart: this object
- * then has everything that the rules need, and {@link dev.stele.server.core.view.View#reply} loads
- * the bytes. It equals the same reply with its bytes in memory.
+ * The reply to a write, kept for a retry. The bytes of a long reply are stored separately: this
+ * object then has everything that the rules need, and {@link dev.stele.server.core.view.View#reply}
+ * loads the bytes. It equals the same reply with its bytes in memory.
  *
- * @param fingerprint of the write, to tell a retry from a different write with the same sequence
+ * @param fingerprint of the write, to distinguish a retry from a different write with the same
+ *     sequence
  * @param length of the encoded result
  * @param hash what the reply adds to the hash of the state
- * @param atHand the encoded result; null if it is stored apart
+ * @param atHand the encoded result; null if it is stored separately
  */
 public record StoredReply(
     long sequence, long fingerprint, int length, long hash, @Nullable Bytes atHand) {
@@ -40,7 +41,7 @@ public record StoredReply(
     return new StoredReply(sequence, fingerprint, reply.length(), hash, reply);
   }
 
-  /** The encoded result. Empty if it is stored apart. */
+  /** The encoded result. Empty if it is stored separately. */
   public Optional<Bytes> reply() {
     return Optional.ofNullable(atHand);
   }

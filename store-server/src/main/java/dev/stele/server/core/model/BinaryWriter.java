@@ -99,15 +99,13 @@ public final class BinaryWriter {
     putSized(text.getBytes(StandardCharsets.UTF_8));
   }
 
-  /**
-   * Writes eight bytes, highest first, so that encoded non-negative numbers sort like the numbers.
-   */
+  /** Writes eight bytes, big-endian, so that encoded non-negative numbers sort numerically. */
   public void putLong(long value) {
     putInt((int) (value >>> 32));
     putInt((int) value);
   }
 
-  /** Writes four bytes, highest first. */
+  /** Writes four bytes, big-endian. */
   public void putInt(int value) {
     ensure(4);
     for (int shift = 24; shift >= 0; shift -= 8) {
@@ -115,7 +113,7 @@ public final class BinaryWriter {
     }
   }
 
-  /** Overwrites the four bytes at {@code offset} with {@code value}, lowest first. */
+  /** Overwrites the four bytes at {@code offset} with {@code value}, little-endian. */
   public void overwriteIntLittleEndian(int offset, int value) {
     for (int i = 0; i < 4; i++) {
       array[offset + i] = (byte) (value >>> (8 * i));

@@ -19,7 +19,7 @@ public final class Bytes implements Comparable<Bytes> {
     this.array = array;
   }
 
-  /** Uses {@code array} without a copy. Nobody may write to it afterwards. */
+  /** Wraps {@code array} without a copy. The array must not be modified afterwards. */
   public static Bytes wrap(byte[] array) {
     return array.length == 0 ? EMPTY : new Bytes(array);
   }

@@ -26,7 +26,7 @@ public sealed interface Change {
   String by();
 
   record Put(Fact fact, Position previous) implements Change {
-    /** A put of {@code fact} over the row {@code standing}. */
+    /** A put of {@code fact} that replaces the row {@code standing}. */
     public static Put over(Optional<Row> standing, Fact fact) {
       return new Put(fact, standing.isPresent() ? standing.get().modified() : Position.NONE);
     }
@@ -53,7 +53,7 @@ public sealed interface Change {
   }
 
   record Deleted(Tombstone row, Position previous, String by) implements Change {
-    /** A delete by nobody with a name. */
+    /** A delete without a named caller. */
     public Deleted(Tombstone row, Position previous) {
       this(row, previous, "");
     }

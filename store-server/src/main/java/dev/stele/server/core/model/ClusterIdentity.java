@@ -4,7 +4,7 @@ package dev.stele.server.core.model;
 /**
  * Identifies the history that a revision belongs to.
  *
- * @param clusterId drawn once, when the cluster is formed
+ * @param clusterId generated once, when the cluster is formed
  * @param epoch starts at 0; a restore from a snapshot raises it
  */
 public record ClusterIdentity(String clusterId, long epoch) {}

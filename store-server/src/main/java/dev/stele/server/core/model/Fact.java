@@ -24,7 +24,7 @@ public record Fact(
     implements Row {
   private static final int HASH_TYPE = 1;
 
-  /** A fact that was put by nobody with a name. */
+  /** A fact that was put without a named caller. */
   public Fact(
       Key key,
       Bytes body,

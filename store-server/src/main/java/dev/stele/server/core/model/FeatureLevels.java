@@ -11,7 +11,7 @@ package dev.stele.server.core.model;
  */
 public final class FeatureLevels {
   /**
-   * When a write is fenced because somebody else holds the lease, the refusal names the holder and
+   * When a write is fenced because the lease has another holder, the refusal names the holder and
    * the token.
    */
   public static final int FENCED_NAMES_HOLDER = 2;
@@ -30,8 +30,8 @@ public final class FeatureLevels {
   public static final int SECRET_STAYS_HERE = 3;
 
   /**
-   * The facts of kind {@code stele-auth} decide what callers may do. Before, it was a kind like any
-   * that users make.
+   * The facts of kind {@code stele-auth} decide what callers may do. Below this level, it is an
+   * ordinary user-defined kind.
    */
   public static final int PERMISSIONS = 3;
 
@@ -48,8 +48,8 @@ public final class FeatureLevels {
   public static final int BACKUP_ROLE = 4;
 
   /**
-   * The kind {@code stele-etcd} holds the keys of etcd clients, and the log knows their commands.
-   * Before, it was a kind like any that users declare.
+   * The kind {@code stele-etcd} holds the keys of etcd clients, and the log supports their
+   * commands. Below this level, it is an ordinary user-defined kind.
    */
   public static final int ETCD = 4;
 

@@ -99,7 +99,7 @@ public final class Fingerprint {
       return avalanche(tail(hash + input.length, input, at));
     }
 
-    /** The hash of the eight bytes of {@code value}, lowest first. */
+    /** The hash of the eight bytes of {@code value}, little-endian. */
     public static long hash(long value, long seed) {
       return avalanche(eightBytes(seed + PRIME_5 + Long.BYTES, value));
     }

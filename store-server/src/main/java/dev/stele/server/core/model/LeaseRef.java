@@ -4,7 +4,7 @@ package dev.stele.server.core.model;
 import dev.stele.server.core.kind.Leases;
 
 /**
- * One holding of a lease: from an acquisition until the lease ends or is handed over.
+ * One tenure of a lease: from an acquisition until the lease ends or is handed over.
  *
  * @param name without the kind, for instance {@code controllers/scheduler}
  * @param token the revision of the acquisition, at least 1

@@ -133,7 +133,10 @@ public final class Limits {
   /** Bytes in the JSON Schema of a kind. */
   public static final int JSON_SCHEMA_MAX_BYTES = 64 * 1024;
 
-  /** Writes per second, and writes at once, in the budget of a kind. A store can't do as many. */
+  /**
+   * The maximum rate per second, and the maximum burst, in the write budget of a kind. It exceeds
+   * what a store can handle.
+   */
   public static final int BUDGET_MAX_WRITES = 1_000_000;
 
   /** Client sessions that the store remembers. */
@@ -148,10 +151,10 @@ public final class Limits {
   /** Encoded bytes of a reply that is kept for a retry. */
   public static final int SESSION_REPLY_MAX_BYTES = 4 * 1024;
 
-  /** Store time without a write after which a session may be forgotten. */
+  /** Store time without a write after which a session may expire. */
   public static final long SESSION_TTL_MILLIS = 3_600_000;
 
-  /** Sessions that one command may forget. */
+  /** Sessions that one command may expire. */
   public static final int EXPIRE_MAX_SESSIONS = 1_000;
 
   /** Leases that may be held at the same time. */
@@ -203,13 +206,13 @@ public final class Limits {
   /** Names of callers, roles and limits in one grant. */
   public static final int GRANT_MAX_LINES = 64;
 
-  /** The greatest number that a grant can limit its callers to. */
+  /** The highest limit that a grant can set. */
   public static final int CALLER_LIMIT_MAX = 1_000_000;
 
   /** Tokens, each of which is a caller. */
   public static final int TOKENS_MAX = 10_000;
 
-  /** Hashes of one token: the present one and the next. */
+  /** Hashes of one token: the current one and the next. */
   public static final int TOKEN_MAX_HASHES = 2;
 
   /** Issuers of JWTs. */

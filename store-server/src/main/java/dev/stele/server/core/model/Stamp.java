@@ -6,6 +6,6 @@ package dev.stele.server.core.model;
  *
  * @param term in which the entry was proposed
  * @param storeTimeMillis the leader's store time at that moment
- * @param wallClockMillis the leader's wall clock, for people to read; it decides nothing
+ * @param wallClockMillis the leader's wall clock, for information only; no decision depends on it
  */
 public record Stamp(long term, long storeTimeMillis, long wallClockMillis) {}

@@ -5,19 +5,20 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The replicated numbers that describe the whole store. They are equal at all replicas that have
- * applied the same log index.
+ * The replicated metadata of the whole store. It is equal at all replicas that have applied the
+ * same log index.
  *
  * @param identity empty until the cluster is formed
  * @param featureLevel the rules that the store follows; 0 until the cluster is formed
  * @param revision of the last change; 0 before the first
- * @param floor the oldest revision that can be read; 0 until history is compacted
- * @param storeTimeMillis advanced by stamps; never goes back
+ * @param floor the compaction revision: the oldest one that can be read; 0 until history is
+ *     compacted
+ * @param storeTimeMillis advanced by stamps; monotonic
  * @param usage facts and bytes by kind
  * @param kindsRevision of the last change to the policy of any kind; 0 before the first
- * @param sessions client sessions that the store remembers
+ * @param sessions usage by stored client sessions
  * @param contentHash the sum of the hashes of all facts, sessions and lease states
- * @param authRevision of the last change to what callers may do; 0 before the first
+ * @param authRevision of the last change to the permissions; 0 before the first
  * @param etcdCompacted the revision of the last compaction by an etcd client; 0 before the first
  */
 public record StoreMeta(
@@ -37,7 +38,7 @@ public record StoreMeta(
 
   private static final int HASH_TYPE = 4;
 
-  /** The numbers of a store in which nobody has changed what callers may do. */
+  /** The metadata of a store whose permissions have never changed. */
   public StoreMeta(
       Optional<ClusterIdentity> identity,
       int featureLevel,
@@ -78,7 +79,7 @@ public record StoreMeta(
         etcdCompacted);
   }
 
-  /** Whether the store knows callers and what they may do. */
+  /** Whether the store supports callers and permissions. */
   public boolean hasPermissions() {
     return featureLevel >= FeatureLevels.PERMISSIONS;
   }
@@ -168,7 +169,7 @@ public record StoreMeta(
         etcdCompacted);
   }
 
-  /** The store after a change, at {@code changed}, to what callers may do. */
+  /** The store after a change to the permissions at revision {@code changed}. */
   public StoreMeta withAuthRevision(long changed) {
     return new StoreMeta(
         identity,

@@ -15,7 +15,7 @@ import java.util.TreeMap;
 public record Usage(SortedMap<String, Long> byKind, long bytes) {
   public static final Usage NONE = new Usage(Collections.emptySortedMap(), 0);
 
-  /** Uses {@code byKind} without a copy. Nobody may write to it afterwards. */
+  /** Uses {@code byKind} without a copy. The map must not be modified afterwards. */
   public Usage {
     byKind = Collections.unmodifiableSortedMap(byKind);
   }

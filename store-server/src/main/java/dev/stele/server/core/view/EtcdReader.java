@@ -52,7 +52,7 @@ public final class EtcdReader {
   }
 
   /**
-   * Shows the heads of the keys in {@code range} to {@code visitor}, in key order and without
+   * Passes the heads of the keys in {@code range} to {@code visitor}, in key order and without
    * tombstones, until it returns false. Bodies are read only for keys that changed since.
    */
   public void heads(KeyRange range, Predicate<EtcdHead> visitor) {

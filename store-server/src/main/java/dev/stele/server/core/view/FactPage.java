@@ -92,9 +92,9 @@ public record FactPage(List<Fact> facts, boolean more, long bytes) {
   }
 
   /**
-   * Shows the rows of {@code range} to {@code visitor}, until it returns false. The facts that say
-   * what callers may do are only in ranges inside their own kind. So who reads every key needs no
-   * right to read them.
+   * Passes the rows of {@code range} to {@code visitor}, until it returns false. Permission facts
+   * are included only if the range is inside their kind. So a caller that reads every key needs no
+   * permission to read them.
    */
   static void scan(View view, KeyRange range, View.RowVisitor visitor) {
     Bytes first = Permissions.KEYS.from();
@@ -127,7 +127,7 @@ public record FactPage(List<Fact> facts, boolean more, long bytes) {
         fact.by());
   }
 
-  /** Finds the fact that a row led to, at the revision that is read. */
+  /** Resolves a row to its fact at the revision being read. */
   private interface Resolve {
     Optional<Fact> fact(Row row);
   }

@@ -13,9 +13,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Scans a view that does not change, without its old tombstones. It remembers the gaps in which it
- * found nothing to show and skips them in later scans. Gaps only save time: the rows shown are the
- * same without them.
+ * Scans an unchanging view, skipping its old tombstones. It remembers the gaps in which it found no
+ * visible rows and skips them in later scans. Gaps are only an optimization: the visible rows are
+ * the same without them.
  */
 final class GapScanner {
   /** A shorter run of tombstones is cheaper to read again than to seek over. */

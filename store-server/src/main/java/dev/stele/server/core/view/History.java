@@ -9,14 +9,14 @@ import java.util.Optional;
 /** The changes that led to the state of a view. */
 public interface History {
   /**
-   * The change at {@code position}. Empty if there is none. Changes below the floor may be there or
-   * not, except for those that changes above the floor lead to: see {@link #before}.
+   * The change at {@code position}. Empty if there is none. Changes below the floor may be missing,
+   * except for those that changes above the floor link to: see {@link #before}.
    */
   Optional<Change> change(Position position);
 
   /**
-   * Shows the changes from {@code from} on to {@code visitor}, in order, until it returns false. It
-   * shows all changes after the revision through which history was reclaimed, and none before.
+   * Passes the changes from {@code from} on to {@code visitor}, in order, until it returns false.
+   * It covers all changes after the revision through which history was reclaimed, and none before.
    */
   void scanChanges(Position from, ChangeVisitor visitor);
 
@@ -31,10 +31,10 @@ public interface History {
   }
 
   /**
-   * The row that {@code change} replaced. Empty if there was none, as far as anybody may read.
-   * {@code change} must be newer than the revision through which history was reclaimed. The row can
-   * be found however old it is: where history may have lost the change before, it stores the
-   * replaced row with this one.
+   * The row that {@code change} replaced. Empty if there was none that is still readable. {@code
+   * change} must be newer than the revision through which history was reclaimed. The row is found
+   * however old it is: if the previous change may have been reclaimed, history stores the replaced
+   * row with this change.
    */
   default Optional<Row> before(Change change) {
     return change.previous().equals(Position.NONE)

@@ -16,11 +16,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * An index that contains every claim of its pool. Updating it takes a claim's new row and not the
- * one before. It takes about 150 bytes for each claim, and 190 for an idle one. One thread uses it.
+ * An index that contains every claim of its pool. An update needs only the claim's new row, not the
+ * previous one. It takes about 150 bytes per claim, and 190 for an idle one. Single-threaded.
  */
 public final class KeptTally implements PoolTally {
-  /** Stands for the owner of claims that nobody owns. */
+  /** The placeholder owner of unowned claims. */
   private static final Owner IDLE = new Owner();
 
   private static final Owner RETIRED = new Owner();

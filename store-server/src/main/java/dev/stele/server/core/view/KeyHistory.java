@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Changes of one key, newest first, with the limits of a page of facts. The oldest change that can
- * be read is the put of the fact that existed at the floor; it names no change before it.
+ * Changes of one key, newest first, with the limits of a page of facts. The oldest readable change
+ * is the put of the fact that existed at the floor; it links to no previous change.
  *
  * @param more whether there are older changes after the last one
  */
@@ -63,14 +63,13 @@ public record KeyHistory(List<Change> changes, boolean more) {
   }
 
   /**
-   * Walks the changes of a key, newest first, from its row: each change names the one before it.
-   * This costs one read for each change, and saves an index that every write would have to
-   * maintain.
+   * Walks the changes of a key, newest first, starting from its row: each change links to the
+   * previous one. This costs one read per change, and avoids an index that every write would have
+   * to maintain.
    *
-   * <p>The walk ends with the fact that existed at the floor. So it ends in the same place at a
-   * replica that has deleted the history below the floor and at one that has not. Only the fact
-   * itself is known there and not the change before it: {@link Change#previous} is {@link
-   * Position#NONE}.
+   * <p>The walk ends with the fact that existed at the floor. So it ends in the same place whether
+   * or not a replica has deleted the history below the floor. Only the fact itself is known there,
+   * not the change before it: {@link Change#previous} is {@link Position#NONE}.
    */
   static final class Trail {
     private Trail() {}

@@ -16,7 +16,7 @@ import java.util.TreeMap;
 
 /** Policies of kinds. */
 public final class Kinds {
-  // Every put asks for a policy.
+  // Preallocated, because every put looks up a policy.
   private static final Optional<KindPolicy> OF_KINDS = Optional.of(KindPolicy.OF_KINDS);
   private static final Optional<KindPolicy> OF_PERMISSIONS = Optional.of(KindPolicy.OF_PERMISSIONS);
   private static final Optional<KindPolicy> OF_ETCD = Optional.of(KindPolicy.OF_ETCD);
@@ -38,7 +38,7 @@ public final class Kinds {
     if (kind.equals(KindNames.ETCD) && view.meta().hasEtcd()) {
       return OF_ETCD;
     }
-    // Most stores have no policy facts, and every put asks.
+    // Fast path: most stores have no policy facts, and this runs for every put.
     if (view.meta().kindsRevision() > 0) {
       Optional<Fact> fact = view.fact(key(kind));
       if (fact.isPresent()) {

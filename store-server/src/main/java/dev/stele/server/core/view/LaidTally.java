@@ -17,9 +17,9 @@ import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 
 /**
- * An index with changes on top of another index, which stays as it is. Its cost depends on the
- * number of changed claims, however many there are below. A log entry that takes many claims one
- * after the other passes each of them once.
+ * An overlay of changes on another index, which is not modified. Its cost depends on the number of
+ * changed claims, not on the size of the base. A log entry that takes many claims in a row visits
+ * each of them once.
  */
 final class LaidTally implements PoolTally {
   private final PoolTally base;
@@ -97,8 +97,8 @@ final class LaidTally implements PoolTally {
     private final NavigableSet<Key> laid;
 
     /**
-     * Up to this key, and without it, the overlay has changed every key of the base. That stays so,
-     * and nobody has to look at these keys again. It is set by the first search.
+     * The overlay has changed every base key before this one (exclusive). That remains true, so
+     * these keys need not be visited again. Set by the first search.
      */
     private Optional<Key> first = Optional.empty();
 

@@ -32,7 +32,7 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A view with changes on top of another view, which stays as it is. One thread uses it. */
+/** An overlay of changes on another view, which is not modified. Single-threaded. */
 public final class OverlayView implements View {
   private final View base;
 
@@ -48,13 +48,13 @@ public final class OverlayView implements View {
   /** By lease: each key, and whether it is bound to the lease. */
   private SortedMap<String, SortedMap<Key, Boolean>> bindings = Collections.emptySortedMap();
 
-  /** By pool, for the pools that somebody asked for. */
+  /** By pool, only for the pools that were requested. */
   private Map<String, LaidTally> tallies = Collections.emptyMap();
 
   private StoreMeta meta;
   private Principal caller;
 
-  /** Null as long as nothing here changes what callers may do. */
+  /** Null until this overlay changes the permissions. */
   private @Nullable Permissions permissions;
 
   public OverlayView(View base) {
@@ -66,7 +66,7 @@ public final class OverlayView implements View {
 
   /** Applies {@code change}. */
   public void lay(Change change) {
-    // Every put comes here, and most commands never ask for a pool.
+    // This runs for every put, and most commands never access a pool.
     if (!tallies.isEmpty()) {
       tally(change.row());
     }
@@ -96,9 +96,10 @@ public final class OverlayView implements View {
       List<SessionChange> sessionChanges,
       LeaseChanges leases,
       StoreMeta newMeta) {
-    // First, because the level after the command tells what its changes mean.
+    // Set first, because the feature level after the command determines what its changes mean.
     meta = newMeta;
-    // Not by iterators: for each command of each entry, these lists have one element or none.
+    // Avoids iterators: this runs for each command of each entry, and these lists have at most one
+    // element.
     for (int i = 0; i < changes.size(); i++) {
       lay(changes.get(i));
     }
@@ -359,7 +360,7 @@ public final class OverlayView implements View {
     /** The same rows in order, after the first scan. */
     private @Nullable NavigableMap<Key, Row> ordered;
 
-    /** Puts {@code row}, over the row with the same key. */
+    /** Puts {@code row}, replacing any row with the same key. */
     void put(Row row) {
       if (ordered != null) {
         ordered.put(row.key(), row);

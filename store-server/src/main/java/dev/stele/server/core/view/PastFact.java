@@ -14,7 +14,7 @@ public final class PastFact {
    * The fact at {@code revision}, which must not be compacted.
    *
    * @param row of the key, at {@code revision} or later
-   * @param floor what lies below it may already be deleted
+   * @param floor the compaction revision; history below it may already be deleted
    */
   public static Optional<Fact> at(Row row, History history, long revision, long floor) {
     if (row.modified().revision() <= revision) {

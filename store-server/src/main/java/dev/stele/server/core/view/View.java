@@ -27,14 +27,14 @@ public interface View {
     return Principal.ANONYMOUS;
   }
 
-  /** The meter that pays for the work on this view. */
+  /** The meter that is charged for the work on this view. */
   default WorkMeter meter() {
     return WorkMeter.NONE;
   }
 
   /**
-   * What callers may do. This default reads all facts that say so; implementations that keep the
-   * result return that.
+   * The permissions. This default reads all permission facts; implementations that cache the result
+   * return that.
    */
   default Permissions permissions() {
     Permissions[] all = {Permissions.NONE};
@@ -75,7 +75,7 @@ public interface View {
   }
 
   /**
-   * Shows the rows of {@code range} to {@code visitor}, with tombstones, in key order, until it
+   * Passes the rows of {@code range} to {@code visitor}, with tombstones, in key order, until it
    * returns false.
    */
   void scan(KeyRange range, RowVisitor visitor);
@@ -103,7 +103,7 @@ public interface View {
    */
   LeaseState leaseState(String name);
 
-  /** Shows the keys of the facts that are bound to the lease {@code name}, in order. */
+  /** Visits the keys of the facts that are bound to the lease {@code name}, in order. */
   void scanBound(String name, Consumer<Key> visitor);
 
   /**

@@ -19,7 +19,7 @@ public final class WorkMeter {
   /** The same for a lease state, a binding, a session or a stored reply. */
   public static final int RECORD_BYTES = 256;
 
-  /** For reads outside the log, which their deadlines bound. It counts nothing. */
+  /** For reads outside the log, which are bounded by their deadlines. It counts nothing. */
   static final WorkMeter NONE = new WorkMeter(false);
 
   private final boolean counts;
