@@ -14,7 +14,7 @@ import dev.stele.cli.Terminal;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** {@code stele bench}: a program of its own, which an installed Stele does not have. */
+/** {@code stele bench}: a separate program that is not part of a Stele installation. */
 @Command(
     name = "bench",
     header = "Put a cluster under load and measure it.",
@@ -26,7 +26,7 @@ import picocli.CommandLine.Command;
 public final class BenchCommand {
   private BenchCommand() {}
 
-  /** Runs one command and ends the process with its exit code. */
+  /** Runs one command and exits with its exit code. */
   public static void main(String[] args) {
     CommandRunner.main(args, BenchCommand::commands);
   }

@@ -50,7 +50,7 @@ final class Advice {
           "Register with a higher --incarnation, or without one. 'stele member show NAME' shows"
               + " the current one.");
     }
-    // The usual advice is a request that any node serves, and one of those has just failed.
+    // The usual advice suggests a request that any node serves, but such a request has just failed.
     boolean anyNode =
         arguments.contains("--local") || arguments.containsAll(List.of("cluster", "status"));
     if (reason == Reason.NO_QUORUM && anyNode) {

@@ -6,12 +6,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Programs that a command starts for its caller run in the caller's locale, not in the JVM's. */
 public final class CallersLocale {
-  /** Set by the launcher when it chose another locale for the JVM, one of UTF-8. */
+  /** Set by the launcher when it switched the JVM to a UTF-8 locale. */
   private static final String PROPERTY = "stele.callers-lc-all";
 
   private CallersLocale() {}
 
-  /** Puts it into what a program gets. */
+  /** Restores the caller's locale in a child process's environment. */
   public static void restore(Map<String, String> environment) {
     restore(environment, System.getProperty(PROPERTY));
   }

@@ -109,7 +109,7 @@ import picocli.CommandLine.Parameters;
 
 /** The commands of {@code stele}. */
 public final class Cli {
-  /** In the order in which help names them. */
+  /** In the order in which the help lists them. */
   private static final List<String> NAMES =
       List.of(
           "dev",
@@ -147,7 +147,7 @@ public final class Cli {
 
   private Cli() {}
 
-  /** Runs one command; gives its exit code. */
+  /** Runs one command and returns its exit code. */
   public static int run(Terminal terminal, String... args) {
     Callable<Integer> plain = plain(terminal, args);
     if (plain != null) {
@@ -156,7 +156,7 @@ public final class Cli {
     return CommandRunner.run(terminal, within -> commands(within, args), args);
   }
 
-  /** The command with its arguments, where picocli is not needed to read them; null elsewhere. */
+  /** The parsed command, if its arguments can be parsed without picocli; otherwise null. */
   static @Nullable Callable<Integer> plain(Terminal terminal, String... args) {
     if (args.length == 1 && args[0].equals("--version")) {
       return () -> {
@@ -179,12 +179,15 @@ public final class Cli {
     return given.areTaken() ? command : null;
   }
 
-  /** All that there are. */
+  /** All commands. */
   static CommandLine commands(Terminal terminal) {
     return CommandRunner.equip(terminal, below(terminal, NAMES));
   }
 
-  /** All that these arguments can ask for: to read about the others takes a quarter of a second. */
+  /**
+   * Only the commands that these arguments can select: loading the others takes a quarter of a
+   * second.
+   */
   static CommandLine commands(Terminal terminal, String... args) {
     boolean known = args.length > 0 && NAMES.contains(args[0]) && !args[0].equals("help");
     return below(terminal, known ? List.of(args[0]) : NAMES);
@@ -360,7 +363,7 @@ public final class Cli {
     @Parameters(paramLabel = "SHELL", arity = "0..1", description = "${COMPLETION-CANDIDATES}")
     private Shell shell = Shell.bash;
 
-    /** Whose completion. */
+    /** The shell to generate completion for. */
     enum Shell {
       bash,
       zsh
@@ -373,7 +376,7 @@ public final class Cli {
     @Override
     public Integer call() {
       if (shell == Shell.zsh) {
-        // The script is bash's; zsh reads it with this.
+        // The script is for bash; this line lets zsh load it.
         terminal.out().println("autoload -U +X bashcompinit && bashcompinit");
       }
       terminal.out().print(AutoComplete.bash("stele", commands(terminal)));

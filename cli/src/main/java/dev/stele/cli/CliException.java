@@ -15,10 +15,10 @@ public final class CliException extends RuntimeException {
   private final @Nullable String field;
 
   /**
-   * Ends the command; nothing has happened.
+   * Fails the command; nothing has changed.
    *
-   * @param message what is wrong, for people
-   * @param field what of the input is at fault, if something is
+   * @param message what is wrong, for the user
+   * @param field the invalid part of the input, if any
    */
   public CliException(Reason reason, String message, @Nullable String field) {
     this(Ending.of(reason), message, field);
@@ -48,12 +48,12 @@ public final class CliException extends RuntimeException {
     return new CliException(Ending.FILE_FAILED, FileProblem.of(path, failure), null);
   }
 
-  /** A place for snapshots does not do what it is asked to. */
+  /** An operation on a snapshot location failed. */
   public static CliException place(String message) {
     return new CliException(Ending.PLACE_FAILED, message, null);
   }
 
-  /** A command of several steps has done some of them. */
+  /** A multi-step command completed only some of its steps. */
   public static CliException incomplete(String message) {
     return new CliException(Ending.INCOMPLETE, message, null);
   }

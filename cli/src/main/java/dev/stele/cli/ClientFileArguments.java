@@ -20,7 +20,7 @@ public final class ClientFileArguments {
 
   private ClientFileArguments() {}
 
-  /** Puts them together; empty when none is given. */
+  /** Combines the options; empty if none is given. */
   static Optional<ClientFiles> of(
       Terminal terminal,
       String[] names,
@@ -50,7 +50,7 @@ public final class ClientFileArguments {
             FileArguments.resolveInput(terminal, Path.of(ca)), certificate, ownKey, ownToken));
   }
 
-  /** Where 'stele cert' puts the key of a certificate. A pipe has to deliver both. */
+  /** Where 'stele cert' puts a certificate's key. A pipe must deliver both certificate and key. */
   private static @Nullable Path beside(Terminal terminal, @Nullable Path certificate) {
     if (certificate == null || FileArguments.isPiped(terminal, certificate)) {
       return certificate;
@@ -60,7 +60,7 @@ public final class ClientFileArguments {
     return certificate.resolveSibling((dot < 0 ? name : name.substring(0, dot)) + ".key");
   }
 
-  /** What the variables say. */
+  /** The files that the environment variables name. */
   static Optional<ClientFiles> ofVariables(Terminal terminal) {
     Map<String, String> all = terminal.environment();
     return of(

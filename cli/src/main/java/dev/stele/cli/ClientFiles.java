@@ -10,12 +10,13 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files with which a client uses TLS, and shows who it is.
+ * The files that a client uses for TLS and authentication.
  *
- * @param authorities certificates of the cluster's authorities
- * @param certificate the client's own; null for a client without a name
+ * @param authorities the cluster's CA certificates
+ * @param certificate the client certificate; null for a client without a name
  * @param key of that certificate
- * @param token a file with a token, which counts more than the certificate; null without one
+ * @param token a file with an access token, which takes precedence over the certificate; null if
+ *     there is none
  */
 public record ClientFiles(
     Path authorities, @Nullable Path certificate, @Nullable Path key, @Nullable Path token) {
@@ -34,7 +35,7 @@ public record ClientFiles(
     }
   }
 
-  /** Makes the client use them. */
+  /** Configures the client with these files. */
   void to(StoreClientBuilder client) {
     try {
       if (certificate == null || key == null) {

@@ -22,7 +22,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
 
 /** Runs a command: reads its arguments, reports its failure and returns its exit code. */
 public final class CommandRunner {
-  // Kept in a field: the log manager drops a logger that nobody refers to, and its level with it.
+  // Kept in a field: the log manager drops an unreferenced logger, and its level with it.
   private static final Logger ROOT_LOG = Logger.getLogger("");
 
   private CommandRunner() {}
@@ -59,9 +59,9 @@ public final class CommandRunner {
   }
 
   /**
-   * Runs one command as this process, which ends with its exit code.
+   * Runs one command and exits the process with its exit code.
    *
-   * @param commands gives all that there are, each below {@link #root}
+   * @param commands supplies all commands, each below {@link #root}
    */
   public static void main(String[] args, Function<Terminal, CommandLine> commands) {
     // gRPC logs here; the server bridges it to its own log.
@@ -76,7 +76,7 @@ public final class CommandRunner {
     System.exit(code);
   }
 
-  /** Runs one command; gives its exit code. */
+  /** Runs one command and returns its exit code. */
   public static int run(
       Terminal terminal, Function<Terminal, CommandLine> commands, String... args) {
     CommandLine all = equip(terminal, commands.apply(terminal));
@@ -97,7 +97,8 @@ public final class CommandRunner {
     commands.setOut(new PrintWriter(terminal.out(), true, StandardCharsets.UTF_8));
     commands.setErr(new PrintWriter(terminal.err(), true, StandardCharsets.UTF_8));
     commands.setCaseInsensitiveEnumValuesAllowed(true);
-    // A word that begins with @ is a word: a holder's name, or what belongs to a command behind --.
+    // Arguments that start with @ are literal: a holder's name, or an argument of the command after
+    // --.
     commands.setExpandAtFiles(false);
     commands.setUsageHelpAutoWidth(true);
     commands.registerConverter(Duration.class, CommandRunner::duration);

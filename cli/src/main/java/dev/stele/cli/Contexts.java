@@ -27,15 +27,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The clusters that a user has given names, and which of them is in use. They are in one file, a
- * line {@code NAME.FIELD = VALUE} for each setting. Fields that this release does not know are
- * kept: a newer one wrote them.
+ * The user's named clusters, and which one is current. They are stored in one file, with a line
+ * {@code NAME.FIELD = VALUE} per setting. Unknown fields are preserved, because a newer release
+ * wrote them.
  */
 public final class Contexts {
-  /** Names the context of the commands that see it. */
+  /** The environment variable that selects the context. */
   public static final String VARIABLE = "STELE_CONTEXT";
 
-  /** The file's bytes that are read; thousands of contexts fit. */
+  /** The maximum number of bytes read from the file; enough for thousands of contexts. */
   static final int MAX_BYTES = 1 << 20;
 
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,62}");
@@ -55,7 +55,7 @@ public final class Contexts {
     this.file = file;
   }
 
-  /** The user's own; none where it is not known who that is. */
+  /** The current user's contexts; none if the user is unknown. */
   public static Contexts of(Terminal terminal) {
     Path file = file(terminal.environment());
     Contexts contexts = new Contexts(file == null ? Path.of("") : file);
@@ -65,7 +65,7 @@ public final class Contexts {
     return contexts;
   }
 
-  /** Reads the user's contexts and lets {@code change} change them, while other commands wait. */
+  /** Reads the user's contexts and applies {@code change}, while other commands wait. */
   public static synchronized void change(Terminal terminal, Consumer<Contexts> change) {
     Path file = file(terminal.environment());
     if (file == null) {
@@ -74,7 +74,7 @@ public final class Contexts {
     try {
       Files.createDirectories(file.getParent(), PosixFilePermissions.asFileAttribute(OWNER_ONLY));
     } catch (IOException failure) {
-      // Java 17 does not take a link to a directory for one.
+      // Java 17 does not treat a symlink to a directory as a directory.
       if (!Files.isDirectory(file.getParent())) {
         throw CliException.file(file, failure);
       }
@@ -103,7 +103,7 @@ public final class Contexts {
   private static @Nullable Path file(Map<String, String> environment) {
     String config = environment.getOrDefault("XDG_CONFIG_HOME", "");
     String home = environment.getOrDefault("HOME", "");
-    // The XDG specification has relative paths ignored.
+    // The XDG specification says to ignore relative paths.
     if (config.startsWith("/")) {
       return Path.of(config, "stele", "contexts");
     }
@@ -165,7 +165,7 @@ public final class Contexts {
     return names;
   }
 
-  /** The context that commands use when nothing else is said; null when there is none. */
+  /** The context that commands use by default; null if there is none. */
   public @Nullable String current() {
     return settings.get(CURRENT);
   }
@@ -173,7 +173,7 @@ public final class Contexts {
   /**
    * The endpoints of a context.
    *
-   * @param field what names it, for the message if there is no such context
+   * @param field where the name came from, for the error if there is no such context
    */
   public String endpoints(String name, String field) {
     String endpoints = settings.get(name + ENDPOINTS);
@@ -215,7 +215,7 @@ public final class Contexts {
     }
   }
 
-  /** Adds a context, or gives the one of this name other endpoints and files. */
+  /** Adds a context, or replaces the endpoints and files of an existing one. */
   public void put(String name, String endpoints, Optional<ClientFiles> tls) {
     if (!NAME.matcher(name).matches()) {
       throw CliException.badInput(
@@ -229,7 +229,7 @@ public final class Contexts {
     write();
   }
 
-  /** Has commands use this context from now on; null for none. */
+  /** Sets the current context; null for none. */
   public void use(@Nullable String name) {
     if (name == null) {
       settings.remove(CURRENT);
@@ -246,7 +246,7 @@ public final class Contexts {
     write();
   }
 
-  /** Whole or not at all, and a new file is readable by its owner only. */
+  /** Writes atomically. A new file is readable only by its owner. */
   private void write() {
     StringBuilder text = new StringBuilder("# Written by 'stele context'.\n");
     settings.forEach((key, value) -> text.append(key).append(" = ").append(value).append('\n'));

@@ -22,9 +22,9 @@ public final class Durations {
   private Durations() {}
 
   /**
-   * Reads one.
+   * Parses a duration.
    *
-   * @throws IllegalArgumentException with a message for people when it has another form
+   * @throws IllegalArgumentException with a message for the user if the format is invalid
    */
   public static Duration parse(String text) {
     Matcher form = FORM.matcher(text);
@@ -35,7 +35,7 @@ public final class Durations {
     return UNITS.get(form.group(2)).multipliedBy(Long.parseLong(form.group(1)));
   }
 
-  /** Short, for people: {@code 250 ms}, {@code 1.5 s}, {@code 3 min}, {@code 2.5 h}. */
+  /** A short, human-readable form: {@code 250 ms}, {@code 1.5 s}, {@code 3 min}, {@code 2.5 h}. */
   public static String show(Duration duration) {
     long millis = duration.toMillis();
     if (millis < 1_000) {

@@ -40,15 +40,15 @@ final class ErrorReport {
   private final Terminal terminal;
   private final List<String> arguments;
 
-  /** Of the command with these arguments. */
+  /** For the command with these arguments. */
   ErrorReport(Terminal terminal, List<String> arguments) {
     this.terminal = terminal;
     this.arguments = arguments;
   }
 
   /**
-   * The exit code of a command that has ended with {@code code}, once its output is written. It may
-   * have done what it was asked for, and nobody was told.
+   * The final exit code of a command that returned {@code code}, once its output is written. The
+   * command may have succeeded although its output was lost.
    */
   int afterOutput(int code) {
     Optional<String> lost = Results.lost(terminal.out());
@@ -57,7 +57,7 @@ final class ErrorReport {
         : code;
   }
 
-  /** Reports the failure and gives the exit code for it. */
+  /** Reports the failure and returns its exit code. */
   int report(Throwable thrown) {
     Throwable failure = unwrapped(thrown);
     if (failure instanceof SteleException refused) {
@@ -141,7 +141,7 @@ final class ErrorReport {
     return text.toString();
   }
 
-  /** The general advice for one of the store's reasons gives way to more specific advice. */
+  /** More specific advice replaces the general advice for one of the store's reasons. */
   private String advice(Ending ending, String message) {
     return Arrays.stream(Reason.values())
         .filter(reason -> ending.equals(Ending.of(reason)))

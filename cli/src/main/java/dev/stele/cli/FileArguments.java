@@ -31,7 +31,7 @@ public final class FileArguments {
   private static final Path NOTHING = Path.of("/dev/null");
   private static final int BUFFER_BYTES = 1 << 16;
 
-  /** A copy without a name exists for as long as it is open. */
+  /** An unlinked copy exists only while it is open. */
   private static final List<OutputStream> COPIES = new CopyOnWriteArrayList<>();
 
   private FileArguments() {}
@@ -46,7 +46,7 @@ public final class FileArguments {
     return STDOUT.contains(given.toString());
   }
 
-  /** The path from where the command was called; standard input stays recognizable. */
+  /** Resolves the path against the working directory; standard input stays recognizable. */
   public static Path resolveInput(Terminal terminal, Path given) {
     return isStandardInput(given) ? Path.of("/dev/stdin") : terminal.resolve(given);
   }
@@ -120,7 +120,9 @@ public final class FileArguments {
             .formatted(System.getProperty("java.io.tmpdir"), FileProblem.of(failure)));
   }
 
-  /** Unlinks an open file where /proc still reaches it, so that not even SIGKILL leaves it. */
+  /**
+   * Unlinks an open file if /proc can still reach it, so that not even SIGKILL leaves it behind.
+   */
   private static Path withoutName(Path open) throws IOException {
     if (Files.isDirectory(DESCRIPTORS)) {
       try (DirectoryStream<Path> all = Files.newDirectoryStream(DESCRIPTORS)) {

@@ -11,18 +11,18 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** What is wrong with a file, in one line: many exceptions hold a path alone, others none. */
+/** Describes a file error in one line: many exceptions contain only a path, and others no path. */
 public final class FileProblem {
   private FileProblem() {}
 
-  /** Of a failure that tells its file itself, or has none. */
+  /** For a failure that names its own file, or has none. */
   public static String of(IOException failure) {
     return failure instanceof FileSystemException known && known.getFile() != null
         ? known.getFile() + ": " + reason(known)
         : String.valueOf(failure.getMessage());
   }
 
-  /** Of a failure at {@code path}, or at a file beside or below it that it tells. */
+  /** For a failure at {@code path}, or at a file next to or below it that the failure names. */
   public static String of(Path path, IOException failure) {
     boolean tells = failure instanceof FileSystemException known && known.getFile() != null;
     return tells ? of(failure) : path + ": " + failure.getMessage();

@@ -15,8 +15,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The arguments as they were given. A JVM decodes them by its locale and replaces what it can't
- * read, so that different keys would become one; the process's own bytes tell them apart.
+ * The original command-line arguments. The JVM decodes them with its locale and replaces
+ * undecodable bytes, so different keys could collide. The process's raw bytes distinguish them.
  */
 final class GivenArguments {
   /** Linux only. Elsewhere the JVM's decoding is used, and a replaced character is refused. */
@@ -45,10 +45,11 @@ final class GivenArguments {
   }
 
   /**
-   * {@code decoded} as UTF-8.
+   * Decodes {@code decoded} again as UTF-8.
    *
-   * @param line of the whole process, a NUL behind each word; the arguments are its last ones
-   * @param locale what they were decoded by
+   * @param line the process's command line, each word terminated by NUL; the arguments are its last
+   *     words
+   * @param locale the charset that they were decoded with
    */
   static String[] of(String[] decoded, byte[] line, Charset locale) {
     List<byte[]> words = words(line);
@@ -93,7 +94,7 @@ final class GivenArguments {
     return new CliException(Reason.INVALID_FIELD, message, null);
   }
 
-  /** Whether every JVM reads them alike. */
+  /** Whether every JVM decodes them the same way. */
   static boolean areAscii(String... arguments) {
     for (String argument : arguments) {
       if (!StandardCharsets.US_ASCII.newEncoder().canEncode(argument)) {

@@ -5,7 +5,9 @@ import dev.stele.client.LeaseRef;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Reads {@code LEASE:TOKEN}. A lease's name may hold colons, so the last one counts. */
+/**
+ * Parses {@code LEASE:TOKEN}. A lease name may contain colons, so the last one is the separator.
+ */
 public final class LeaseArgument implements ITypeConverter<LeaseRef> {
   @Override
   public LeaseRef convert(String text) {
@@ -16,7 +18,7 @@ public final class LeaseArgument implements ITypeConverter<LeaseRef> {
         return new LeaseRef(text.substring(0, colon), token);
       }
     } catch (NumberFormatException notANumber) {
-      // Said below, with the form that is right.
+      // Reported below, with the correct format.
     }
     throw new TypeConversionException(
         "'" + text + "' is not LEASE:TOKEN, as in controllers/scheduler:41");

@@ -14,19 +14,21 @@ public final class Main {
     Callable<Integer> plain = plain(terminal, args);
     if (plain != null) {
       silenceLibraries();
-      // Everything is written, and nothing waits for the end. System.exit looks for a log of it in
-      // each library of the class path, which takes 0.1 s.
+      // All output is written, and nothing waits for the exit. System.exit searches every library
+      // on the class path for a logger, which takes 0.1 s.
       Runtime.getRuntime().halt(PlainArguments.run(plain, terminal, args));
     }
     CommandRunner.main(args, within -> Cli.commands(within, args));
   }
 
-  /** The command with its arguments, where every JVM and this program alone can read them. */
+  /**
+   * The parsed command, if every JVM decodes the arguments alike and no parser library is needed.
+   */
   static @Nullable Callable<Integer> plain(Terminal terminal, String... args) {
     return GivenArguments.areAscii(args) ? Cli.plain(terminal, args) : null;
   }
 
-  /** Nobody reads what libraries log in a short command, so it is off. */
+  /** Disables library logging, which is of no use in a short command. */
   static void silenceLibraries() {
     System.setProperty("java.util.logging.manager", SilentLogs.class.getName());
     System.setProperty("slf4j.internal.verbosity", "ERROR");

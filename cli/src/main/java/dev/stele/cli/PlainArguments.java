@@ -12,9 +12,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Arguments that are read without picocli, which takes longer to load than a {@code get} takes
- * otherwise. Only the usual forms of a few commands are read here. Everything else, wrong arguments
- * too, is left to picocli: it knows all forms, and what to say about a mistake.
+ * Parses arguments without picocli, which takes longer to load than the rest of a {@code get}. Only
+ * the common forms of a few commands are parsed here. Everything else, including invalid arguments,
+ * is left to picocli, which handles all forms and reports errors.
  */
 public final class PlainArguments {
   /** Options without a value. */
@@ -49,12 +49,14 @@ public final class PlainArguments {
     return given;
   }
 
-  /** Whether a command took all of them. Otherwise picocli must parse them, into a new object. */
+  /**
+   * Whether a command consumed all arguments. Otherwise picocli must parse them, into a new object.
+   */
   boolean areTaken() {
     return plain && words.isEmpty() && options.isEmpty();
   }
 
-  /** Runs a command that has its arguments; gives its exit code. */
+  /** Runs a parsed command and returns its exit code. */
   static int run(Callable<Integer> command, Terminal terminal, String... args) {
     ErrorReport errors = new ErrorReport(terminal, List.of(args));
     int code;
@@ -72,13 +74,13 @@ public final class PlainArguments {
     plain &= usual && options.put(option, value) == null;
   }
 
-  /** The next word, where the command needs one. */
+  /** The next positional argument, which is required. */
   public String word() {
     plain &= !words.isEmpty();
     return words.isEmpty() ? "" : words.remove();
   }
 
-  /** The next word; empty when there is none. */
+  /** The next positional argument; empty if there is none. */
   public String wordOrNothing() {
     return words.isEmpty() ? "" : words.remove();
   }
@@ -100,7 +102,7 @@ public final class PlainArguments {
     return text == null || !plain ? null : Long.valueOf(text);
   }
 
-  /** Leaves the arguments to picocli unless this is so. */
+  /** Falls back to picocli unless the condition is true. */
   public void only(boolean usual) {
     plain &= usual;
   }

@@ -23,7 +23,7 @@ public final class ShortCommands {
 
   private ShortCommands() {}
 
-  /** Ends with the exit code of {@code stele --help}. */
+  /** Exits with the exit code of {@code stele --help}. */
   public static void main(String[] none) {
     Terminal terminal = Terminal.system();
     for (String command : COMMANDS) {

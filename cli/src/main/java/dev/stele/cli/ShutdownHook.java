@@ -4,17 +4,17 @@ package dev.stele.cli;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/** Has a command that runs for long put things in order before its process ends. */
+/** Lets a long-running command clean up before the process exits. */
 public final class ShutdownHook {
-  /** How long stopping and writing down may take. */
+  /** How long stopping and saving results may take. */
   private static final long BOUND_SECONDS = 60;
 
   private ShutdownHook() {}
 
   /**
-   * What is done.
+   * The work to run.
    *
-   * @param <E> what it may fail with
+   * @param <E> the exception that it may throw
    */
   @FunctionalInterface
   public interface Work<E extends Exception> {
@@ -22,7 +22,9 @@ public final class ShutdownHook {
     int run() throws E;
   }
 
-  /** Does it here. A Ctrl-C interrupts it, and the process ends once it has returned. */
+  /**
+   * Runs the work on this thread. Ctrl-C interrupts it, and the process exits once it has returned.
+   */
   public static <E extends Exception> int run(Work<E> work) throws E {
     Thread worker = Thread.currentThread();
     CountDownLatch done = new CountDownLatch(1);
@@ -51,7 +53,7 @@ public final class ShutdownHook {
     try {
       Runtime.getRuntime().removeShutdownHook(ender);
     } catch (IllegalStateException ending) {
-      // The process is about to end, and waits for no more than this.
+      // The process is about to exit, and is waiting only for this.
       Thread.interrupted();
     }
   }

@@ -4,8 +4,8 @@ package dev.stele.cli;
 import java.util.logging.LogManager;
 
 /**
- * Has {@code java.util.logging}, which gRPC and Protobuf use, write nothing. The JVM makes it, if
- * the property {@code java.util.logging.manager} names it before anything asks for a logger.
+ * Silences {@code java.util.logging}, which gRPC and Protobuf use. The JVM instantiates this class
+ * if the property {@code java.util.logging.manager} names it before the first logger is requested.
  */
 public final class SilentLogs extends LogManager {
   /** Reads nothing, so there are no handlers. */

@@ -12,7 +12,7 @@ import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 
-/** A command that asks the cluster. */
+/** A command that sends requests to the cluster. */
 public abstract class StoreCommand implements Callable<Integer> {
   private final Terminal terminal;
 
@@ -37,7 +37,7 @@ public abstract class StoreCommand implements Callable<Integer> {
     return options.open(terminal);
   }
 
-  /** Takes the arguments that it knows, for commands that are read without picocli. */
+  /** Consumes the arguments that it recognizes, for commands that are parsed without picocli. */
   protected void take(PlainArguments given) {
     output.take(given);
     store.take(given);
@@ -53,7 +53,7 @@ public abstract class StoreCommand implements Callable<Integer> {
     return terminal;
   }
 
-  /** How long a request may take. */
+  /** The request timeout. */
   protected final Duration timeout() {
     return store.timeout();
   }
@@ -78,7 +78,8 @@ public abstract class StoreCommand implements Callable<Integer> {
   }
 
   /**
-   * The result, or what the request failed with. Requests end by themselves within their timeout.
+   * Returns the result, or throws the request's failure. Requests always complete within their
+   * timeout.
    */
   protected static <T> T await(CompletableFuture<T> request) throws Exception {
     try {

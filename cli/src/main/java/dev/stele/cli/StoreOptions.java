@@ -10,7 +10,7 @@ import picocli.CommandLine.Option;
 /** How a command reaches the cluster. */
 public final class StoreOptions {
 
-  /** The longest that a request may take. */
+  /** The maximum request timeout. */
   public static final Duration TIMEOUT_MAX = Duration.ofSeconds(60);
 
   @Option(
@@ -88,7 +88,7 @@ public final class StoreOptions {
     }
   }
 
-  /** How long a request may take. */
+  /** The request timeout. */
   public Duration timeout() {
     return timeout;
   }

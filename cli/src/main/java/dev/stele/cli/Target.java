@@ -10,19 +10,21 @@ import org.jspecify.annotations.Nullable;
 /**
  * The cluster that a command talks to.
  *
- * @param context its name; null where the endpoints were given themselves
- * @param origin what chose it, for people
- * @param tls the files for TLS; a context's are never used for other endpoints
+ * @param context its name; null if the endpoints were given directly
+ * @param origin what selected it, for messages
+ * @param tls the TLS files; a context's files are never used for other endpoints
  */
 public record Target(
     String endpoints, @Nullable String context, String origin, Optional<ClientFiles> tls) {
-  /** Where a local cluster of three is. */
+  /** The endpoints of a local three-node cluster. */
   public static final String DEFAULT_ENDPOINTS = "127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420";
 
-  /** Names the endpoints of commands that are given none. */
+  /** The environment variable with the default endpoints. */
   public static final String ENDPOINTS_VARIABLE = "STELE_ENDPOINTS";
 
-  /** What flags say, else what variables say, else the context in use, else the local cluster. */
+  /**
+   * In order of precedence: flags, environment variables, the current context, the local cluster.
+   */
   static Target of(
       Terminal terminal,
       @Nullable String endpoints,
@@ -70,7 +72,7 @@ public record Target(
             contexts.tls(current));
   }
 
-  /** The variable that wins over the context in use; null when none is set. */
+  /** The variable that overrides the current context; null if none is set. */
   public static @Nullable String variable(Terminal terminal) {
     for (String name : List.of(ENDPOINTS_VARIABLE, VARIABLE)) {
       if (!terminal.environment().getOrDefault(name, "").isBlank()) {

@@ -12,14 +12,14 @@ import java.time.Duration;
 import java.util.Map;
 
 /**
- * What a command has of the world around it.
+ * A command's I/O and environment.
  *
  * @param out results; buffered, and flushed when a command ends
  * @param err errors and progress
  * @param in what {@code -} reads
  * @param environment variables by name
- * @param directory where relative paths start
- * @param interactive whether a person looks at {@code err}
+ * @param directory the base of relative paths
+ * @param interactive whether {@code err} is an interactive terminal
  * @param stores opens clients
  */
 public record Terminal(
@@ -31,18 +31,18 @@ public record Terminal(
     boolean interactive,
     Connector stores) {
 
-  /** Set by the launcher, which can ask the terminal; a JVM since 22 can't tell. */
+  /** Set by the launcher, which can detect a terminal; since Java 22 the JVM cannot. */
   private static final String INTERACTIVE = "stele.interactive";
 
   /** Opens clients of a cluster. */
   @FunctionalInterface
   public interface Connector {
     /**
-     * A client; nothing is connected yet.
+     * Creates a client without connecting.
      *
-     * @param endpoints {@code host:port}, split by commas
+     * @param endpoints comma-separated {@code host:port}
      * @param timeout of each request
-     * @throws IllegalArgumentException when one of the two is out of range
+     * @throws IllegalArgumentException if either is out of range
      */
     StoreClient open(String endpoints, Duration timeout);
 
@@ -54,7 +54,7 @@ public record Terminal(
     }
   }
 
-  /** This process's own. */
+  /** The terminal of this process. */
   public static Terminal system() {
     return new Terminal(
         Results.standard(),
@@ -67,7 +67,7 @@ public record Terminal(
             StoreClient.builder().endpoints(endpoints).requestTimeout(timeout).build());
   }
 
-  /** The path, from where the command was called. */
+  /** Resolves the path against the command's working directory. */
   public Path resolve(Path path) {
     return directory.resolve(path).normalize();
   }

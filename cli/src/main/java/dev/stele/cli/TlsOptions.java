@@ -40,7 +40,7 @@ public final class TlsOptions {
               + " (variable: STELE_TOKEN_FILE).")
   private @Nullable String token;
 
-  /** What they say. */
+  /** The files that the options name. */
   Optional<ClientFiles> files(Terminal terminal) {
     return files(terminal, null);
   }
@@ -48,7 +48,7 @@ public final class TlsOptions {
   /** The same, where a command has a shorter name for the option of the key. */
   public Optional<ClientFiles> files(Terminal terminal, @Nullable String shortKey) {
     boolean showsWho = cert != null || token != null;
-    // Whoever names another caller means the same cluster.
+    // Credentials for another caller still refer to the same cluster.
     String authorities = ca == null && showsWho ? given(terminal.environment(), CA) : ca;
     return ClientFileArguments.of(
         terminal, NAMES, authorities, cert, key == null ? shortKey : key, token);

@@ -4,7 +4,7 @@ package dev.stele.cli;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Reads a number of unsigned 64 bits. */
+/** Parses an unsigned 64-bit number. */
 public final class UnsignedArgument implements ITypeConverter<Long> {
   @Override
   public Long convert(String text) {

@@ -32,7 +32,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code stele jepsen}: a program of its own, which an installed Stele does not have. */
+/** {@code stele jepsen}: a separate program that is not part of a Stele installation. */
 @Command(
     name = "jepsen",
     header = "Inject faults into a cluster, and check the clients' histories.",
@@ -40,7 +40,7 @@ import picocli.CommandLine.Parameters;
 public final class JepsenCommand {
   private JepsenCommand() {}
 
-  /** Runs one command and ends the process with its exit code. */
+  /** Runs one command and exits with its exit code. */
   public static void main(String[] args) {
     CommandRunner.main(args, JepsenCommand::commands);
   }
@@ -162,7 +162,7 @@ public final class JepsenCommand {
         JepsenRunCommand.say(terminal, String.valueOf(broken.getMessage()));
         return ExitCode.UNAVAILABLE;
       }
-      // Nodes and clients end with the sandbox, and that with this process.
+      // Nodes and clients exit with the sandbox, which ends with this process.
       return ExitCode.OK;
     }
 
@@ -190,7 +190,7 @@ public final class JepsenCommand {
       }
     }
 
-    /** Ends this process, and with it the sandbox, once the process that started it has ended. */
+    /** Exits this process, and with it the sandbox, when the parent process exits. */
     static void endWithInput(Terminal terminal) {
       Thread watcher = new Thread(() -> endWith(terminal.in()), "stdin-watch");
       watcher.setDaemon(true);

@@ -244,7 +244,7 @@ public final class JepsenRunCommand implements Callable<Integer> {
     if (smoke && all) {
       throw CliException.badInput("--smoke", "cannot be combined with --long");
     }
-    // A long run that is resumed has to find its cells again.
+    // A resumed campaign must find the same test runs again.
     long drawn = all ? 1 : ThreadLocalRandom.current().nextInt(SEEDS);
     long from = seed == null ? drawn : seed;
     try {

@@ -18,16 +18,16 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
 
-/** The HTML reports of runs and of planted bugs: one file each, with everything in it. */
+/** The HTML reports of runs and of mutants, each a self-contained file. */
 public final class Report {
   private final StringBuilder html = new StringBuilder();
 
   private Report() {}
 
   /**
-   * Writes it.
+   * Renders the report.
    *
-   * @param about what helps to run it again, in the order in which it is shown
+   * @param about what is needed to repeat the run, in display order
    */
   public static String of(List<CellResult> cells, Map<String, String> about) throws IOException {
     Report report = new Report();
@@ -79,7 +79,7 @@ public final class Report {
     return verdict.name().toLowerCase(Locale.ROOT);
   }
 
-  /** Faults down, workloads across. */
+  /** One row per fault, one column per workload. */
   private void verdicts(List<CellResult> cells) {
     TreeSet<String> workloads = new TreeSet<>();
     cells.forEach(cell -> cell.workloads().forEach(each -> workloads.add(each.workload())));
@@ -169,17 +169,17 @@ public final class Report {
     }
   }
 
-  /** Which planted bugs were found, by what and how soon, as one HTML file. */
+  /** Which mutants were detected, by what and how soon, as one HTML file. */
   public static final class MutantReport {
     private final StringBuilder html = new StringBuilder();
 
     private MutantReport() {}
 
     /**
-     * Writes it.
+     * Renders the report.
      *
-     * @param unmutated the same cells on a store without a bug of ours
-     * @param about what helps to run it again, in the order in which it is shown
+     * @param unmutated the same test runs without a mutant
+     * @param about what is needed to repeat the run, in display order
      */
     public static String of(
         List<MutantResult> results, List<CellResult> unmutated, Map<String, String> about)
@@ -256,7 +256,7 @@ public final class Report {
       }
     }
 
-    /** The text with every character escaped that means something in HTML. */
+    /** Escapes the HTML special characters in the text. */
     static String text(String text) {
       StringBuilder safe = new StringBuilder(text.length());
       for (int i = 0; i < text.length(); i++) {
@@ -274,7 +274,7 @@ public final class Report {
     }
   }
 
-  /** A cell over time as SVG: requests a second, and how long they took. */
+  /** An SVG chart of a test run over time: requests per second and latency. */
   static final class Chart {
     private static final int WIDTH = 920;
     private static final int LEFT = 56;

@@ -20,13 +20,13 @@ import org.knowm.xchart.style.Styler.LegendPosition;
 /**
  * The chart of a comparison: Stele's throughput as a multiple of its peers'.
  *
- * @param title of the whole
+ * @param title of the chart
  * @param caption how it was measured, in one line; may be empty
- * @param series those that have a bar
- * @param groups in the order of the table
+ * @param series the series that have a bar
+ * @param groups in table order
  */
 record BarChart(String title, String caption, List<Series> series, List<Group> groups) {
-  /** Longer bars are cut, so that the others can be compared. Their numbers tell the rest. */
+  /** Longer bars are truncated, so that the others stay comparable. Their labels show the value. */
   private static final double LONGEST_BAR = 6;
 
   /** The colours are distinguishable for colour-blind people too. */
@@ -313,7 +313,7 @@ record BarChart(String title, String caption, List<Series> series, List<Group> g
       return chart;
     }
 
-    /** A bar's number is cut off with its top, so the label has it. */
+    /** A truncated bar loses its number, so the label includes it. */
     private static String label(Group group) {
       StringBuilder label = new StringBuilder(String.join(" ", group.label()));
       group.ratios().stream()

@@ -218,7 +218,7 @@ public final class BenchCompareCommand implements Callable<Integer> {
                       CliException.badInput(
                           "--only", "unknown row '" + id + "'; the rows are " + new RowIds())));
     }
-    // In the order of measuring, not of the option.
+    // In measurement order, not in the order of the option's values.
     return Arrays.stream(Row.values()).filter(row -> rows.isEmpty() || rows.contains(row)).toList();
   }
 
@@ -396,7 +396,7 @@ public final class BenchCompareCommand implements Callable<Integer> {
   public static final class Contenders {
     private Contenders() {}
 
-    /** Whether it runs when nobody names contenders. */
+    /** Whether it runs by default, when no contenders are named. */
     static boolean isUsual(Contender contender) {
       return Names.isStele(contender.name()) || contender.name().equals(Names.ETCD);
     }

@@ -9,22 +9,22 @@ import java.util.Optional;
 import java.util.function.ToDoubleFunction;
 
 /**
- * A contender's results of a row, over all rounds.
+ * A contender's results for a row, over all rounds.
  *
- * @param figures empty if no round has a figure
- * @param problem why rounds have none, the first reason; empty if all have one
+ * @param figures empty if no round has a result
+ * @param problem the first reason why a round has no result; empty if all have one
  */
 public record Cell(Optional<Figures> figures, String problem) {
   /**
-   * The figures of the rounds; medians unless stated otherwise.
+   * The results of the rounds; medians unless stated otherwise.
    *
-   * @param median in the unit of the row's figure, like {@code min} and {@code max}
-   * @param rounds with a figure
-   * @param p50Millis of latencies; 0 if the row has none
-   * @param p99Millis the same
+   * @param median in the row's unit, like {@code min} and {@code max}
+   * @param rounds the number of rounds with a result
+   * @param p50Millis latency; 0 if the row has none
+   * @param p99Millis latency; 0 if the row has none
    * @param errors in all rounds
-   * @param cpuMicros CPU time of nodes and load for an operation; 0 if the row counts none
-   * @param note the first round's; may be empty
+   * @param cpuMicros CPU time of the nodes and the load per operation; 0 if the row counts none
+   * @param note from the first round; may be empty
    */
   public record Figures(
       double median,

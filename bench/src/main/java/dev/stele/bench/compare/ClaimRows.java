@@ -27,7 +27,7 @@ import org.HdrHistogram.Histogram;
 
 /**
  * Measures claimers of one pool, each with its own lease. When the pool is empty the clock is
- * paused: the leases are ended, the pool is filled again, and new claimers go on with new leases.
+ * paused: the leases are released, the pool is refilled, and new claimers continue with new leases.
  */
 final class ClaimRows {
   /** Items of the pool. */
@@ -38,7 +38,7 @@ final class ClaimRows {
   private static final long LEASE_TTL_MILLIS = 60_000;
   private static final long PREPARE_SECONDS = 60;
 
-  /** For a shorter rest of the time the pool is not filled again. */
+  /** The pool is not refilled if less time than this remains. */
   private static final long REST_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
   private final ScheduledExecutorService timer;
@@ -131,7 +131,7 @@ final class ClaimRows {
         if (claims == 0 && !before) {
           throw new IOException("the pool was empty from the beginning");
         }
-        // After other parts the rest of the time may be too short for a single claim.
+        // After earlier parts, the remaining time may be too short for a single claim.
         if (claims == 0 && sum.nanos == 0) {
           throw loop.nothing();
         }

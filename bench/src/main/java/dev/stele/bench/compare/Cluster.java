@@ -10,7 +10,7 @@ public interface Cluster extends AutoCloseable {
   /** The process ids, by node; 0 for one that does not run. */
   List<Long> pids();
 
-  /** The number of the node that leads. */
+  /** The index of the leader. */
   int leader() throws IOException;
 
   /**
@@ -21,8 +21,8 @@ public interface Cluster extends AutoCloseable {
   Driver connect(int connections) throws IOException;
 
   /**
-   * With what {@link dev.stele.bench.compare.system.NewClient} connects: its name, endpoints, and
-   * leader.
+   * The connection arguments for {@link dev.stele.bench.compare.system.NewClient}: its name, the
+   * endpoints and the leader.
    */
   List<String> newClient() throws IOException;
 
@@ -35,12 +35,12 @@ public interface Cluster extends AutoCloseable {
   void kill(int node) throws IOException, InterruptedException;
 
   /**
-   * Restarts it on its data, and waits until its reads include everything that was acknowledged
-   * before this call. The time that takes is the row's figure.
+   * Restarts the node on its data, and waits until its reads include everything acknowledged before
+   * this call. The elapsed time is the row's result.
    */
   void startAgain(int node) throws IOException, InterruptedException;
 
-  /** Stops all processes that it started, and waits for their end. */
+  /** Stops all processes that it started, and waits for them to exit. */
   @Override
   void close();
 }

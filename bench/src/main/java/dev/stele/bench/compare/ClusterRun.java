@@ -12,14 +12,14 @@ import java.util.stream.Stream;
  * @param drives in the order in which they are measured; at least one, all of the same cluster
  */
 record ClusterRun(int round, List<Drive> drives) {
-  /** Keeps its own list. */
+  /** Copies the list. */
   ClusterRun {
     drives = List.copyOf(drives);
   }
 
   /** A contender and its rows. */
   record Drive(Contender contender, List<Row> rows) {
-    /** Keeps its own list. */
+    /** Copies the list. */
     Drive {
       rows = List.copyOf(rows);
     }
@@ -59,8 +59,8 @@ record ClusterRun(int round, List<Drive> drives) {
   }
 
   /**
-   * What is measured, in order: first what needs new nodes, and last what kills them. The warm-up
-   * is before the first step that is not {@link Row#isFirst}.
+   * The steps in order: those that need fresh nodes first, those that kill nodes last. The warm-up
+   * runs before the first step that is not {@link Row#isFirst}.
    */
   List<Step> steps() {
     return Stream.<Predicate<Row>>of(

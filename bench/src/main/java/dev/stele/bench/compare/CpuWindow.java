@@ -13,14 +13,14 @@ final class CpuWindow {
   private double nodesUsed;
   private double selfUsed;
 
-  /** Begins. */
+  /** Starts measuring. */
   CpuWindow(Cluster cluster) {
     nodes = cluster.pids().stream().filter(pid -> pid != 0).toList();
     nodesBefore = Processes.cpuSeconds(nodes);
     selfBefore = Processes.cpuSeconds(self);
   }
 
-  /** Ends. */
+  /** Stops measuring. */
   void end() {
     nodesUsed = Math.max(0, Processes.cpuSeconds(nodes) - nodesBefore);
     selfUsed = Processes.cpuSeconds(self) - selfBefore;

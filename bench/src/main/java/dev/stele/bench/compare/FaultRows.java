@@ -71,7 +71,7 @@ final class FaultRows {
       this.loop = new ClosedLoop(clients, timer, clock, () -> false);
     }
 
-    /** A write that began after the old leader's end proves that there is a new one. */
+    /** A write that started after the old leader exited proves that there is a new leader. */
     private LoopOperation noticing(LoopOperation write) {
       return () -> {
         boolean after = goneNanos.get() != Long.MAX_VALUE;

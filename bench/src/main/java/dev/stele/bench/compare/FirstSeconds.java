@@ -16,12 +16,11 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Measures the first seconds of a cluster, as a client sees them that has just been started too:
- * neither is warmed up. One run of {@link NewClient} has the figures of all rows of new nodes. Used
- * by one thread.
+ * Measures the first seconds of a cluster as seen by a newly started client: neither is warmed up.
+ * One run of {@link NewClient} gives the results for all new-node rows. Used by one thread.
  */
 final class FirstSeconds {
-  /** Figures are told for each of these parts, too. */
+  /** Results are also reported for each interval of this length. */
   private static final long PART_MICROS = TimeUnit.SECONDS.toMicros(10);
 
   private static final Observed NOTHING = new Observed(List.of(), 0, 0);
@@ -39,7 +38,7 @@ final class FirstSeconds {
     return observed.of(row, duration);
   }
 
-  /** Runs the light load, unless this cluster has had it. */
+  /** Runs the light load, unless it has already run on this cluster. */
   void runOnce(Cluster cluster) throws IOException, InterruptedException {
     if (cluster != measured) {
       measured = cluster;
@@ -52,7 +51,7 @@ final class FirstSeconds {
     }
   }
 
-  /** Kills the leader, and has a new client begin as soon as another node leads. */
+  /** Kills the leader, and starts a new client as soon as another node is leader. */
   static Measured atNewLeader(Cluster cluster, Duration duration)
       throws IOException, InterruptedException {
     int former = cluster.leader();

@@ -12,10 +12,10 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A goal for Stele's figure, as a multiple of a peer's.
+ * A goal for Stele's result, as a multiple of a peer's.
  *
  * @param subject which of Stele's contenders
- * @param must the required ratio: at least, or at most if less is better
+ * @param must the required ratio: a minimum, or a maximum if lower is better
  * @param aim the desired ratio
  */
 public record Goal(Row row, String subject, String peer, double must, double aim) {
@@ -79,7 +79,7 @@ public record Goal(Row row, String subject, String peer, double must, double aim
     return row.figure().moreIsBetter() ? ratio >= bound : ratio <= bound;
   }
 
-  /** How far a goal is reached, from the best to the worst. */
+  /** How well a goal is met, from best to worst. */
   public enum Mark {
     AIM_REACHED("aim reached"),
     REACHED("reached"),

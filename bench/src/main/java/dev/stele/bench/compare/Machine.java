@@ -62,7 +62,7 @@ public record Machine(
     return matcher.find() ? matcher.group(1).strip() : otherwise;
   }
 
-  /** One line for people. */
+  /** A one-line, human-readable description. */
   public String text() {
     return String.format(
         Locale.ROOT,
@@ -106,7 +106,7 @@ public record Machine(
     }
   }
 
-  /** Reads figures of processes from {@code /proc}. */
+  /** Reads process statistics from {@code /proc}. */
   static final class Processes {
     private static final Pattern RSS = Pattern.compile("VmRSS:\\s+(\\d+) kB");
     private static final double TICKS_PER_SECOND = 100;
@@ -116,7 +116,7 @@ public record Machine(
 
     private Processes() {}
 
-    /** Finds a node that has ended by itself. */
+    /** Finds a node that has exited unexpectedly. */
     static Optional<String> death(Cluster cluster) {
       List<Long> pids = cluster.pids();
       for (int node = 0; node < pids.size(); node++) {
@@ -128,7 +128,7 @@ public record Machine(
       return Optional.empty();
     }
 
-    /** CPU seconds that these processes have used; ended ones count as 0. */
+    /** CPU seconds that these processes have used; exited ones count as 0. */
     static double cpuSeconds(List<Long> pids) {
       double sum = 0;
       for (long pid : pids) {

@@ -9,7 +9,7 @@ public final class Names {
   /** Stele through its client library. */
   public static final String STELE = "stele";
 
-  /** Stele with one RPC an operation. */
+  /** Stele with one RPC per operation. */
   public static final String STELE_RAW = "stele (one RPC a call)";
 
   /** Stele through its etcd listener, with the client of {@link #ETCD}. */

@@ -32,7 +32,7 @@ public final class Operations {
   /** The prefix that is watched. */
   static final String WATCHED = "watched/";
 
-  /** In the mix one of this many operations is a write. */
+  /** In the mixed load, one in this many operations is a write. */
   private static final int WRITE_EACH = 5;
 
   private static final String[] NAMES = names(PREFIX, KEYS);
@@ -99,7 +99,7 @@ public final class Operations {
     return WATCHED_NAMES[(int) (number % WATCHED_KEYS)];
   }
 
-  /** Writes into the value when its write was due. */
+  /** Stamps the value with the time at which its write was due. */
   static byte[] stamped(byte[] value, long dueNanos) {
     ByteBuffer.wrap(value).putLong(dueNanos);
     return value;
@@ -138,7 +138,7 @@ public final class Operations {
   static final Duration FILL_BOUND = Duration.ofMinutes(4);
 
   /**
-   * Writes keys of six digits behind a prefix; a write that fails is made again.
+   * Writes keys made of a prefix and six digits; failed writes are retried.
    *
    * @param from the number of the first key
    * @param to the number after the last one

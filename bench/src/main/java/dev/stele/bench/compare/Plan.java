@@ -21,7 +21,7 @@ import java.util.Set;
  *     cluster's further clients run only the main rows
  */
 public record Plan(Times times, int rounds, List<Row> rows, Path directory, boolean abridged) {
-  /** The most rounds. */
+  /** The maximum number of rounds. */
   public static final int ROUNDS_MAX = 20;
 
   private static final Set<Row> SLOWEST = Set.of(Row.FIRST_TERM, Row.RESTART);
@@ -37,7 +37,7 @@ public record Plan(Times times, int rounds, List<Row> rows, Path directory, bool
           Row.KUBE_LIST,
           Row.KUBE_CACHE);
 
-  /** Checks the ranges; the message of the exception is for people. */
+  /** Checks the ranges; the exception message is shown to the user. */
   public Plan {
     if (rounds < 1 || rounds > ROUNDS_MAX) {
       throw new IllegalArgumentException(
@@ -95,7 +95,7 @@ public record Plan(Times times, int rounds, List<Row> rows, Path directory, bool
         .filter(row -> !further || (abridged ? MAIN.contains(row) : !row.isPerCluster()))
         .filter(
             row -> !(row.isFault() || row.isFirst()) || !contender.name().equals(Names.STELE_RAW))
-        // The new client of these rows knows no TLS.
+        // The new client of these rows does not support TLS.
         .filter(row -> !row.isFirst() || !Names.isSecured(contender.name()))
         .toList();
   }

@@ -16,9 +16,9 @@ public final class Ports {
   private int next;
 
   /**
-   * Searches from a port on.
+   * Searches upwards from a port.
    *
-   * @param first 1,024 to 30,000: below the ports of outgoing connections
+   * @param first 1,024 to 30,000: below the ephemeral ports
    */
   public Ports(int first) {
     if (first < 1_024 || first > 30_000) {

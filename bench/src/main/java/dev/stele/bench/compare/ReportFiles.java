@@ -55,7 +55,7 @@ public final class ReportFiles {
     Files.writeString(file, text, StandardCharsets.UTF_8);
   }
 
-  /** The results of every round, for programs. */
+  /** The machine-readable results of every round. */
   static final class Csv {
     private static final String HEAD =
         "round,contender,row,unit,value,perSecond,p50Millis,p99Millis,maxMillis,operations,errors,"
@@ -116,7 +116,7 @@ public final class ReportFiles {
     }
   }
 
-  /** The report for people. */
+  /** The human-readable report. */
   static final class Markdown {
     private Markdown() {}
 
@@ -221,7 +221,7 @@ public final class ReportFiles {
    * @param rows each as long as {@code heads}
    */
   public record Grid(List<String> heads, List<List<String>> rows) {
-    /** Keeps its own lists. */
+    /** Copies the lists. */
     public Grid {
       heads = List.copyOf(heads);
       rows = List.copyOf(rows);

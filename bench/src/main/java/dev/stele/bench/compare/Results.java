@@ -14,7 +14,7 @@ import java.util.Optional;
  */
 public record Results(
     Plan plan, Machine machine, List<Column> columns, List<Results.Sample> samples, boolean cut) {
-  /** Keeps its own lists. */
+  /** Copies the lists. */
   public Results {
     columns = List.copyOf(columns);
     samples = List.copyOf(samples);
@@ -37,7 +37,7 @@ public record Results(
       List<String> warnings,
       List<Row> rows,
       Warmup warmup) {
-    /** Keeps its own lists. */
+    /** Copies the lists. */
     public Column {
       settings = List.copyOf(settings);
       warnings = List.copyOf(warnings);
@@ -55,7 +55,7 @@ public record Results(
     /** For a contender that was not run. */
     public static final Warmup NONE = new Warmup(Duration.ZERO, List.of());
 
-    /** Keeps its own list. */
+    /** Copies the list. */
     public Warmup {
       others = List.copyOf(others);
     }
@@ -81,14 +81,14 @@ public record Results(
   /**
    * The result of one row in one turn.
    *
-   * @param value in the unit of the row's figure
-   * @param perSecond successes a second; 0 if the row has none
+   * @param value in the row's unit
+   * @param perSecond successes per second; 0 if the row has none
    * @param latency of successes; all 0 if the row has none
    * @param operations successes
    * @param errors failures
    * @param seconds measured time
    * @param serverCpuSeconds CPU time of all nodes in the measured time
-   * @param loadCpuSeconds CPU time of this process meanwhile
+   * @param loadCpuSeconds CPU time of this process in the measured time
    * @param note a remark; may be empty
    */
   public record Measured(
@@ -103,17 +103,17 @@ public record Results(
       String note) {
     private static final Spread NO_LATENCY = new Spread(0, 0, 0);
 
-    /** A figure without rates and latencies. */
+    /** A result without rates or latencies. */
     static Measured of(double value, String note) {
       return new Measured(value, 0, NO_LATENCY, 0, 0, 0, 0, 0, note);
     }
   }
 
-  /** The median of a few figures. */
+  /** The median of a few values. */
   public static final class Median {
     private Median() {}
 
-    /** The middle figure, or the mean of the two in the middle; there must be at least one. */
+    /** The middle value, or the mean of the two middle values. Requires at least one. */
     public static double of(List<Double> figures) {
       List<Double> sorted = figures.stream().sorted().toList();
       int size = sorted.size();

@@ -7,7 +7,7 @@ import java.util.Optional;
 
 /** The rows of the comparison, in the order in which they are measured. */
 public enum Row {
-  /** These first: neither the cluster nor the client is warmed up. */
+  /** These run first: neither the cluster nor the client is warmed up. */
   FIRST_CALL("a new client's first put", Kind.FIRST_SECONDS, 1, Figure.P50_MILLIS),
   FIRST_PUTS("put, 20 a second on new nodes", Kind.FIRST_SECONDS, 1, Figure.P50_MILLIS),
   FIRST_EVENTS("watch delay during those puts", Kind.FIRST_SECONDS, 1, Figure.P50_MILLIS),
@@ -42,7 +42,7 @@ public enum Row {
   FAILOVER("failover, kill -9 of the leader", Kind.FAILOVER, 64, Figure.MILLIS),
   RESTART("restart of one node", Kind.RESTART, 0, Figure.MILLIS);
 
-  /** What is done. */
+  /** The type of measurement. */
   public enum Kind {
     FIRST_SECONDS(Ability.WATCH),
     FIRST_RENEWALS(Ability.LEASE),
@@ -87,7 +87,7 @@ public enum Row {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /** Its title for people. */
+  /** Its human-readable title. */
   public String title() {
     return title;
   }
@@ -99,17 +99,17 @@ public enum Row {
         : title;
   }
 
-  /** What is done. */
+  /** The type of measurement. */
   public Kind kind() {
     return kind;
   }
 
-  /** Clients with one operation under way each; for watch rows the watchers. */
+  /** The number of clients, each with one operation in flight; for watch rows, of watchers. */
   public int clients() {
     return clients;
   }
 
-  /** The figure that is compared. */
+  /** The metric that is compared. */
   public Figure figure() {
     return figure;
   }
@@ -127,7 +127,7 @@ public enum Row {
         || kind == Kind.FIRST_TERM;
   }
 
-  /** Whether it tells how long a killed node is missed. */
+  /** Whether it measures recovery after a node is killed. */
   public boolean isFault() {
     return needed() == Ability.FAULTS;
   }
@@ -142,7 +142,7 @@ public enum Row {
     return Arrays.stream(values()).filter(row -> row.id().equals(id)).findFirst();
   }
 
-  /** The figure of a row that is compared. */
+  /** The metric by which a row is compared. */
   public enum Figure {
     PER_SECOND("ops/s", true),
     EVENTS_PER_SECOND("events/s", true),
@@ -166,7 +166,7 @@ public enum Row {
       return unit;
     }
 
-    /** Whether a higher figure is better. */
+    /** Whether a higher value is better. */
     public boolean moreIsBetter() {
       return moreIsBetter;
     }

@@ -27,7 +27,7 @@ import java.util.concurrent.TimeoutException;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
-/** Makes the load of each row, and measures it. Used by one thread. */
+/** Generates and measures the load of each row. Used by one thread. */
 public final class RowLoad implements Bench {
   private static final int LEASES = 1_000;
   private static final long LEASE_TTL_MILLIS = 60_000;
@@ -47,10 +47,10 @@ public final class RowLoad implements Bench {
   private int leaseRuns;
 
   /**
-   * A load.
+   * Creates a load generator.
    *
    * @param timer for the loads; the caller closes it
-   * @param clock what times and waits go by
+   * @param clock for measuring and waiting
    */
   public RowLoad(Times times, ScheduledExecutorService timer, LoadClock clock) {
     this.times = times;
@@ -96,7 +96,7 @@ public final class RowLoad implements Bench {
   /** Runs one load; returns why it failed, or null. */
   private @Nullable IOException warm(WarmUp.Step step) throws InterruptedException {
     try {
-      // Figures of cold servers are not used.
+      // Results from cold servers are discarded.
       Measured unused = measure(step.session(), step.row(), Duration.ZERO, step.duration());
       return null;
     } catch (NothingYetException slow) {
@@ -239,10 +239,10 @@ public final class RowLoad implements Bench {
   }
 
   /**
-   * Divides the time of a warm-up among the rows' loads. After a change of the load a JVM compiles
-   * again. That affects rows with few clients most, because they make too few calls to be compiled
-   * soon, so these come last. Writes get more than half of the time: their path is the longest, and
-   * runs on all nodes.
+   * Divides the warm-up time among the rows' loads. A JVM recompiles when the load changes. That
+   * affects rows with few clients most, because they make too few calls to trigger compilation
+   * soon, so these run last. Writes get more than half of the time: their code path is the longest,
+   * and runs on all nodes.
    */
   static final class WarmUp {
     /** In this order, one after the other. */

@@ -27,7 +27,7 @@ import java.util.function.Consumer;
 
 /**
  * Runs the turns of a comparison, one cluster at a time. A failure is reported in the rows that it
- * affects, and the next turn goes on.
+ * affects, and the run continues with the next turn.
  */
 public final class Runner {
   private final Plan plan;
@@ -195,7 +195,7 @@ public final class Runner {
       }
     }
 
-    /** Whether all went well. */
+    /** Returns whether it succeeded. */
     private boolean use(Clients clients) throws InterruptedException {
       boolean well = connect(clients);
       if (clients.sessions.isEmpty()) {
@@ -218,7 +218,7 @@ public final class Runner {
             return false;
           }
           if (step.row() == Row.FIRST_TERM) {
-            // They would go on through the former leader, which takes longer.
+            // The clients would keep sending through the former leader, which is slower.
             clients.close();
             well &= connect(clients);
             if (clients.sessions.isEmpty()) {
@@ -230,7 +230,7 @@ public final class Runner {
       return well;
     }
 
-    /** A contender that can't connect has no figures; the others go on. */
+    /** A contender that cannot connect has no results; the others continue. */
     private boolean connect(Clients clients) throws InterruptedException {
       boolean well = true;
       for (Drive drive : turn.drives()) {
@@ -288,7 +288,7 @@ public final class Runner {
       }
     }
 
-    /** Whether a node has ended in this step; then the remaining rows report that. */
+    /** Whether a node exited during this step; if so, the remaining rows report that. */
     private boolean died(Step step, Cluster cluster) {
       Optional<String> death = Processes.death(cluster);
       if (death.isEmpty()) {
@@ -401,7 +401,7 @@ public final class Runner {
     }
   }
 
-  /** Makes and measures the load of the rows. */
+  /** Generates and measures the load of the rows. */
   interface Bench {
     /**
      * A running contender.
@@ -412,25 +412,25 @@ public final class Runner {
 
     /** A contender, and the rows that it will be measured in. */
     record Load(Session session, List<Row> rows) {
-      /** Keeps its own list. */
+      /** Copies the list. */
       public Load {
         rows = List.copyOf(rows);
       }
     }
 
     /**
-     * Writes the keys that reads need, and then makes the loads of all rows.
+     * Writes the keys that reads need, and then runs the loads of all rows.
      *
-     * @param loads all on one cluster, which share the time; at least one
-     * @throws IOException when the keys can't be written, or when a load failed; the others were
-     *     run anyway
+     * @param loads all on one cluster; they share the time. At least one
+     * @throws IOException when the keys cannot be written, or when a load failed; the others were
+     *     still run
      */
     void warmUp(List<Load> loads, Duration duration) throws IOException, InterruptedException;
 
     /**
      * Measures a row.
      *
-     * @throws IOException when there is no figure
+     * @throws IOException when there is no result
      */
     Measured measure(Session session, Row row) throws IOException, InterruptedException;
   }

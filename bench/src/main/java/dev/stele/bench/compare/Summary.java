@@ -55,7 +55,7 @@ public final class Summary {
     return Optional.of(Cell.of(samples));
   }
 
-  /** A contender's figures of a row, if it has any. */
+  /** A contender's results for a row, if it has any. */
   public Optional<Figures> figures(Row row, String contender) {
     return results.columns().stream()
         .filter(column -> column.name().equals(contender))
@@ -88,8 +88,8 @@ public final class Summary {
   }
 
   /**
-   * The verdict on a row of Stele's: the worst of its goals against all peers, and short if a p99
-   * is higher than a peer's. Empty without a goal or without figures.
+   * The verdict on one of Stele's rows: the worst mark among its goals against all peers. The row
+   * falls short if a p99 is higher than a peer's. Empty without a goal or without results.
    */
   public Optional<Mark> verdict(Row row, String subject) {
     Optional<Mark> byOwnBound =

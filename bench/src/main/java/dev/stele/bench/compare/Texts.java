@@ -7,9 +7,9 @@ import dev.stele.bench.compare.Results.Warmup;
 import java.util.Locale;
 import java.util.Optional;
 
-/** Formats figures for tables. */
+/** Formats results for tables. */
 final class Texts {
-  /** Lower figures are shown with fractions. */
+  /** Smaller values are shown with decimals. */
   private static final double FRACTIONS_BELOW = 100;
 
   private Texts() {}

@@ -8,14 +8,14 @@ import java.time.Duration;
  *
  * @param warmup load of all rows before the first one; the same for every cluster
  * @param row measured time of a row
- * @param settle load before the measured time of a row, not measured
- * @param first seconds of a new cluster, before the warm-up
- * @param kills of leaders in the failover row
+ * @param settle unmeasured load before the measured time of a row
+ * @param first how long a new cluster is measured, before the warm-up
+ * @param kills leader kills in the failover row
  * @param restartKeys number of keys when a node is restarted
  */
 public record Times(
     Duration warmup, Duration row, Duration settle, Duration first, int kills, int restartKeys) {
-  /** For figures to publish. */
+  /** For results to publish. */
   public static final Times FULL =
       new Times(seconds(12), seconds(3), millis(300), seconds(30), 1, 200_000);
 
@@ -25,7 +25,7 @@ public record Times(
 
   private static final int WARMUP_MAX_SECONDS = 3_600;
 
-  /** The most keys of a restart: they have six digits. */
+  /** The maximum number of keys in the restart row: keys have six digits. */
   public static final int RESTART_KEYS_MAX = 1_000_000;
 
   // Rough times of a cluster of three on two cores, for estimates.
@@ -68,7 +68,7 @@ public record Times(
   /** How long a row takes, roughly. */
   Duration estimate(Row row) {
     return switch (row.kind()) {
-      // One run has the figures of all these rows.
+      // One run gives the results for all these rows.
       case FIRST_SECONDS -> row == Row.FIRST_CALL ? first : Duration.ZERO;
       case FIRST_RENEWALS, LIGHT_MEMORY, MEMORY, GC_PAUSE -> Duration.ZERO;
       case FIRST_TERM -> KILL.plus(measured(row));

@@ -83,7 +83,7 @@ final class WatchRows {
     }
   }
 
-  /** Measures the events a second while clients write as fast as possible. */
+  /** Measures events per second while clients write as fast as possible. */
   Measured saturated(Session session, Row row, Duration settle, Duration measured)
       throws IOException, InterruptedException {
     try (Watchers watchers = new Watchers(clock)) {
@@ -155,8 +155,8 @@ final class WatchRows {
   }
 
   /**
-   * Many watchers of one prefix. A delay counts from when the write was due, which is in its value.
-   * It belongs to the measured time if the write was due then, so a stall at the end is included.
+   * Many watchers of one prefix. A delay is measured from when the write was due, which its value
+   * records. A write counts if it was due in the measured time, so a stall at the end is included.
    */
   static final class Watchers implements AutoCloseable {
     private static final long DELAY_MAX_MICROS = TimeUnit.HOURS.toMicros(1);
@@ -181,7 +181,7 @@ final class WatchRows {
       }
     }
 
-    /** Begins the measured time: writes count that are due in it. */
+    /** Starts the measured time. Writes that are due in it count. */
     void measure(long nanos) {
       long from = clock.getAsLong();
       toNanos = from + nanos;
@@ -203,9 +203,7 @@ final class WatchRows {
       return delivered.sum();
     }
 
-    /**
-     * Waits until there were this many events; returns how many are missing after the time limit.
-     */
+    /** Waits for this many events; returns how many are still missing at the timeout. */
     long awaitDelivered(long events, long boundMillis) throws InterruptedException {
       long end = clock.getAsLong() + TimeUnit.MILLISECONDS.toNanos(boundMillis);
       while (delivered() < events && end - clock.getAsLong() > 0) {

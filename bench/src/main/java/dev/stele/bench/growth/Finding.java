@@ -4,22 +4,22 @@ package dev.stele.bench.growth;
 import java.util.Optional;
 
 /**
- * One figure, or why there is none.
+ * One result, or why there is none.
  *
- * @param nodes of the cluster
- * @param facts in it
+ * @param nodes in the cluster
+ * @param facts in the cluster
  * @param watchers 0 without watchers
- * @param figure empty when there is none
- * @param problem why not; empty when there is
+ * @param figure empty if there is no result
+ * @param problem why there is no result; empty if there is one
  */
 public record Finding(
     Measure what, int nodes, int facts, int watchers, Optional<Figure> figure, String problem) {
   /**
-   * A figure.
+   * A result.
    *
    * @param value in {@link Measure#unit}
-   * @param p50Millis of latencies, of watches the delay; 0 where none is timed
-   * @param p99Millis the same
+   * @param p50Millis latency, or delivery delay for watches; 0 if not timed
+   * @param p99Millis likewise
    * @param note a remark; may be empty
    */
   public record Figure(double value, double p50Millis, double p99Millis, String note) {}

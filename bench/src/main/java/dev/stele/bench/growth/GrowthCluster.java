@@ -56,7 +56,7 @@ public interface GrowthCluster extends AutoCloseable {
   /** Writes the facts with these numbers. */
   void fill(int from, int to) throws IOException, InterruptedException;
 
-  /** Makes the loads that are measured later. */
+  /** Runs the loads that are measured later. */
   void warmUp(Duration duration) throws IOException, InterruptedException;
 
   /**

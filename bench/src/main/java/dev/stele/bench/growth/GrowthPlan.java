@@ -7,12 +7,12 @@ import java.util.List;
 /**
  * The settings of a run.
  *
- * @param facts sizes of a cluster of three, ascending; may be empty
- * @param nodes clusters of so many nodes, with {@link #BASE_FACTS} facts; may be empty
- * @param watchers numbers of watchers of a cluster of three with {@link #BASE_FACTS} facts; may be
+ * @param facts fact counts for a three-node cluster, ascending; may be empty
+ * @param nodes cluster sizes, each with {@link #BASE_FACTS} facts; may be empty
+ * @param watchers watcher counts for a three-node cluster with {@link #BASE_FACTS} facts; may be
  *     empty
- * @param warmup load before the first figure of each cluster
- * @param measured time of each figure
+ * @param warmup load before the first measurement on each cluster
+ * @param measured duration of each measurement
  */
 public record GrowthPlan(
     List<Integer> facts,
@@ -23,16 +23,16 @@ public record GrowthPlan(
   /** The number of facts if it does not vary. */
   public static final int BASE_FACTS = 10_000;
 
-  /** The most facts: keys have six digits. */
+  /** The maximum number of facts: keys have six digits. */
   public static final int FACTS_MAX = 1_000_000;
 
-  /** The most nodes of a cluster. */
+  /** The maximum cluster size. */
   public static final int NODES_MAX = 9;
 
-  /** The most watchers. */
+  /** The maximum number of watchers. */
   public static final int WATCHERS_MAX = 20_000;
 
-  /** Checks the ranges; the message of the exception is for people. */
+  /** Checks the ranges; the exception message is shown to the user. */
   public GrowthPlan {
     facts = facts.stream().sorted().distinct().toList();
     nodes = List.copyOf(nodes);

@@ -10,7 +10,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Measures clusters of growing size. A failure is reported in place of the figure. */
+/** Measures clusters of growing size. A failure is reported in place of the result. */
 public final class GrowthRun {
   /** The number of watchers if it does not vary. */
   static final int BASE_WATCHERS = 100;
@@ -113,7 +113,7 @@ public final class GrowthRun {
       progress.accept(String.format(Locale.ROOT, "writing up to %,d facts", facts));
       cluster.fill(there, facts);
       there = facts;
-      // Before the loads, which write some facts again and again.
+      // Before the loads, which overwrite some facts repeatedly.
       note(
           Measure.DISK,
           BASE_NODES,
@@ -125,7 +125,7 @@ public final class GrowthRun {
     note(Measure.RESTART, BASE_NODES, there, 0, cluster::restart);
   }
 
-  /** Measures one figure. */
+  /** Takes one measurement. */
   private interface Measurement {
     Figure measure() throws IOException, InterruptedException;
   }

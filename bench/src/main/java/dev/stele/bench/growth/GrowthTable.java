@@ -7,15 +7,15 @@ import dev.stele.bench.growth.Finding.Figure;
 import java.util.List;
 import java.util.Locale;
 
-/** Formats the figures as tables. */
+/** Formats the results as tables. */
 public final class GrowthTable {
-  /** The column heads. */
+  /** The column headers. */
   public static final List<String> HEADS =
       List.of("what", "nodes", "facts", "watchers", "figure", "unit", "p50 ms", "p99 ms", "note");
 
   private GrowthTable() {}
 
-  /** A line of the table for people. */
+  /** One row of the human-readable table. */
   public static List<String> cells(Finding finding) {
     return List.of(
         finding.what().id(),
@@ -36,7 +36,7 @@ public final class GrowthTable {
     return value == 0 ? "–" : String.format(Locale.ROOT, "%.2f", value);
   }
 
-  /** All figures as CSV. */
+  /** All results as CSV. */
   public static String csv(List<Finding> findings) {
     StringBuilder text =
         new StringBuilder("what,nodes,facts,watchers,value,unit,p50Millis,p99Millis,note\n");

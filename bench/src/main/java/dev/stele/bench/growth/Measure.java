@@ -24,7 +24,7 @@ public enum Measure {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** The unit of its figure. */
+  /** The unit of its result. */
   public String unit() {
     return unit;
   }

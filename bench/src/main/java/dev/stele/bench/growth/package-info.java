@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Measures how Stele's figures change with the number of facts, nodes and watchers. */
+/** Measures how Stele's performance changes with the number of facts, nodes and watchers. */
 @NullMarked
 package dev.stele.bench.growth;
 

@@ -24,14 +24,15 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Clients that have one operation under way each, and start the next when it completes: as fast as
- * the system answers, or no faster than a {@link Pacer} allows. One thread starts and ends it.
+ * Clients that each keep one operation in flight, and start the next when it completes: as fast as
+ * the system responds, or no faster than a {@link Pacer} allows. One thread starts and ends the
+ * loop.
  */
 public final class ClosedLoop {
   /** How long the last operations may take after the end. */
   static final Duration DRAIN = Duration.ofSeconds(30);
 
-  /** How long after the end operations may start that were due before it. */
+  /** How long after the end an operation that was due before it may still start. */
   static final Duration BACKLOG = Duration.ofSeconds(10);
 
   private static final Failure NOT_BEGUN = new Failure("NOT_BEGUN", false);
@@ -47,10 +48,10 @@ public final class ClosedLoop {
   private volatile boolean ended;
 
   /**
-   * Clients that have not started, and will go as fast as the system answers.
+   * Creates unpaced clients, without starting them.
    *
    * @param operations what each client repeats
-   * @param timer starts the clients, and waits after failures; the caller closes it
+   * @param timer starts the clients, and delays them after failures; the caller closes it
    * @param nanoTime a monotonic clock
    * @param finished whether there is nothing left to do
    */
@@ -101,8 +102,8 @@ public final class ClosedLoop {
   }
 
   /**
-   * Calls {@code call} for each number, many at a time, and again where it failed, until all have
-   * succeeded or the time is over.
+   * Calls {@code call} for each number, many at a time, and retries failures until all have
+   * succeeded or the time is up.
    *
    * @param from the first number
    * @param to the number after the last one
@@ -120,7 +121,7 @@ public final class ClosedLoop {
     return forEach(from, to, SWEEP_CLIENTS, call, bound, timer, nanoTime);
   }
 
-  /** The same with at most {@code atOnce} calls under way. */
+  /** The same with at most {@code atOnce} calls in flight. */
   public static int forEach(
       int from,
       int to,
@@ -169,14 +170,14 @@ public final class ClosedLoop {
     return succeeded.get();
   }
 
-  /** What it measures, once that is started. */
+  /** The meter, which records once it is started. */
   public Meter meter() {
     return meter;
   }
 
   /** Starts the clients. */
   public void start() {
-    // Not here: a driver that completes at once would never give this thread back.
+    // Not on this thread: a driver that completes synchronously would never return it.
     clients.forEach(client -> timer.execute(client::start));
     if (pacer instanceof Pacer.Steady steady) {
       ticking =
@@ -185,7 +186,7 @@ public final class ClosedLoop {
     }
   }
 
-  /** Goes on after the end, for clients that begin to wait in the same moment. */
+  /** Keeps running after the end, for clients that start to wait at that same moment. */
   private void tick(Pacer.Steady steady) {
     if (ended) {
       steady.wakeAll();
@@ -195,11 +196,11 @@ public final class ClosedLoop {
   }
 
   /**
-   * Ends the loop: waits for operations under way, and with a pace for those that were due before
-   * {@code nowNanos}. Those that a slow system never got to are counted as failures.
+   * Ends the loop. Waits for operations in flight and, if paced, for those that were due before
+   * {@code nowNanos}. Those that never started because the system was slow count as failures.
    *
    * @param drain how long operations may take after the end
-   * @throws IOException when something does not complete
+   * @throws IOException when an operation does not complete
    */
   void end(long nowNanos, Duration drain) throws IOException, InterruptedException {
     if (!(pacer instanceof Pacer.Steady steady)) {
@@ -225,16 +226,16 @@ public final class ClosedLoop {
   }
 
   /**
-   * Starts no more operations, and waits for those under way.
+   * Starts no more operations, and waits for those in flight.
    *
-   * @throws IOException when something does not complete
+   * @throws IOException when an operation does not complete
    */
   public void end() throws IOException, InterruptedException {
     ended = true;
     await(DRAIN);
   }
 
-  /** Has the clients end, without waiting for them. */
+  /** Stops the clients without waiting for them. */
   public void abandon() {
     ended = true;
   }

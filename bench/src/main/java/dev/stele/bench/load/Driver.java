@@ -8,9 +8,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * A client of the system that is measured. Thread-safe; futures complete on any thread. It goes on
- * through failovers: an operation fails when it was refused or its outcome is unknown, and the next
- * one finds the new leader. Operations that a system does not have fail.
+ * A client of the system under test. Thread-safe; futures complete on any thread. It survives
+ * failovers: an operation fails if it was rejected or its outcome is unknown, and the next one
+ * finds the new leader. Unsupported operations fail.
  */
 public interface Driver extends AutoCloseable {
   /**
@@ -26,9 +26,9 @@ public interface Driver extends AutoCloseable {
   }
 
   /**
-   * Shows every change that put a value at {@code key}, newest first, beginning with the newest
-   * acknowledged state; {@code visitor} is called by one thread at a time. Fails when it is known
-   * that earlier ones were compacted.
+   * Visits every put of {@code key}, newest first, starting at the latest acknowledged state;
+   * {@code visitor} is called by one thread at a time. Fails if earlier changes are known to be
+   * compacted.
    */
   default CompletableFuture<Void> history(String key, Consumer<Found> visitor) {
     return unsupported();
@@ -46,11 +46,11 @@ public interface Driver extends AutoCloseable {
   }
 
   /**
-   * One watcher of everything below {@code prefix}, which ends in a slash.
+   * Watches everything below {@code prefix}, which ends in a slash.
    *
    * @param changes receives each value that is put there, in order; if a system's events carry no
    *     value, the driver reads it first
-   * @return once the watch is in force; closing it ends it
+   * @return once the watch is established; closing it cancels the watch
    */
   default AutoCloseable watch(String prefix, Consumer<byte[]> changes) {
     throw new UnsupportedOperationException("this system has no watches");
@@ -61,7 +61,7 @@ public interface Driver extends AutoCloseable {
     return unsupported();
   }
 
-  /** Renews leases; completes once all are. */
+  /** Renews leases; completes when all are renewed. */
   default CompletableFuture<Void> renew(List<String> leases) {
     return unsupported();
   }

@@ -14,7 +14,7 @@ public interface FeedStream extends AutoCloseable {
   /** Stops reading. */
   void stall();
 
-  /** Reads again. */
+  /** Resumes reading. */
   void goOn();
 
   @Override

@@ -39,7 +39,7 @@ public final class GrpcFeed implements WatchFeed {
       new MultiThreadIoEventLoopGroup(EVENT_LOOPS, NioIoHandler.newFactory());
 
   /**
-   * Connects to nothing yet.
+   * Does not connect yet.
    *
    * @param endpoint {@code host:port} of the node
    */
@@ -121,7 +121,7 @@ public final class GrpcFeed implements WatchFeed {
         case REFUSED -> sink.ended(id, text(response.getRefused().getProblem()));
         case ENDED -> sink.ended(id, text(response.getEnded().getProblem()));
         default -> {
-          // Progress marks.
+          // Progress notifications.
         }
       }
       if (!stalled) {

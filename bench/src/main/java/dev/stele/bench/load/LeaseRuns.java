@@ -35,7 +35,7 @@ public final class LeaseRuns {
 
   /** Holds and renews many leases from one process. */
   public static final class HoldRun {
-    /** Acquisitions and releases under way at a time. */
+    /** The maximum number of acquisitions and releases in flight. */
     private static final int UNDER_WAY = 256;
 
     private static final int DIGITS = 3;
@@ -162,7 +162,7 @@ public final class LeaseRuns {
       /** The greatest number of leases or waiters. */
       public static final int LEASES_MAX = 100_000;
 
-      /** Checks the ranges; the message of the exception is for people. */
+      /** Checks the ranges; the exception message is shown to the user. */
       public HoldOptions {
         if (leases < 1 || leases > LEASES_MAX) {
           throw new IllegalArgumentException(
@@ -181,9 +181,9 @@ public final class LeaseRuns {
      * @param seconds measured time
      * @param renewals acknowledged in the measured time
      * @param roundTrip of a renewal, from before it was sent to its acknowledgement
-     * @param lost leases that were lost; 0 in a good run
-     * @param entries that were added to the log meanwhile, also by others
-     * @param revisions that came meanwhile
+     * @param lost leases that were lost; 0 in a successful run
+     * @param entries log entries added during the run, including by other clients
+     * @param revisions revisions added during the run
      */
     public record HoldReport(
         HoldOptions options,
@@ -204,8 +204,8 @@ public final class LeaseRuns {
       private Parallel() {}
 
       /**
-       * Sends a request for each of {@code all}, with a limit of those under way, and waits until
-       * all have succeeded or failed.
+       * Sends a request for each of {@code all}, with a limit on requests in flight, and waits
+       * until all have succeeded or failed.
        */
       public static <T> void forEach(
           List<T> all, int underWay, Function<T, CompletableFuture<?>> request)
@@ -248,9 +248,7 @@ public final class LeaseRuns {
     private final LeaseOptions each;
     private final CountDownLatch open;
     private final Set<String> failures = new ConcurrentSkipListSet<>();
-    // Written by the holder of the lease, which is one at a time; under the lock for the thread
-    // that
-    // reports.
+    // Written by the lease's one current holder; locked for the reporting thread.
     private final Histogram micros = new Histogram(1, TimeUnit.HOURS.toMicros(1), DIGITS);
     private long releasedNanos;
     private long lastToken;
@@ -380,7 +378,7 @@ public final class LeaseRuns {
         return handOvers / seconds;
       }
 
-      /** Whether the run was good. */
+      /** Whether the run passed. */
       public boolean holds() {
         return tokensGrew && failures.isEmpty();
       }

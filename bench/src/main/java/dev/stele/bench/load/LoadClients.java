@@ -8,8 +8,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Opens clients whose start is behind them. After its first requests a client loads Netty, and
- * stands still for a second or more meanwhile. A load would report that as the cluster's pause.
+ * Opens clients that are fully initialized. After its first requests a client loads Netty, which
+ * stalls it for a second or more. A load would report that as a pause of the cluster.
  */
 final class LoadClients {
   /** More than the 64 that a client makes before it must have loaded Netty. */
@@ -26,7 +26,7 @@ final class LoadClients {
       throws InterruptedException, ExecutionException {
     StoreClient first = opener.get();
     try {
-      // What one client has loaded is there for all.
+      // Classes that one client has loaded are shared by all.
       for (int request = 0; request < FIRST_REQUESTS; request++) {
         var unused = first.cluster().whoAmI().get();
       }

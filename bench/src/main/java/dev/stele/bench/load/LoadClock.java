@@ -5,10 +5,10 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/** A monotonic clock in nanoseconds, by which a load also waits while it is measured. */
+/** A monotonic clock in nanoseconds, which a load also uses to wait during measurement. */
 @FunctionalInterface
 public interface LoadClock extends LongSupplier {
-  /** Waits until {@code sooner} is open or the time is over; tells whether it is open. */
+  /** Waits until {@code sooner} opens or the time is up; returns whether it is open. */
   default boolean await(CountDownLatch sooner, long nanos) throws InterruptedException {
     return sooner.await(nanos, TimeUnit.NANOSECONDS);
   }

@@ -74,7 +74,7 @@ abstract class LoadCommand implements Callable<Integer> {
     return output.isJson() ? Json.write(LoadText.json(report)) + "\n" : LoadText.table(report);
   }
 
-  /** Deletes what the load wrote. If that fails, it is a warning and no error. */
+  /** Deletes what the load wrote. A failure is only a warning. */
   private void cleanUp(LoadRun run) throws InterruptedException {
     String why = "the store did not respond";
     try {

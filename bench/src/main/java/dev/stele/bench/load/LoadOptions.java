@@ -9,16 +9,15 @@ import java.util.Locale;
  * The settings of a load run.
  *
  * @param operation what each client repeats
- * @param clients logical clients; each has one operation under way at a time
+ * @param clients logical clients; each has one operation in flight at a time
  * @param warmup time before anything is measured
  * @param duration measured time
- * @param valueBytes bytes of each value, 16 to 200,000: the first 16 name the write
- * @param keys number of keys, which the clients divide among themselves; at least one for each
- *     client
- * @param prefix what the keys begin with
+ * @param valueBytes bytes of each value, 16 to 200,000: the first 16 identify the write
+ * @param keys number of keys, which the clients divide among themselves; at least one per client
+ * @param prefix the key prefix
  * @param verify whether to check every acknowledged write at the end; writes only
- * @param rate operations a second of all clients together, up to {@link Schedule#RATE_MAX}; 0: as
- *     fast as they complete
+ * @param rate total operations per second, up to {@link Schedule#RATE_MAX}; 0: as fast as they
+ *     complete
  */
 public record LoadOptions(
     LoadOperation operation,
@@ -33,7 +32,7 @@ public record LoadOptions(
   /** The greatest number of clients. */
   public static final int CLIENTS_MAX = 10_000;
 
-  /** The greatest number of keys: what a kind holds by default. */
+  /** The maximum number of keys: a kind's default limit. */
   public static final int KEYS_MAX = 100_000;
 
   /** The smallest and the greatest number of bytes of a value. */
@@ -42,7 +41,7 @@ public record LoadOptions(
   /** See {@link #VALUE_BYTES_MIN}. */
   public static final int VALUE_BYTES_MAX = 200_000;
 
-  /** Checks the ranges; the message of the exception is for people. */
+  /** Checks the ranges; the exception message is shown to the user. */
   public LoadOptions {
     within("clients", clients, 1, CLIENTS_MAX);
     within("keys", keys, clients, KEYS_MAX);

@@ -30,8 +30,8 @@ public record LoadReport(
     @Nullable Verification verification) {
 
   /**
-   * Latencies of successes in microseconds, from the call to its completion, with a rate from when
-   * they were due; all 0 without successes.
+   * Latencies of successful operations in microseconds, measured from the call or, with a rate,
+   * from when they were due; all 0 if none succeeded.
    */
   public record Latency(
       long p50Micros,

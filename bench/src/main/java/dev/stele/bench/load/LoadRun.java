@@ -15,11 +15,11 @@ import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Clients that write or read, and what they measure. Each has one operation under way, and starts
- * the next when it completes: a slow store gets fewer requests. With a rate the clients share a
- * schedule instead. An operation begins when it is due, or as soon after that as a client is free,
- * and its latency counts from when it was due. All that were due in the measured time count: those
- * that have not begun at its end begin then.
+ * Runs and measures clients that write or read. Each has one operation in flight, and starts the
+ * next when it completes, so a slow store gets fewer requests. With a rate, the clients share a
+ * schedule instead. An operation starts when it is due, or as soon after that as a client is free,
+ * and its latency counts from when it was due. Every operation that was due in the measured time
+ * counts: those that have not started by its end start then.
  */
 public final class LoadRun {
   /** How long the last operations may take after the end. */
@@ -38,9 +38,9 @@ public final class LoadRun {
   /**
    * A run that {@link #run} starts.
    *
-   * @param connections are shared by the clients; the caller closes them
-   * @param timer waits, and nothing else; the caller closes it
-   * @param clock what times and waits go by
+   * @param connections shared by the clients; the caller closes them
+   * @param timer used only for delays; the caller closes it
+   * @param clock for measuring and waiting
    * @param run identifies the run in its values, to distinguish them from those of earlier runs
    */
   public LoadRun(
@@ -59,11 +59,11 @@ public final class LoadRun {
   }
 
   /**
-   * Runs warm-up and measurement. Writes the keys before reads, and checks the writes at the end if
-   * that is requested.
+   * Runs the warm-up and the measurement. Writes the keys before reads, and verifies the writes at
+   * the end if requested.
    *
    * @param progress is called about once a second, on the caller's thread
-   * @throws IOException when operations that were under way at the end never completed
+   * @throws IOException when operations in flight at the end never completed
    */
   public LoadReport run(Consumer<Progress> progress) throws InterruptedException, IOException {
     WriteVerifier verifier = verifier();

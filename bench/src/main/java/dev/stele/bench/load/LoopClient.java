@@ -16,9 +16,9 @@ public final class LoopClient {
   /**
    * What all clients of a loop share.
    *
-   * @param later runs what follows a failure, after a pause: a store that is down must not be
-   *     flooded with requests
-   * @param ended tells whether to stop
+   * @param later runs the next step after a failure, with a delay, so that a store that is down is
+   *     not flooded with requests
+   * @param ended whether to stop
    */
   public record Setting(
       Meter meter,
@@ -39,7 +39,7 @@ public final class LoopClient {
     this.operation = operation;
   }
 
-  /** Begins. */
+  /** Starts the client. */
   public void start() {
     turns.next();
   }

@@ -35,7 +35,7 @@ import org.HdrHistogram.Histogram;
  * are too small to be written to the log.
  */
 public final class MemberRun {
-  /** Reports in one request: the most that are allowed. */
+  /** The maximum number of reports per request. */
   static final int REPORTS_A_REQUEST = 1_000;
 
   /** The capacity that is written for each member. */
@@ -52,7 +52,7 @@ public final class MemberRun {
   /** An address that is never used. */
   private static final String ADDRESS = "127.0.0.1:1";
 
-  /** Registrations and deregistrations under way at a time. */
+  /** The maximum number of registrations and deregistrations in flight. */
   private static final int UNDER_WAY = 512;
 
   private static final int DIGITS = 3;
@@ -184,7 +184,7 @@ public final class MemberRun {
     sent.forEach(CompletableFuture::join);
   }
 
-  /** The capacity to report: another one in each round, always near the written one. */
+  /** The capacity to report: different in each round, but always near the written one. */
   static long capacity(int member, int round) {
     return WRITTEN - SWING + (31L * member + 17L * round) % (2 * SWING + 1);
   }
@@ -250,7 +250,7 @@ public final class MemberRun {
       int lost,
       long entries,
       long revisions) {
-    /** Keeps its own map. */
+    /** Copies the map. */
     public MemberRunReport {
       outcomes = Collections.unmodifiableSortedMap(new TreeMap<>(outcomes));
     }
@@ -277,7 +277,7 @@ public final class MemberRun {
     /** The greatest number of members. */
     public static final int MEMBERS_MAX = 100_000;
 
-    /** Checks the ranges; the message of the exception is for people. */
+    /** Checks the ranges; the exception message is shown to the user. */
     public MemberOptions {
       if (members < 1 || members > MEMBERS_MAX) {
         throw new IllegalArgumentException(

@@ -53,14 +53,17 @@ public final class Meter {
     measuring = true;
   }
 
-  /** Ends the measured time. What completes later counts only if it was due before. */
+  /**
+   * Ends the measured time. An operation that completes later counts only if it was due before the
+   * end.
+   */
   public void stop(long nowNanos) {
     toNanos = nowNanos;
     measuring = false;
     noteGap(nowNanos - lastSuccessNanos.get());
   }
 
-  /** An operation completed that began, or was due, at {@code startNanos}. */
+  /** Records the success of an operation that started, or was due, at {@code startNanos}. */
   public void succeeded(long startNanos, long nowNanos) {
     boolean isInTime = measuring && nowNanos >= fromNanos;
     if (isInTime) {
@@ -78,7 +81,7 @@ public final class Meter {
     return startNanos >= fromNanos && startNanos < toNanos;
   }
 
-  /** An operation failed that began, or was due, at {@code startNanos}. */
+  /** Records the failure of an operation that started, or was due, at {@code startNanos}. */
   public void failed(long startNanos, Failure failure) {
     if (byDue ? !wasDue(startNanos) : !measuring) {
       return;

@@ -3,11 +3,11 @@ package dev.stele.bench.load;
 
 import java.io.IOException;
 
-/** There is no figure because no operation completed in time; none failed, either. */
+/** There is no result because no operation completed or failed in time. */
 public final class NothingYetException extends IOException {
   private static final long serialVersionUID = 1L;
 
-  /** With a message for people. */
+  /** The message is shown to the user. */
   public NothingYetException(String message) {
     super(message);
   }

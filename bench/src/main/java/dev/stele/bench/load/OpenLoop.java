@@ -63,7 +63,7 @@ public final class OpenLoop {
    * @param rate operations a second, 1 to {@link #RATE_MAX}
    */
   public record Schedule(long beganNanos, int rate) {
-    /** The most operations a second. */
+    /** The maximum number of operations per second. */
     public static final int RATE_MAX = 100_000;
 
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);

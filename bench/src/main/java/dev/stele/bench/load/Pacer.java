@@ -77,8 +77,8 @@ public abstract class Pacer {
     }
 
     /**
-     * Ends the schedule: no operation is due from that moment on. Those that were due before still
-     * begin.
+     * Ends the schedule: no operation is due after that moment. Those that were due earlier still
+     * start.
      */
     void end(long nowNanos) {
       last = schedule.dueBy(nowNanos - 1);
@@ -90,7 +90,8 @@ public abstract class Pacer {
     }
 
     /**
-     * Lets no more operations begin after the end, and passes on when each was due that did not.
+     * Starts no more operations after the end, and reports the due time of each one that never
+     * started.
      */
     void giveUp(LongConsumer due) {
       for (long number = issued.getAndSet(Long.MAX_VALUE); number < last; number++) {

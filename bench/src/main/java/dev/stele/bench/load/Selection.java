@@ -4,8 +4,8 @@ package dev.stele.bench.load;
 /**
  * The keys of a watch.
  *
- * @param from the first
- * @param whole whether {@code from} is a prefix, and not the one key
+ * @param from the first key
+ * @param whole whether {@code from} is a prefix rather than a single key
  */
 public record Selection(String from, boolean whole) {
   static Selection key(String key) {

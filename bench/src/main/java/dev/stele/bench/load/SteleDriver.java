@@ -117,7 +117,8 @@ public class SteleDriver implements Driver {
       return CompletableFuture.completedFuture(null);
     }
     FactChange<byte[]> first = lastChanges.get(lastChanges.size() - 1);
-    // The first change that compaction kept does not name the one before, but it counts the puts.
+    // The oldest change that compaction kept does not refer to its predecessor, but its version
+    // counts the puts.
     boolean putBefore = first.fact().isPresent() && first.fact().get().version() > 1;
     return first.previousRevision() == 0 && !putBefore
         ? CompletableFuture.completedFuture(null)

@@ -4,8 +4,9 @@ package dev.stele.bench.load;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Runs one turn after the other, never one inside another. If a turn requests the next one before
- * it returns, that one waits. So a driver whose futures complete at once does not fill the stack.
+ * Runs turns one after another, never nested. If a turn requests the next one before it returns,
+ * that one is deferred. So a driver whose futures complete synchronously does not overflow the
+ * stack.
  */
 final class Trampoline {
   private final AtomicInteger due = new AtomicInteger();
@@ -15,7 +16,7 @@ final class Trampoline {
     this.turn = turn;
   }
 
-  /** Runs a turn here, or leaves it to the thread that runs one now. */
+  /** Runs a turn on this thread, or leaves it to the thread that is already running one. */
   void next() {
     if (due.getAndIncrement() == 0) {
       do {

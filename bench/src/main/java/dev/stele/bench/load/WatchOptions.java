@@ -9,16 +9,17 @@ import java.util.Locale;
  *
  * @param watchers watches that are measured, up to {@link #WATCHERS_MAX}
  * @param stalled additional watches, which read nothing in the measured time
- * @param streams connections that carry the watches, a stream each; as many again carry the stalled
- * @param ownKeys whether each watch sees one key of its own, or all see all keys
- * @param rate writes a second, whether or not earlier ones were acknowledged
+ * @param streams connections for the watches, one stream each; the stalled watches get the same
+ *     number again
+ * @param ownKeys whether each watch has its own key, rather than all keys
+ * @param rate writes per second, whether or not earlier ones were acknowledged
  * @param keys keys that are written in turn; the first {@code watchers} of them are watched when
  *     each watch has its own
  * @param warmup time before anything is measured
  * @param duration measured time
- * @param valueBytes bytes of each value, from {@link #VALUE_BYTES_MIN}
- * @param prefix what the keys begin with
- * @param fromRevision the first revision of an additional watch, which is opened when the measured
+ * @param valueBytes bytes of each value, at least {@link #VALUE_BYTES_MIN}
+ * @param prefix the key prefix
+ * @param fromRevision the start revision of an additional watch, which is opened when the measured
  *     time begins; 0: no such watch
  */
 public record WatchOptions(
@@ -42,15 +43,15 @@ public record WatchOptions(
   /** The greatest number of writes a second. */
   public static final int RATE_MAX = 100_000;
 
-  /** The least bytes of a value: it contains the time at which the write was due. */
+  /** The minimum value size in bytes: a value contains the time at which its write was due. */
   public static final int VALUE_BYTES_MIN = Long.BYTES;
 
-  /** The most bytes of a value. */
+  /** The maximum value size in bytes. */
   public static final int VALUE_BYTES_MAX = 16_000;
 
   private static final int KEYS_MAX = 100_000;
 
-  /** Checks the ranges; the message of the exception is for people. */
+  /** Checks the ranges; the exception message is shown to the user. */
   public WatchOptions {
     within("watchers", watchers, 1, WATCHERS_MAX);
     within("stalled", stalled, 0, WATCHERS_MAX);

@@ -50,8 +50,8 @@ public final class WatchRun {
    * A run that {@link #run} starts.
    *
    * @param driver writes; the caller closes it, and {@code feed}
-   * @param timer times the writes, and nothing else
-   * @param clock what times and waits go by
+   * @param timer used only to schedule the writes
+   * @param clock for measuring and waiting
    */
   public WatchRun(
       WatchOptions options,
@@ -269,7 +269,7 @@ public final class WatchRun {
       }
     }
 
-    /** Writes under way. */
+    /** Writes in flight. */
     long underWay() {
       return under.get();
     }

@@ -20,14 +20,17 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Works on every key once, before or after the load: writes it, deletes it, or reads its history
- * and compares that with what the clients were told. A call that fails is made again for a while.
+ * Processes every key once, before or after the load: writes it, deletes it, or compares its
+ * history with the responses that the clients received. Failed calls are retried for a limited
+ * time.
  */
 final class WriteVerifier {
-  /** How long calls that fail are made again while none succeeds. */
+  /** How long failed calls are retried while none succeeds. */
   static final Duration RETRY = Duration.ofSeconds(60);
 
-  /** A busy node may read only ten pages a second: more would wait beyond their deadlines. */
+  /**
+   * A busy node may read only ten pages per second, so more requests would miss their deadlines.
+   */
   static final int HISTORIES_AT_ONCE = 16;
 
   /** Keys named in a report. */
@@ -64,7 +67,7 @@ final class WriteVerifier {
     }
   }
 
-  /** Compares the history of every key with what its client was told. */
+  /** Compares the history of every key with the responses that its client received. */
   Verification verify(long run, List<KeyWrites> writes) throws InterruptedException, IOException {
     Map<Integer, String> lastFailures = new ConcurrentHashMap<>();
     List<KeyWrites.@Nullable Look> looks =
@@ -150,7 +153,7 @@ final class WriteVerifier {
         : CompletableFuture.failedFuture(failure);
   }
 
-  /** Each try begins anew: one that failed half-way has seen some changes already. */
+  /** Each attempt starts over: one that failed halfway has already seen some changes. */
   private CompletableFuture<KeyWrites.Look> look(int index, long run, KeyWrites written) {
     KeyWrites.Look look = written.look(run);
     return connection(index).history(options.key(index), look::visit).thenApply(all -> look);
@@ -167,7 +170,8 @@ final class WriteVerifier {
     for (int index = 0; index < options.keys(); index++) {
       results.add(null);
     }
-    // No two calls of one key are under way together, and all have ended before anyone reads.
+    // No two calls for one key are in flight together, and all complete before the results are
+    // read.
     while (true) {
       int[] open =
           IntStream.range(0, options.keys()).filter(key -> results.get(key) == null).toArray();
@@ -182,11 +186,12 @@ final class WriteVerifier {
   }
 
   /**
-   * The writes of one key, and what its client was told. One client writes the key, one write at a
-   * time, and each value is unique. So the key's history shows what happened: it must have every
-   * acknowledged write once, no refused one, and those of unknown outcome once or never.
+   * The writes of one key, and the responses that its client received. One client writes the key,
+   * one write at a time, and each value is unique. So the key's history shows what happened: it
+   * must contain every acknowledged write once, no rejected write, and each write of unknown
+   * outcome at most once.
    *
-   * <p>Not thread-safe: its client's turns and the final check follow one another.
+   * <p>Not thread-safe: the client's turns and the final check run sequentially.
    */
   static final class KeyWrites {
     private final BitSet unknown = new BitSet();

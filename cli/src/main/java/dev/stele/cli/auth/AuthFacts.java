@@ -21,8 +21,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The facts of kind {@code stele-auth} at one moment, and what a command changes in them. Each is
- * known by its name, such as {@code role/deploy}, and has lines of text.
+ * The facts of kind {@code stele-auth} at one moment, and a command's changes to them. Each has a
+ * name, such as {@code role/deploy}, and lines of text.
  */
 final class AuthFacts {
   static final String ROLE = "role/";
@@ -31,7 +31,7 @@ final class AuthFacts {
   static final String DENIAL = "deny/";
   static final String MODE = "mode";
 
-  /** The role that may do everything, and that nobody defines. */
+  /** The built-in role that allows everything. */
   static final String ADMIN = "admin";
 
   /** The built-in role for full backups, unless a fact defines a role of this name. */
@@ -92,7 +92,7 @@ final class AuthFacts {
     return found;
   }
 
-  /** Gives the fact these lines. Without any, it is deleted. */
+  /** Sets the fact's lines. An empty list deletes it. */
   void put(String name, List<String> body) {
     for (String line : body) {
       if (line.lines().count() != 1) {
@@ -111,7 +111,7 @@ final class AuthFacts {
     return !changed.isEmpty();
   }
 
-  /** What must hold for the changes: nobody else has changed the same facts meanwhile. */
+  /** The conditions for the changes: no other client has changed the same facts in the meantime. */
   Compare[] compares() {
     return changed.keySet().stream()
         .map(
@@ -145,7 +145,7 @@ final class AuthFacts {
     return FactKey.of(KIND, name);
   }
 
-  /** Bodies of lines. */
+  /** Encodes bodies as lines of text. */
   private static final class Lines implements BodyCodec<List<String>> {
     @Override
     public byte[] encode(List<String> body) {

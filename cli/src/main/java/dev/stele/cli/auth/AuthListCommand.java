@@ -86,7 +86,9 @@ public final class AuthListCommand extends AuthSubcommand {
         .collect(Collectors.joining(", "));
   }
 
-  /** When the last token of the caller {@code name} ends; empty if it has none, or never. */
+  /**
+   * When the last token of the caller {@code name} expires; empty if it has none, or never expires.
+   */
   private static Optional<Instant> end(AuthFacts facts, String name) {
     List<String> hashes =
         name.startsWith(CallerNames.TOKEN)

@@ -28,7 +28,7 @@ import picocli.CommandLine.Option;
 
 /** What the commands have in common. */
 abstract class AuthSubcommand extends StoreCommand {
-  /** How often a change is tried while others change the same facts. */
+  /** The maximum number of attempts when other clients change the same facts. */
   private static final int TRIES = 10;
 
   @Option(
@@ -115,8 +115,8 @@ abstract class AuthSubcommand extends StoreCommand {
   }
 
   /**
-   * Reads the facts, has {@code change} change them, and writes the changes. Does it all again if
-   * somebody else changed the same facts meanwhile.
+   * Reads the facts, applies {@code change}, and writes the changes. Retries from the start if
+   * another client changed the same facts in the meantime.
    */
   static <R> R change(StoreClient client, Function<AuthFacts, R> change) throws Exception {
     for (int tries = 0; tries < TRIES; tries++) {

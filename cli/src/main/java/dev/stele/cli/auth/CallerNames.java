@@ -6,11 +6,11 @@ import dev.stele.server.core.auth.Typos;
 import dev.stele.tls.CertificateName;
 
 /**
- * Completes the names of callers as people write them: {@code alice} is the client that {@code
- * stele cert client alice} made a certificate for.
+ * Expands short caller names: {@code alice} is the client that {@code stele cert client alice}
+ * issued a certificate for.
  */
 final class CallerNames {
-  /** Whoever shows neither a certificate nor a token. */
+  /** A caller that presents neither a certificate nor a token. */
   static final String ANONYMOUS = "anonymous";
 
   static final String TOKEN = "token:";
@@ -28,7 +28,7 @@ final class CallerNames {
     this.cluster = cluster;
   }
 
-  /** The whole name. What could be two callers is refused. */
+  /** The full name. An ambiguous name is rejected. */
   String whole(String name) {
     if (Typos.hasToken(name)) {
       throw CliException.badInput("NAME", "is an access token: use its caller's name, token:NAME");

@@ -29,7 +29,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code stele auth can}. It asks the code with which the store decides. */
+/** {@code stele auth can}. Uses the same authorization code as the store. */
 @Command(
     name = "can",
     header = "Check whether a caller has a permission, and through which role.",
@@ -132,7 +132,7 @@ public final class CanCommand extends AuthSubcommand {
     return new Answer(false, none.of(caller).explain(caller.name() + " may not " + rule + hint));
   }
 
-  /** Why no caller can prove to have this name. */
+  /** Why no caller can authenticate with this name. */
   private static Optional<String> unknown(AuthFacts facts, String caller) {
     if (caller.startsWith(Principal.JWT)) {
       String issuer = caller.substring(Principal.JWT.length()).split("/", -1)[0];

@@ -11,7 +11,7 @@ import dev.stele.client.StoreClient;
 import java.util.Optional;
 import picocli.CommandLine.Parameters;
 
-/** What the two have in common. */
+/** The base class of the two denial commands. */
 abstract class DenialSubcommand extends AuthSubcommand {
   @Parameters(
       paramLabel = Subject.LABEL,

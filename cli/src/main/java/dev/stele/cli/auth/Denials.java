@@ -89,7 +89,7 @@ final class Denials {
 
   private static String fact(Subject subject, String line) {
     if (!subject.isCertificate()) {
-      // A caller's name may hold what a key can't.
+      // A caller's name may contain characters that a key cannot.
       return AuthFacts.DENIAL + UUID.nameUUIDFromBytes(line.getBytes(StandardCharsets.UTF_8));
     }
     String owner = subject.name().replace("%", "%25").replace("/", "%2F");

@@ -4,18 +4,18 @@ package dev.stele.cli.auth;
 import dev.stele.client.StoreClient;
 import java.util.List;
 
-/** The permissions with which a secure local cluster begins. */
+/** The initial permissions of a secure local cluster. */
 public final class FirstGrants {
   private static final String READER = "reader";
 
   private FirstGrants() {}
 
   /**
-   * Has one caller be admin and another one read everything, unless somebody has a role already.
+   * Makes one caller an admin and lets another read everything, unless a caller already has a role.
    *
    * @param client may change permissions
    * @param restored whether the cluster was just restored. Its grants name the callers of another
-   *     one, so these come beside them
+   *     cluster, so these are added to them
    */
   public static void make(StoreClient client, String admin, String reader, boolean restored)
       throws Exception {

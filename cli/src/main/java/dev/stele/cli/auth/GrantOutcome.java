@@ -2,8 +2,8 @@
 package dev.stele.cli.auth;
 
 /**
- * What became of one role of one caller.
+ * The outcome for one role of one caller.
  *
- * @param text for people
+ * @param text for the user
  */
 record GrantOutcome(String role, String name, boolean changed, String text) {}

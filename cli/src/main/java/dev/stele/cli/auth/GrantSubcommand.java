@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import picocli.CommandLine.Parameters;
 
-/** What the two have in common. */
+/** The base class of the two grant commands. */
 abstract class GrantSubcommand extends AuthSubcommand {
   @Parameters(
       index = "0",

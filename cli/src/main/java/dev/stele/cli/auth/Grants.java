@@ -11,8 +11,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Who has which roles. A role's callers are in the fact {@code grant/ROLE}, and further ones in
- * {@code grant/ROLE.2} and so on. Facts that somebody wrote in another way are understood too.
+ * Which callers have which roles. A role's callers are in the fact {@code grant/ROLE}, and further
+ * ones in {@code grant/ROLE.2} and so on. Facts with a different layout are also supported.
  */
 final class Grants {
   private static final String NAME = "name ";
@@ -39,7 +39,7 @@ final class Grants {
     List<String> lines = new ArrayList<>(facts.lines(place));
     if (lines.isEmpty()) {
       lines.add(ROLE + role);
-      // Whatever else holds for those who have the role holds for this one.
+      // This caller also gets the other settings that apply to the role's callers.
       first.stream().filter(line -> !isNameOrRole(line)).forEach(lines::add);
     }
     lines.add(NAME + name);
@@ -57,8 +57,8 @@ final class Grants {
   }
 
   /**
-   * Takes the role from {@code name}, and leaves its other roles and its limits as they are.
-   * Returns whether it had the role under just this name.
+   * Revokes the role from {@code name}, and keeps its other roles and its limits. Returns whether
+   * it had the role under exactly this name.
    */
   boolean take(String role, String name) {
     List<String> places = places(role, name);
@@ -96,7 +96,7 @@ final class Grants {
     }
   }
 
-  /** Takes the role from all names. They keep their limits. */
+  /** Revokes the role from all names. They keep their limits. */
   void dropRole(String role) {
     facts
         .below(AuthFacts.GRANT)
@@ -104,7 +104,7 @@ final class Grants {
         .forEach(own -> remove(AuthFacts.GRANT + own, ROLE + role));
   }
 
-  /** Takes all roles and limits from {@code name}. */
+  /** Removes all roles and limits from {@code name}. */
   void dropName(String name) {
     facts
         .below(AuthFacts.GRANT)
@@ -112,7 +112,7 @@ final class Grants {
         .forEach(own -> remove(AuthFacts.GRANT + own, NAME + name));
   }
 
-  /** Removes a line, and the whole grant if it then names nobody or gives nothing. */
+  /** Removes a line, and the whole grant if it then has no callers or grants nothing. */
   private void remove(String place, String line) {
     List<String> lines = new ArrayList<>(facts.lines(place));
     if (lines.removeIf(line::equals)) {
@@ -121,7 +121,7 @@ final class Grants {
     }
   }
 
-  /** The facts that give {@code name} the role under just this name. */
+  /** The facts that grant the role to exactly this {@code name}. */
   private List<String> places(String role, String name) {
     return facts.below(AuthFacts.GRANT).entrySet().stream()
         .filter(grant -> grant.getValue().contains(ROLE + role))
@@ -130,7 +130,7 @@ final class Grants {
         .toList();
   }
 
-  /** The names with a last {@code *} through which {@code name} has the role. */
+  /** The names ending in {@code *} through which {@code name} has the role. */
   Collection<String> wider(String role, String name) {
     SortedSet<String> wider = new TreeSet<>();
     byName()
@@ -161,7 +161,7 @@ final class Grants {
     return all;
   }
 
-  /** The limits of all names that have some: the greatest number for each of what is counted. */
+  /** The limits of every name that has any: the highest value of each limit. */
   SortedMap<String, SortedMap<String, Integer>> limits() {
     SortedMap<String, SortedMap<String, Integer>> all = new TreeMap<>();
     for (List<String> lines : facts.below(AuthFacts.GRANT).values()) {
@@ -176,7 +176,7 @@ final class Grants {
     return all;
   }
 
-  /** Whether anybody has the role. */
+  /** Whether any caller has the role. */
   boolean isGiven(String role) {
     return byName().values().stream().anyMatch(roles -> roles.contains(role));
   }

@@ -35,7 +35,7 @@ public final class ModeCommand extends AuthSubcommand {
   @Parameters(paramLabel = "MODE", arity = "0..1", description = "${COMPLETION-CANDIDATES}")
   private @Nullable Mode mode;
 
-  /** What becomes of calls that no role allows. */
+  /** How calls that no role allows are handled. */
   enum Mode {
     OPEN,
     OBSERVE,
@@ -47,7 +47,7 @@ public final class ModeCommand extends AuthSubcommand {
       return lines.isEmpty() ? OPEN : valueOf(lines.get(0).toUpperCase(Locale.ROOT));
     }
 
-    /** As people write it, and as the store keeps it. */
+    /** The form that users write and the store keeps. */
     @Override
     public String toString() {
       return name().toLowerCase(Locale.ROOT);

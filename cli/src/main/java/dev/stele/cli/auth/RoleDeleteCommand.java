@@ -43,7 +43,7 @@ public final class RoleDeleteCommand extends AuthSubcommand {
                     Reason.NOT_FOUND, "the role " + role + " does not exist", "ROLE");
               }
               facts.put(AuthFacts.ROLE + role, List.of());
-              // Else a new role of this name would have callers from the start.
+              // Otherwise a new role with this name would inherit the callers.
               Grants grants = new Grants(facts);
               List<String> names =
                   grants.byName().entrySet().stream()

@@ -88,7 +88,7 @@ public final class RoleSetCommand extends AuthSubcommand {
           : Optional.of(
               "'" + rule + "' covers this one key; '" + rule + "/' covers the keys below it");
     } catch (SteleException failed) {
-      // The role is set, whatever becomes of this hint.
+      // The role is set even if this hint fails.
       return failed.reason() == Reason.UNKNOWN_KIND
           ? Optional.of("'" + rule + "' names a kind that does not exist; see 'stele kind list'")
           : Optional.empty();

@@ -15,16 +15,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Whom an argument {@code NAME|FILE} means.
+ * The caller that an argument {@code NAME|FILE} refers to.
  *
- * @param name of the caller; for a certificate, the one in it
+ * @param name of the caller; for a certificate, the name in it
  * @param certificate SHA-256 of the certificate; empty if the argument is a name
  * @param publicKey SHA-256 of its public key; empty if the argument is a name
  */
 record Subject(String name, String certificate, String publicKey) {
   static final String LABEL = "NAME|FILE.crt";
 
-  /** The caller with this whole name, whatever it presents. */
+  /** The caller with this full name, whatever credential it presents. */
   static Subject named(String name) {
     return new Subject(name, "", "");
   }

@@ -9,13 +9,13 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.Optional;
 
-/** A token: text that tells the store who a caller is. The store keeps its hash only. */
+/** An access token, which identifies a caller to the store. The store keeps only its hash. */
 record Token(String text) {
   private static final String START = "stele_";
   private static final int BYTES = 32;
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  /** One that nobody can guess. */
+  /** Generates an unguessable token. */
   static Token draw() {
     byte[] bytes = new byte[BYTES];
     RANDOM.nextBytes(bytes);
@@ -41,7 +41,7 @@ record Token(String text) {
   /**
    * A line of the fact {@code token/NAME}.
    *
-   * @param untilMillis since 1970; empty if it never ends
+   * @param untilMillis the expiry, since 1970; empty if it never expires
    */
   record Stored(String sha256, Optional<Long> untilMillis) {
     private static final String SHA256 = "sha256 ";
@@ -59,7 +59,7 @@ record Token(String text) {
       return SHA256 + sha256 + untilMillis.map(until -> UNTIL + until).orElse("");
     }
 
-    /** The same, ending at {@code millis} at the latest. */
+    /** The same, expiring at {@code millis} at the latest. */
     Stored endingBy(long millis) {
       return new Stored(
           sha256, Optional.of(untilMillis.map(until -> Math.min(until, millis)).orElse(millis)));

@@ -30,7 +30,7 @@ public final class TokenDeleteCommand extends TokenSubcommand {
             facts -> {
               require(facts);
               facts.put(AuthFacts.TOKEN + name(), List.of());
-              // Else the next token of this name would have them.
+              // Otherwise the next token with this name would inherit its grants.
               Grants grants = new Grants(facts);
               SortedSet<String> had = grants.byName().getOrDefault(caller(), new TreeSet<>());
               grants.dropName(caller());

@@ -23,7 +23,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** What makes a new token. */
+/** A command that issues a new token. */
 abstract class TokenIssueCommand extends TokenSubcommand {
   @Option(
       names = "--for",
@@ -126,7 +126,7 @@ abstract class TokenIssueCommand extends TokenSubcommand {
             });
   }
 
-  /** Those of the token's hashes that stay. */
+  /** The token's existing hashes that are kept. */
   abstract List<Stored> kept(AuthFacts facts, List<Stored> before, Instant now);
 
   private void printToken(Token token, Optional<Instant> until) {

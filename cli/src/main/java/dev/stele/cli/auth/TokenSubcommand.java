@@ -15,7 +15,7 @@ abstract class TokenSubcommand extends AuthSubcommand {
     super(terminal);
   }
 
-  /** Without what its caller's name begins with. */
+  /** The token's name, without the prefix of its caller name. */
   final String name() {
     return given.startsWith(CallerNames.TOKEN)
         ? given.substring(CallerNames.TOKEN.length())

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** The commands below {@code stele auth}: who may do what. */
+/** The subcommands of {@code stele auth}, which manage permissions. */
 @NullMarked
 package dev.stele.cli.auth;
 

@@ -89,7 +89,7 @@ final class BodyFields {
 
   private static byte[] base64(JsonPath field) {
     try {
-      // base64(1) breaks its lines.
+      // base64(1) wraps its output lines.
       return Base64.getDecoder().decode(field.text().replaceAll("[\\r\\n]", ""));
     } catch (IllegalArgumentException notBase64) {
       throw field.wrong("is not Base64: " + notBase64.getMessage());

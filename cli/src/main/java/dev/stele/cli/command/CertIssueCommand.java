@@ -11,7 +11,7 @@ import dev.stele.tls.CertificateProblem;
 import java.time.Duration;
 import picocli.CommandLine.Option;
 
-/** What nodes and clients have in common. */
+/** The base class of the commands that issue node and client certificates. */
 abstract class CertIssueCommand extends CertSubcommand {
   @Option(names = "--days", paramLabel = "N", description = "Days until it expires (default: 365).")
   private int days = 365;

@@ -25,7 +25,7 @@ abstract class ClaimChangeCommand extends StoreCommand {
     super(terminal);
   }
 
-  /** Changes it; gives the revision. */
+  /** Changes the claim and returns the revision. */
   abstract CompletableFuture<Long> change(StoreClient client, FactKey<Claim> which);
 
   @Override

@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
       "  stele claim list shards --state owned,draining --owner node7 -o json"
     })
 public final class ClaimListCommand extends StoreCommand {
-  /** As people write it. */
+  /** The state as users write it. */
   enum State {
     IDLE(Claim.State.IDLE),
     OWNED(Claim.State.OWNED),

@@ -45,7 +45,7 @@ import picocli.CommandLine.Parameters;
       "  stele claim pool shards -o json"
     })
 public final class ClaimPoolCommand extends StoreCommand {
-  /** What can become of a claim whose owner is gone. */
+  /** What happens to a claim whose owner is gone. */
   enum Loss {
     IDLE(Pool.Loss.IDLE),
     RETIRE(Pool.Loss.RETIRE);
@@ -113,7 +113,7 @@ public final class ClaimPoolCommand extends StoreCommand {
       return ExitCode.OK;
     }
     Pool pool = changed(standing.map(Fact::body).orElseGet(Pool::listed));
-    // A change that somebody else made since the rules were read is not overwritten.
+    // Do not overwrite a change that another client made since the rules were read.
     Expect expect =
         standing.<Expect>map(fact -> Expect.revision(fact.modRevision())).orElse(Expect.absent());
     Fact<Pool> written = await(client.facts().put(key, pool, expect));
@@ -184,7 +184,7 @@ public final class ClaimPoolCommand extends StoreCommand {
     return "listed individually";
   }
 
-  /** Where the items of a pool come from, when they need not be listed; one of them. */
+  /** Mutually exclusive options that define a pool's items without listing them. */
   static final class RangeOptions {
     private static final Pattern NUMBERS = Pattern.compile("(\\d{1,20})-(\\d{1,20})");
     private static final Pattern ADDRESSES = Pattern.compile("([0-9.]+)-([0-9.]+)");
@@ -208,7 +208,7 @@ public final class ClaimPoolCommand extends StoreCommand {
         description = "The subnets of NETWORK with prefix length BITS: 10.0.0.0/16/24 gives 256.")
     private @Nullable String subnets;
 
-    /** The range that was asked for. The store checks that it is one. */
+    /** The requested range. The store validates it. */
     Pool.Range range() {
       if (numbers != null) {
         Matcher form = matched("--numbers", NUMBERS, numbers, "8000-8999");

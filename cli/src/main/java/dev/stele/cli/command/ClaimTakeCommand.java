@@ -25,7 +25,7 @@ abstract class ClaimTakeCommand extends StoreCommand {
     super(terminal);
   }
 
-  /** Takes it. */
+  /** Takes the claim. */
   abstract CompletableFuture<ClaimGrant> take(StoreClient client, LeaseRef under);
 
   @Override

@@ -11,7 +11,7 @@ import dev.stele.client.kind.Claim;
 import java.time.Duration;
 import java.util.Locale;
 
-/** Claims for people and for programs. The names and the order of the latter are a contract. */
+/** Formats claims as text and as JSON. The JSON field names and their order are a contract. */
 final class ClaimView {
   private ClaimView() {}
 
@@ -39,7 +39,7 @@ final class ClaimView {
     return node.put("state", claim.state().name()).put("revision", revision);
   }
 
-  /** For people. */
+  /** The human-readable state. */
   static String state(Claim claim) {
     String state = claim.state().name().toLowerCase(Locale.ROOT);
     return claim.drainMillis() == 0

@@ -59,7 +59,7 @@ public final class ContextAddCommand extends ContextSubcommand {
           "NAME", "the context '" + name + "' already exists; use --replace to change it");
     }
     try {
-      // The client says what an endpoint is.
+      // The client validates the endpoints.
       StoreClient.builder().endpoints(endpoints);
     } catch (IllegalArgumentException noEndpoint) {
       throw CliException.badInput("--endpoints", String.valueOf(noEndpoint.getMessage()));

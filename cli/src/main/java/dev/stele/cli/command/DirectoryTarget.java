@@ -36,13 +36,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A folder with a file for each fact, replaced when the fact changes and deleted with it. Nothing
- * is synced, since the next run compares all files with the facts before it leaves one alone.
+ * A directory with one file per fact, replaced when the fact changes and deleted with it. Nothing
+ * is fsynced, because the next run compares every file with its fact before keeping it.
  */
 final class DirectoryTarget implements ReplicaOutput {
   private static final String STATUS = "status.json";
 
-  /** What is being written. No part of a key becomes a name that begins with a dot. */
+  /** The file being written. No key segment maps to a name that starts with a dot. */
   private static final String PART = ".part";
 
   private final Path folder;
@@ -62,8 +62,8 @@ final class DirectoryTarget implements ReplicaOutput {
   }
 
   /**
-   * Takes a folder, which is made when it is missing. What no key has a file for is deleted there,
-   * so it must be empty, or one that was kept so before.
+   * Opens a directory, and creates it if it is missing. Files that belong to no key are deleted, so
+   * it must be empty or previously written by a replica.
    */
   static DirectoryTarget open(Path folder) throws IOException {
     Files.createDirectories(folder);
@@ -79,7 +79,7 @@ final class DirectoryTarget implements ReplicaOutput {
                   + " directory");
         }
       }
-      // Before the first fact, so that a run that was cut off can be taken up.
+      // Written before the first fact, so that an interrupted run can be resumed.
       status.write(Json.object());
     }
     return new DirectoryTarget(real, status);
@@ -103,7 +103,7 @@ final class DirectoryTarget implements ReplicaOutput {
   @Override
   public void show(ReplicaView view) throws IOException {
     ReplicaView before = shown;
-    // Of a change that is cut off nobody knows what was written: all files are compared then.
+    // An interrupted update leaves the files in an unknown state, so all of them are then compared.
     shown = null;
     failure = null;
     if (before == null) {
@@ -118,7 +118,7 @@ final class DirectoryTarget implements ReplicaOutput {
     shown = view;
   }
 
-  /** One file that can't be changed keeps no other from showing what is. */
+  /** A file that cannot be changed does not prevent updates to the others. */
   private void attempt(Change change) {
     try {
       change.make();
@@ -162,7 +162,7 @@ final class DirectoryTarget implements ReplicaOutput {
     return facts.hasNext() ? facts.next() : null;
   }
 
-  /** The end comes behind everything. */
+  /** Null marks the end, and sorts last. */
   private static int compare(@Nullable Fact<byte[]> one, @Nullable Fact<byte[]> other) {
     if (one == null || other == null) {
       return one == null ? 1 : -1;
@@ -192,8 +192,8 @@ final class DirectoryTarget implements ReplicaOutput {
   }
 
   /**
-   * Step by step: nothing is made behind a link that somebody has put there. A file in the way is
-   * no fact's.
+   * One level at a time, so that nothing is created through a symlink placed there. A file in the
+   * way belongs to no fact.
    */
   private void makeFolder(Path inner) throws IOException {
     if (inner.equals(folder) || Files.isDirectory(inner, LinkOption.NOFOLLOW_LINKS)) {
@@ -217,7 +217,7 @@ final class DirectoryTarget implements ReplicaOutput {
     }
   }
 
-  /** With the folders that are empty then. */
+  /** Also deletes the directories that become empty. */
   private void delete(Path file) throws IOException {
     Files.deleteIfExists(file);
     try {
@@ -229,7 +229,7 @@ final class DirectoryTarget implements ReplicaOutput {
     }
   }
 
-  /** Deletes the files of facts that were deleted while nobody kept the folder. */
+  /** Deletes the files of facts that were deleted while no replica maintained the directory. */
   private final class Cleaner extends SimpleFileVisitor<Path> {
     private final Set<Path> wanted;
 
@@ -247,32 +247,33 @@ final class DirectoryTarget implements ReplicaOutput {
   }
 
   /**
-   * Names of files for keys: {@code desired/prod/web} is {@code desired/prod/web.json}. Two keys
-   * never have the same file, no file is where another key needs a folder, and none lies outside.
+   * Maps keys to file names: {@code desired/prod/web} is {@code desired/prod/web.json}. Two keys
+   * never share a file, no file collides with another key's directory, and no path leaves the root.
    *
-   * <p>Letters, digits, {@code -}, {@code _} and dots that are not the first character stay as they
-   * are. Every other byte of a part's UTF-8 is {@code %} and two hexadecimal digits. Of a part that
-   * becomes longer than {@link #MAX_PART} the beginning is kept, with {@code %~} and a digest.
+   * <p>Letters, digits, {@code -}, {@code _} and non-leading dots are unchanged. Every other UTF-8
+   * byte of a segment becomes {@code %} and two hexadecimal digits. A segment that becomes longer
+   * than {@link #MAX_PART} is truncated, and gets {@code %~} and a digest appended.
    */
   static final class FactFiles {
     static final String SUFFIX = ".json";
 
-    /** Characters of a part of the path: file systems take 255 bytes, and a suffix comes behind. */
+    /**
+     * The maximum length of a path segment: file systems allow 255 bytes, and a suffix is appended.
+     */
     static final int MAX_PART = 200;
 
     private static final int KEPT = 160;
     private static final int DIGEST_BYTES = 16;
     private static final String PLAIN = "-_.";
 
-    // What no part of a key becomes, for an empty part and for a key without a kind: no store has
-    // such
-    // keys, but a file may.
+    // The placeholder for an empty segment or a missing kind; no other segment maps to it. No store
+    // has such keys, but a file may.
     private static final String EMPTY = "%";
     private static final String NO_KIND = "%0";
 
     private FactFiles() {}
 
-    /** Where the fact of {@code key} lies in a folder: at least one folder deeper. */
+    /** The relative path of the fact of {@code key}; always in a subdirectory. */
     static Path path(String key) {
       String[] parts = key.split("/", -1);
       Path path = Path.of(parts.length == 1 ? NO_KIND : folder(parts[0]));
@@ -282,7 +283,7 @@ final class DirectoryTarget implements ReplicaOutput {
       return path.resolve(escaped(parts[parts.length - 1]) + SUFFIX);
     }
 
-    /** Never ends as a file does. */
+    /** A directory name never ends with the suffix of a file. */
     private static String folder(String part) {
       String name = escaped(part);
       return name.endsWith(SUFFIX)

@@ -25,7 +25,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.function.Function;
 
-/** The JSON shapes of what the store answers. Names and order are a contract. */
+/** The JSON format of the store's responses. Field names and their order are a contract. */
 public final class FactJson {
   /** The field that says who made a change. */
   static final String BY = "by";
@@ -36,7 +36,7 @@ public final class FactJson {
     this(bodies::of);
   }
 
-  /** Whose bodies are shown as {@code bodies} says. */
+  /** Renders bodies with {@code bodies}. */
   public FactJson(Function<Fact<byte[]>, JsonNode> bodies) {
     this.bodies = bodies;
   }
@@ -59,7 +59,7 @@ public final class FactJson {
     return by(fact.by(), node);
   }
 
-  /** Says who made a change, if that is known. */
+  /** Adds the author of a change, if known. */
   static ObjectNode by(String name, ObjectNode node) {
     return name.isEmpty() ? node : node.put(BY, name);
   }
@@ -105,8 +105,9 @@ public final class FactJson {
   }
 
   /**
-   * Bodies as people read them. The type of an operator's kind is in its policy, which is asked for
-   * once, of whichever node answers first: bytes must not look like JSON because they happen to be.
+   * Renders bodies for display. The type of a user-defined kind is in its policy, which is fetched
+   * once from whichever node responds first. Raw bytes must not be shown as JSON just because they
+   * parse as JSON.
    */
   static final class BodyViews {
     private final StoreClient client;
@@ -116,7 +117,7 @@ public final class FactJson {
       this.client = client;
     }
 
-    /** The body of {@code fact} as JSON; total. */
+    /** The body of {@code fact} as JSON; defined for every body. */
     JsonNode of(Fact<byte[]> fact) {
       String kind = BodyFormat.kindOf(fact.key().text());
       boolean builtIn = BodyFormat.isBuiltIn(kind);
@@ -125,7 +126,7 @@ public final class FactJson {
           : BodyFormat.decode(kind, fact.body());
     }
 
-    /** Without an answer the body itself must tell: it is there, and is shown in any case. */
+    /** Without a response, the type is inferred from the body, which is shown in any case. */
     private boolean isBytes(String kind) {
       FactKey<KindPolicy> key = Keys.kind(kind);
       try {

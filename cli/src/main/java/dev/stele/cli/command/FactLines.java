@@ -28,7 +28,7 @@ import java.util.Set;
 
 /** The format of {@code stele export} and {@code stele import}: one JSON object for each fact. */
 final class FactLines {
-  /** What 'stele list -o json' shows besides. The store assigns these, so they are ignored. */
+  /** The additional fields of 'stele list -o json'. The store assigns them, so they are ignored. */
   private static final Set<String> OTHER_FIELDS =
       Set.of("key", "lease", "kind", "createRevision", "modRevision", "version", FactJson.BY);
 

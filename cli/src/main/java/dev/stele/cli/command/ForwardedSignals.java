@@ -37,14 +37,14 @@ final class ForwardedSignals implements AutoCloseable {
     if (System.getenv(JVM_SIGNAL) == null) {
       return;
     }
-    // Those from before the command are not for it.
+    // Ignore earlier dumps: those signals were not meant for the command.
     int unused = newDumps();
     for (String name : NAMES) {
       replaced.put(name, handle(name, handler(() -> receiver.accept(name))));
     }
   }
 
-  /** Looks whether QUIT has arrived. */
+  /** Checks whether QUIT has arrived. */
   void poll() throws IOException {
     for (int dumps = newDumps(); dumps > 0; dumps--) {
       receiver.accept("QUIT");

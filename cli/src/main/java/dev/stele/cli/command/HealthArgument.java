@@ -27,7 +27,7 @@ enum HealthArgument {
   /**
    * For a member's report.
    *
-   * @throws CliException when that is nobody's to say
+   * @throws CliException if only the store can set this health
    */
   Health said() {
     if (this == LOST) {

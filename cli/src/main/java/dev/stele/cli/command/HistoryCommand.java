@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
       "  stele history desired/prod/web --limit 5 -o json"
     })
 public final class HistoryCommand extends StoreCommand {
-  /** What the server puts on a page at most. */
+  /** The server's maximum page size. */
   private static final int PAGE_MAX_CHANGES = 1_000;
 
   @Parameters(paramLabel = "KEY", description = "kind/name")
@@ -95,7 +95,7 @@ public final class HistoryCommand extends StoreCommand {
     if (changes.isEmpty()) {
       return "";
     }
-    // A cluster that knows nobody needs no column for names.
+    // Omit the author column if no change has an author.
     boolean named = changes.stream().anyMatch(change -> !change.by().isEmpty());
     Table table =
         named

@@ -22,7 +22,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
-/** A command that holds a lease while it runs, and may run a program meanwhile. */
+/** A command that holds a lease while it runs, and may run a program under that lease. */
 public abstract class HoldingCommand extends StoreCommand {
   private static final String EXPIRED_ADVICE =
       "Work under the lease may be incomplete. Check the credentials with 'stele auth whoami' and"
@@ -30,15 +30,15 @@ public abstract class HoldingCommand extends StoreCommand {
   private static final String FENCED_ADVICE =
       "Work under the lease may be incomplete. 'stele lease list' shows whether it has a new holder.";
 
-  /** How long a program that was asked to end may take. */
+  /** How long a program may take to exit after it was asked to stop. */
   private static final Duration GRACE = Duration.ofSeconds(10);
 
-  /** SIGTERM comes this part of the TTL before SIGKILL, or the most. */
+  /** SIGTERM precedes SIGKILL by the TTL divided by this, up to a maximum. */
   private static final int WARNING_PART = 6;
 
   private static final Duration MAX_WARNING = Duration.ofSeconds(5);
 
-  /** The watchdog is told this often of the TTL how long it is, within bounds. */
+  /** How many times per TTL the watchdog's deadline is updated, within bounds. */
   private static final int LOOKS_A_TTL = 20;
 
   private static final long MIN_LOOK_MILLIS = 20;
@@ -49,10 +49,10 @@ public abstract class HoldingCommand extends StoreCommand {
   }
 
   /**
-   * A lease that is held.
+   * A held lease.
    *
-   * @param environment what a program under it finds, besides STELE_LEASE and STELE_TOKEN
-   * @param giveUp ends the holding in order
+   * @param environment variables for a program under the lease, besides STELE_LEASE and STELE_TOKEN
+   * @param giveUp releases the lease gracefully
    */
   public record Holding(
       LeaseHandle lease,
@@ -60,11 +60,11 @@ public abstract class HoldingCommand extends StoreCommand {
       Supplier<CompletableFuture<LeaseChange>> giveUp) {}
 
   /**
-   * Runs {@code program} under the lease, and gives that up when it has ended.
+   * Runs {@code program} under the lease, and releases the lease when the program exits.
    *
    * @return the program's exit code
-   * @throws CliException when the lease was lost, or the program was ended because it was about to
-   *     be
+   * @throws CliException if the lease was lost, or the program was stopped because the lease was
+   *     about to be lost
    */
   protected final int runUnder(Holding holding, List<String> program) throws Exception {
     CountDownLatch done = new CountDownLatch(1);
@@ -86,12 +86,12 @@ public abstract class HoldingCommand extends StoreCommand {
   }
 
   /**
-   * Holds the lease until Ctrl-C or SIGTERM, and gives it up then.
+   * Holds the lease until Ctrl-C or SIGTERM, and then releases it.
    *
-   * @throws CliException when the lease was lost
+   * @throws CliException if the lease was lost
    */
   protected final int stayUnder(Holding holding) throws Exception {
-    // What was printed is to be seen now, and not when this has ended.
+    // Show the output now, not only when the command exits.
     terminal().out().flush();
     CompletableFuture<Void> asked = new CompletableFuture<>();
     CountDownLatch done = new CountDownLatch(1);
@@ -128,7 +128,7 @@ public abstract class HoldingCommand extends StoreCommand {
     }
   }
 
-  /** Tells the watchdog how long, until the program has ended. */
+  /** Keeps updating the watchdog's deadline until the program exits. */
   private static void watch(Watchdog watchdog, LeaseHandle lease, ForwardedSignals signals)
       throws IOException, InterruptedException {
     long look = lease.ttl().toMillis() / LOOKS_A_TTL;
@@ -178,7 +178,7 @@ public abstract class HoldingCommand extends StoreCommand {
       if (overdue.isEmpty()) {
         await(givenUp);
       } else {
-        // The store may be unreachable, and then the lease ends before it answers.
+        // If the store is unreachable, the lease expires before a response arrives.
         await(CompletableFuture.anyOf(givenUp, lease.lost()));
       }
     } catch (FencedException fenced) {
@@ -201,12 +201,12 @@ public abstract class HoldingCommand extends StoreCommand {
         .withAdvice(how.equals("EXPIRED") ? EXPIRED_ADVICE : FENCED_ADVICE);
   }
 
-  /** On SIGTERM. The lease is renewed until the program has ended, and then given up. */
+  /** Handles SIGTERM. The lease is renewed until the program exits, and then released. */
   private void end(Watchdog watchdog, CountDownLatch done) {
     try {
       watchdog.end();
     } catch (IOException e) {
-      // The pipe ends with this process, and the program with the pipe.
+      // The pipe closes when this process exits, which stops the program.
       terminal().err().println("stele: cannot signal the command to stop: " + e);
       return;
     }
@@ -228,7 +228,7 @@ public abstract class HoldingCommand extends StoreCommand {
     try {
       Runtime.getRuntime().removeShutdownHook(ender);
     } catch (IllegalStateException ending) {
-      // It runs already, and waits for this to be done.
+      // The hook is already running, and waits for this to finish.
       return;
     }
   }

@@ -8,7 +8,7 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** How a lease is to be held. */
+/** The options for holding a lease. */
 final class HoldingOptions {
   @Option(
       names = "--ttl",

@@ -73,7 +73,10 @@ public final class ImportCommand extends StoreCommand {
     return ExitCode.OK;
   }
 
-  /** What other facts depend on comes first; the mode, which may shut this caller out, is last. */
+  /**
+   * Facts that others depend on come first. The mode comes last, because it may lock this caller
+   * out.
+   */
   private static int phase(String key) {
     if (key.startsWith("kind/")) {
       return 0;

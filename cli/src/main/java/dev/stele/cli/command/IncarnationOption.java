@@ -6,7 +6,7 @@ import dev.stele.client.LeaseRef;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** A member at one of its registrations. */
+/** Identifies one incarnation of a member. */
 final class IncarnationOption {
   private static final String LEASES = "member/";
 

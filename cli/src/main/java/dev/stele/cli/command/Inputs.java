@@ -12,11 +12,9 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 
-/** Reads what the command line names. */
+/** Reads the files that the command line names. */
 public final class Inputs {
-  /**
-   * Bytes of a file that is read; a transaction of the greatest size fits, however it is written.
-   */
+  /** The maximum number of bytes read from a file; fits the largest transaction in any notation. */
   static final int MAX_BYTES = 4 << 20;
 
   private Inputs() {}
@@ -39,7 +37,7 @@ public final class Inputs {
     return file.equals("-") ? "standard input" : file;
   }
 
-  /** The same, whatever it holds. */
+  /** The same as raw bytes. */
   static byte[] readBytes(Terminal terminal, String option, String file) {
     try (InputStream in =
         FileArguments.isStandardInput(Path.of(file))

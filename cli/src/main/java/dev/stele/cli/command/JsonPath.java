@@ -12,23 +12,23 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * A place in a JSON document, so that whatever is wrong can be named.
+ * A location in a JSON document, for error messages.
  *
- * @param path for instance {@code then[0].put.body}; empty for the whole
- * @param name its last part
+ * @param path for instance {@code then[0].put.body}; empty for the root
+ * @param name its last segment
  */
 record JsonPath(String path, String name, JsonNode node) {
   static JsonPath root(JsonNode node) {
     return new JsonPath("", "", node);
   }
 
-  /** The failure that says what is wrong here. */
+  /** An error at this location. */
   CliException wrong(String message) {
     String place = path.isEmpty() ? "the document" : path;
     return CliException.badInput(place, place + ": " + message);
   }
 
-  /** Refuses fields that nobody would read. */
+  /** Rejects unknown fields. */
   void only(Set<String> known) {
     if (!node.isObject()) {
       throw wrong("expected an object");
@@ -50,7 +50,7 @@ record JsonPath(String path, String name, JsonNode node) {
     return optional(field).orElseThrow(() -> at(field).wrong("is missing"));
   }
 
-  /** The one field of {@code choices} that is there; beside it only {@code others} may be. */
+  /** The one field of {@code choices} that is present; only {@code others} may accompany it. */
   JsonPath exactlyOne(Set<String> choices, Set<String> others) {
     Set<String> known = new TreeSet<>(choices);
     known.addAll(others);
@@ -63,7 +63,7 @@ record JsonPath(String path, String name, JsonNode node) {
     return at(found.get(0));
   }
 
-  /** What the array of this name holds; nothing when there is none. */
+  /** The elements of the array with this name; empty if it is absent. */
   List<JsonPath> items(String field) {
     if (!node.has(field)) {
       return List.of();
@@ -87,7 +87,7 @@ record JsonPath(String path, String name, JsonNode node) {
     return node.textValue();
   }
 
-  /** A whole number from 0. */
+  /** A non-negative integer. */
   long number() {
     if (!node.isIntegralNumber() || !node.canConvertToLong() || node.longValue() < 0) {
       throw wrong("expected a whole number, 0 or more");

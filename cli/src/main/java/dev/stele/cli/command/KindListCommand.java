@@ -117,7 +117,7 @@ public final class KindListCommand extends StoreCommand {
     return node;
   }
 
-  /** As {@code kind set --type} takes it; {@code built-in} is nobody's to set. */
+  /** As {@code kind set --type} takes it; {@code built-in} cannot be set. */
   private static String type(KindPolicy policy) {
     return option(policy.bodyType());
   }

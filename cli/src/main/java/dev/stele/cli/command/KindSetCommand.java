@@ -55,7 +55,7 @@ public final class KindSetCommand extends StoreCommand {
     }
   }
 
-  /** What can become of a fact whose lease ends. */
+  /** What happens to a fact whose lease ends. */
   enum Loss {
     DELETE(LeaseLoss.DELETE),
     MARK_LOST(LeaseLoss.MARK_LOST),
@@ -68,7 +68,7 @@ public final class KindSetCommand extends StoreCommand {
       this.loss = loss;
     }
 
-    /** As people write it. */
+    /** The form that users write. */
     @Override
     public String toString() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
@@ -190,7 +190,7 @@ public final class KindSetCommand extends StoreCommand {
     return KindPolicy.json();
   }
 
-  /** A change that somebody else made since the policy was read is not overwritten. */
+  /** Do not overwrite a change that another client made since the policy was read. */
   private Expect expect(Optional<Fact<KindPolicy>> standing) {
     if (revision != null) {
       return Expect.revision(revision);

@@ -6,9 +6,9 @@ import dev.stele.client.NodeStatus;
 import java.util.List;
 
 /**
- * How far the feature level is from its next step.
+ * Whether the feature level can be raised.
  *
- * @param level by which the store runs
+ * @param level the store's current level
  * @param nodes of the cluster
  */
 record Levels(int level, List<NodeStatus> nodes) {
@@ -20,12 +20,12 @@ record Levels(int level, List<NodeStatus> nodes) {
     return level + 1;
   }
 
-  /** Whether any node knows the rules of the next level: before that there is nothing to raise. */
+  /** Whether any node supports the next level; until then there is nothing to raise. */
   boolean anyKnowsNext() {
     return level > 0 && nodes.stream().anyMatch(node -> node.maxFeatureLevel() > level);
   }
 
-  /** The nodes that do not know them, or do not answer. */
+  /** The nodes that do not support the next level, or do not respond. */
   List<NodeStatus> holdingBack() {
     return nodes.stream().filter(node -> node.maxFeatureLevel() <= level).toList();
   }

@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
       "  stele list config/ --at 120 -o json"
     })
 public final class ListCommand extends StoreCommand {
-  /** What the server puts on a page at most. */
+  /** The server's maximum page size. */
   private static final int PAGE_MAX_FACTS = 1_000;
 
   @Parameters(
@@ -88,7 +88,7 @@ public final class ListCommand extends StoreCommand {
       shown += page.facts().size();
       boolean full = limit != null && shown >= limit;
       if (terminal().out().checkError()) {
-        // Nobody reads on, or nothing can be written: the rest would be read for nothing.
+        // The reader is gone or the output failed, so fetching the rest is pointless.
         return ExitCode.OK;
       }
       if (full || page.next().isEmpty()) {

@@ -97,7 +97,7 @@ public final class MemberAwaitCommand extends StoreCommand {
     try {
       found = await(client.members().await(query, this::enough, longest));
     } catch (TimeoutException late) {
-      // Who is there is asked for, so that a store that is away is not told as a member that is.
+      // List the members, so that an unavailable store is not reported as a missing member.
       found = await(client.members().listAll(query));
       if (!enough(found)) {
         throw new CliException(Reason.NOT_FOUND, missing(found, longest), null);
@@ -107,7 +107,7 @@ public final class MemberAwaitCommand extends StoreCommand {
     return ExitCode.OK;
   }
 
-  /** The names behind a prefix are more than the one that was asked for. */
+  /** A prefix query also matches names other than the requested one. */
   private boolean isMeant(MemberInfo member) {
     return name == null || member.name().equals(name);
   }

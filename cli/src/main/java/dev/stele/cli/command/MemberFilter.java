@@ -13,7 +13,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Option;
 
-/** Which members. */
+/** The options that select members. */
 final class MemberFilter {
   private static final int MAX_LABELS = 16;
 
@@ -36,7 +36,7 @@ final class MemberFilter {
     return !labels.isEmpty();
   }
 
-  /** Those that were named; none when no option did. */
+  /** The health states that the options name; empty if there are none. */
   Set<Health> health() {
     return health.stream().map(HealthArgument::health).collect(Collectors.toUnmodifiableSet());
   }

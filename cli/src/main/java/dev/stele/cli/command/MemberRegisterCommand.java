@@ -165,7 +165,7 @@ public final class MemberRegisterCommand extends HoldingCommand {
     return await(client.members().register(registration));
   }
 
-  /** Of the same life, if that is alive; another one is no reason to wait. */
+  /** Waits for the same incarnation to end, if it is alive. Other incarnations are ignored. */
   private void awaitItsEnd(StoreClient client, FencedException fenced) throws Exception {
     MemberQuery query = MemberQuery.all().withPrefix(name);
     try {

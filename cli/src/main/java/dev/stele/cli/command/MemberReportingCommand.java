@@ -27,7 +27,7 @@ abstract class MemberReportingCommand extends StoreCommand {
     super(terminal);
   }
 
-  /** What is to be said. */
+  /** The report to send. */
   abstract MemberReport report(IncarnationOption life);
 
   @Override

@@ -15,7 +15,7 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** Members for people and for programs. The names and the order of the latter are a contract. */
+/** Formats members as text and as JSON. The JSON field names and their order are a contract. */
 final class MemberView {
   private MemberView() {}
 

@@ -22,7 +22,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** A command that changes which nodes the cluster has, and waits until it is done. */
+/** A command that changes the cluster's membership, and waits until the change is complete. */
 abstract class NodeChangeCommand extends StoreCommand {
   @Option(
       names = "--wait",
@@ -39,7 +39,7 @@ abstract class NodeChangeCommand extends StoreCommand {
     super(terminal);
   }
 
-  /** Changes it, and returns how the cluster is then. */
+  /** Makes the change, and returns the resulting state of the cluster. */
   abstract NodeChange change(StoreClient client) throws Exception;
 
   /** One line that describes the result. */
@@ -61,7 +61,10 @@ abstract class NodeChangeCommand extends StoreCommand {
     return ExitCode.OK;
   }
 
-  /** Asks for the same change until it is done; says on standard error what it waits for. */
+  /**
+   * Repeats the request until the change is complete, and prints what it waits for on standard
+   * error.
+   */
   final NodeChange untilDone(Supplier<CompletableFuture<NodeChange>> step) throws Exception {
     long deadlineNanos = System.nanoTime() + wait.toNanos();
     boolean begun = false;
@@ -77,7 +80,7 @@ abstract class NodeChangeCommand extends StoreCommand {
             change.lagEntries() == 0 ? "" : ", " + change.lagEntries() + " entries behind";
         waitingFor = change.waitingFor() + behind;
       } catch (UnavailableException | OutcomeUnknownException lostSight) {
-        // A change goes on after an election. One that never began is reported at once.
+        // A change continues after an election. One that never started is reported immediately.
         if (!begun) {
           throw lostSight;
         }

@@ -14,7 +14,7 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps a second replica away from the files of a running one. Not thread-safe. */
+/** Prevents a second replica from using the files of a running one. Not thread-safe. */
 final class OutputLock implements AutoCloseable {
   static final String NAME = ".lock";
 

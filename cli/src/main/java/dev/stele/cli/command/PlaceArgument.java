@@ -7,7 +7,7 @@ import dev.stele.snapshot.place.SnapshotPlace;
 import dev.stele.snapshot.place.SnapshotPlaces;
 import picocli.CommandLine.Parameters;
 
-/** Where published snapshots lie. */
+/** The location of published snapshots. */
 final class PlaceArgument {
   @Parameters(
       paramLabel = "PLACE",

@@ -44,7 +44,7 @@ final class PublisherEvents implements Consumer<PublisherEvent> {
     } else {
       terminal.out().println(text(event));
     }
-    // It may be long until the next one.
+    // The next event may be a long time away.
     terminal.out().flush();
   }
 
@@ -92,7 +92,7 @@ final class PublisherEvents implements Consumer<PublisherEvent> {
         : "publishing under lease/" + lease;
   }
 
-  /** After a long time there may be thousands: the first and the last tell enough of them. */
+  /** There may be thousands after a long time, so the first and the last are enough. */
   private static String names(List<PublishedSnapshot> snapshots) {
     List<String> names = snapshots.stream().map(PublishedSnapshot::name).toList();
     return names.size() <= MAX_NAMES

@@ -98,7 +98,7 @@ public final class PutCommand extends StoreCommand {
     private @Nullable Integer replicas;
   }
 
-  /** What must be so. */
+  /** The precondition of the write. */
   static final class Condition {
     @Option(
         names = "--if-revision",
@@ -123,7 +123,7 @@ public final class PutCommand extends StoreCommand {
     body.file = given.value("--file");
     Long replicas = given.number("--replicas");
     body.replicas = replicas == null ? null : replicas.intValue();
-    // picocli asks for exactly one of them.
+    // picocli requires exactly one of them.
     given.only(Stream.of(body.json, body.file, replicas).filter(Objects::nonNull).count() == 1);
     Condition only = new Condition();
     only.revision = given.number("--if-revision");
@@ -146,7 +146,7 @@ public final class PutCommand extends StoreCommand {
       return;
     }
     if (body.file != null && kind.equals(BodyFormat.PERMISSIONS)) {
-      // The store takes no empty lines and no carriage returns, which editors leave.
+      // The store rejects empty lines and carriage returns, which editors may leave.
       String lines = Inputs.read(terminal(), "--file", body.file).replaceAll("\r\n?", "\n");
       bytes = lines.replaceAll("(?m)^[ \t]*(\n|\\z)", "").getBytes(StandardCharsets.UTF_8);
       return;
@@ -166,13 +166,14 @@ public final class PutCommand extends StoreCommand {
   }
 
   /**
-   * What a file of a kind of one's own holds is stored as it is, if it can be JSON or need not. The
-   * type is in the policy, which is asked for only if an editor's marks or another encoding matter.
+   * For a user-defined kind, a file is stored unchanged if it is valid JSON or the kind does not
+   * require JSON. The type is in the policy, which is fetched only if an editor's marks or another
+   * encoding matter.
    */
   private byte[] stored(StoreClient client) throws Exception {
     String kind = BodyFormat.kindOf(key);
     if (body.json != null && !BodyFormat.isBuiltIn(kind)) {
-      // The form in which 'get' shows bytes stands for those bytes.
+      // The form in which 'get' prints bytes is decoded back to those bytes.
       JsonNode given = Json.read(new String(bytes, StandardCharsets.UTF_8));
       return BodyFields.isWrapped(given) && new KindPolicies(client).isBytes(kind)
           ? BodyFields.bytes(kind, new JsonPath("--json", "body", given), any -> true)

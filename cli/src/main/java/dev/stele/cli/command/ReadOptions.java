@@ -11,7 +11,7 @@ import picocli.CommandLine.Option;
 final class ReadOptions {
   @ArgGroup private @Nullable Choice choice;
 
-  /** One of them at most. */
+  /** Mutually exclusive options. */
   static final class Choice {
     @Option(
         names = "--at",

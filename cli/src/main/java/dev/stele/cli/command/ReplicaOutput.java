@@ -25,15 +25,15 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
 
-/** Files that show a state. Not thread-safe. */
+/** Files that mirror a replica's state. Not thread-safe. */
 interface ReplicaOutput {
   /** Writes {@code view} into them. */
   void show(ReplicaView view) throws IOException;
 
-  /** Restores what was deleted or changed since they were made to show {@code view}. */
+  /** Restores files that were deleted or changed since {@code view} was written. */
   void repair(ReplicaView view) throws IOException;
 
-  /** Says how old the state is. */
+  /** Writes the status, which reports the age of the state. */
   void writeStatus(ObjectNode status) throws IOException;
 
   /** All facts in one file, replaced as a whole. */
@@ -98,7 +98,7 @@ interface ReplicaOutput {
   }
 
   /**
-   * Says how old the files beside it are, and which program keeps them.
+   * Reports the age of the files next to it, and which program maintains them.
    *
    * @param file replaced as a whole
    */
@@ -106,8 +106,8 @@ interface ReplicaOutput {
     private static final String KEEPER = "\"keptBy\":\"stele replica run\"";
 
     /**
-     * A replica deletes files in its folder, so another program's status.json must not pass for its
-     * own.
+     * A replica deletes files in its directory, so it must not mistake another program's
+     * status.json for its own.
      */
     boolean isOurs() throws IOException {
       return Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
@@ -128,8 +128,8 @@ interface ReplicaOutput {
   }
 
   /**
-   * What programs read. A body looks the same whether or not the store can be asked about its kind:
-   * as JSON when it can be read so, otherwise in Base64.
+   * The machine-readable output. A body's format does not depend on whether the store is reachable:
+   * JSON if it parses as JSON, otherwise Base64.
    */
   final class ReplicaJson {
     private static final FactJson FACTS =
@@ -137,7 +137,7 @@ interface ReplicaOutput {
 
     private ReplicaJson() {}
 
-    /** Where a state is from. */
+    /** The origin of a state. */
     static ObjectNode head(ReplicaView view) {
       return Json.object()
           .put("clusterId", view.clusterId())
@@ -152,8 +152,8 @@ interface ReplicaOutput {
     }
 
     /**
-     * Without the name of who put it: a replica that begins with its own copy does not know that,
-     * and would write all files anew.
+     * Omits the author: a replica that starts from its own copy does not know it, and would rewrite
+     * all files.
      */
     private static String json(Fact<byte[]> fact) {
       return Json.write(FACTS.fact(fact).without(FactJson.BY));
@@ -179,9 +179,9 @@ interface ReplicaOutput {
     }
 
     /**
-     * How the replica stands beside what is written.
+     * The replica's status relative to the written files.
      *
-     * @param written the state that the files show
+     * @param written the state in the files
      */
     static ObjectNode status(ReplicaView written, ReplicaStatus status) {
       ObjectNode node =

@@ -73,7 +73,7 @@ public final class ReplicaRunCommand extends StoreCommand {
   @ArgGroup(multiplicity = "1")
   private What what = new What();
 
-  /** One of them. */
+  /** Mutually exclusive options. */
   static final class What {
     @Option(
         names = "--selector",
@@ -99,7 +99,7 @@ public final class ReplicaRunCommand extends StoreCommand {
   @ArgGroup(multiplicity = "1")
   private Where where = new Where();
 
-  /** One of them. */
+  /** Mutually exclusive options. */
   static final class Where {
     @Option(
         names = "--to-dir",
@@ -294,7 +294,7 @@ public final class ReplicaRunCommand extends StoreCommand {
     return ExitCode.OK;
   }
 
-  /** Every few seconds, or less often if that would take more than a fiftieth of the time. */
+  /** Runs every few seconds, or less often if it would take more than 2% of the time. */
   private void repair(ReplicaOutput output, ReplicaView shown) {
     long began = System.nanoTime();
     if (began - repairNanos < 0) {
@@ -308,7 +308,7 @@ public final class ReplicaRunCommand extends StoreCommand {
     repairNanos = began + Math.max(STATUS_EVERY.toNanos() / 2, 50 * (System.nanoTime() - began));
   }
 
-  /** Other facts than {@code shown}; empty when there are none for now. */
+  /** A view whose facts differ from {@code shown}; empty if there is none yet. */
   private Optional<ReplicaView> next(Replica replica, @Nullable ReplicaView shown) {
     if (shown != null) {
       return replica.awaitChange(shown, STATUS_EVERY);
@@ -329,7 +329,7 @@ public final class ReplicaRunCommand extends StoreCommand {
     }
   }
 
-  /** A file is read sooner than the store answers, and would be all that a short run ever shows. */
+  /** A file loads before the store responds, so a short run would otherwise show only that file. */
   private ReplicaView awaitPresent(Replica replica) {
     ReplicaView view = replica.view();
     while (!wasPresentSinceTheStart(view) && replica.status().refused().isEmpty()) {
@@ -341,7 +341,7 @@ public final class ReplicaRunCommand extends StoreCommand {
             .println("stele: the store did not respond; the written state is " + age + " old");
         return view;
       }
-      // That nothing has changed is no change.
+      // Confirmation that the state is current does not count as a change.
       var unused = replica.awaitChange(view, Duration.ofNanos(Math.min(leftNanos, LOOK_NANOS)));
       view = replica.view();
     }
@@ -354,7 +354,8 @@ public final class ReplicaRunCommand extends StoreCommand {
   }
 
   /**
-   * Files that can't be written stay as they are, and are tried again: the next run can't either.
+   * Files that cannot be written are left unchanged and retried: a new run could not write them
+   * either.
    */
   private void complain(IOException failure) {
     String problem = FileProblem.of(failure);
@@ -374,7 +375,7 @@ public final class ReplicaRunCommand extends StoreCommand {
     report.flush();
   }
 
-  /** So that no more than a tenth of the time goes into writing, however much changes. */
+  /** Limits writing to a tenth of the time, regardless of the rate of changes. */
   private static void pause(long tookNanos) {
     try {
       TimeUnit.NANOSECONDS.sleep(Math.min(MAX_PAUSE_NANOS, 9 * tookNanos));
@@ -383,25 +384,25 @@ public final class ReplicaRunCommand extends StoreCommand {
     }
   }
 
-  /** The newest state of the facts that the files show: what has changed is its age. */
+  /** The latest view with the same facts as the files; only its age differs. */
   private static ReplicaView newest(Replica replica, ReplicaView shown) {
     ReplicaView now = replica.view();
-    // In this order: other facts may come at any time, but the same ones never come back.
+    // In this order: the facts may change at any time, but never change back.
     return replica.awaitChange(shown, Duration.ZERO).isPresent() ? shown : now;
   }
 
   /**
-   * Has a command check each new state before it is used. It finds all facts in the file that
-   * {@code STELE_CANDIDATE} names; what it says last is the reason when it ends with anything but
-   * 0.
+   * Runs a command to validate each new state before it is used. The file that {@code
+   * STELE_CANDIDATE} names contains all facts. If the command exits with a non-zero code, its last
+   * output is the reason.
    *
    * @param command for the shell
-   * @param atMost how long it may take; longer is a refusal
+   * @param atMost the timeout; exceeding it rejects the state
    */
   record CandidateCheck(String command, Duration atMost) {
     static final Duration AT_MOST = Duration.ofMinutes(1);
 
-    /** Of what the command says, the reason is looked for in so much at the end. */
+    /** How many trailing bytes of the command's output are searched for the reason. */
     private static final int TAIL_BYTES = 4_096;
 
     /** Runs it. Blocks. */

@@ -12,7 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.OptionalLong;
 
-/** Restores a node from a file, and shows how far it is. */
+/** Restores a node from a file, and shows the progress. */
 public final class RestoreWithProgress {
   private final Terminal terminal;
 
@@ -22,19 +22,19 @@ public final class RestoreWithProgress {
   }
 
   /**
-   * Looks at the beginning of a file.
+   * Checks the start of a file.
    *
-   * @throws IOException when it can't be restored, as far as that tells
+   * @throws IOException if that shows that the file cannot be restored
    */
   public static void check(Path file) throws IOException {
     SnapshotRestore.open(file, OptionalLong.empty()).close();
   }
 
   /**
-   * Makes the data directory of the node with this configuration.
+   * Creates the data directory of the node with this configuration.
    *
-   * @param epoch of the new cluster; empty: the one behind the snapshot's
-   * @throws IOException when the snapshot can't be restored
+   * @param epoch of the new cluster; empty: the one after the snapshot's
+   * @throws IOException if the snapshot cannot be restored
    */
   public Restored run(Path file, OptionalLong epoch, StoreConfig config) throws IOException {
     long size = Math.max(1, Files.size(file));

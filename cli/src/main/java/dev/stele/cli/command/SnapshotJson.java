@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.output.Json;
 import dev.stele.snapshot.SnapshotHeader;
 
-/** What a snapshot is of, as JSON. */
+/** A snapshot's metadata as JSON. */
 final class SnapshotJson {
   private SnapshotJson() {}
 

@@ -188,7 +188,10 @@ public final class SnapshotPublishCommand extends StoreCommand {
     }
   }
 
-  /** The same for all who name the place alike, and of a form that a lease's name may have. */
+  /**
+   * An id that is valid in a lease name, and equal for all publishers that name the location the
+   * same way.
+   */
   private static String idOf(SnapshotPlace place) {
     byte[] name = place.toString().getBytes(StandardCharsets.UTF_8);
     return UUID.nameUUIDFromBytes(name).toString().substring(0, 8);
@@ -206,7 +209,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
     }
   }
 
-  /** Until this thread is interrupted, which Ctrl-C and SIGTERM do. */
+  /** Runs until Ctrl-C or SIGTERM interrupts this thread. */
   private int publishOn(SnapshotPublisher publisher) {
     try {
       while (true) {
@@ -218,9 +221,9 @@ public final class SnapshotPublishCommand extends StoreCommand {
     }
   }
 
-  /** One publisher at a time, by a lease of the store that it publishes. */
+  /** Allows one publisher at a time, using a lease in the store that it publishes. */
   static final class PublisherLease implements PublisherLock, AutoCloseable {
-    /** After a publisher was killed the next one waits so long. */
+    /** How long the next publisher waits after one was killed. */
     static final Duration TTL = Duration.ofSeconds(15);
 
     private final StoreClient store;
@@ -261,12 +264,12 @@ public final class SnapshotPublishCommand extends StoreCommand {
       return lease != null && !lease.remaining().isZero();
     }
 
-    /** Gives it up, so that the next one need not wait. */
+    /** Releases the lease, so that the next publisher need not wait. */
     @Override
     public void close() {
       if (lease != null) {
         CompletableFuture<?> given = lease.release();
-        // Nothing depends on it: the TTL ends the lease otherwise.
+        // Failure is harmless: the lease then expires after its TTL.
         given.handle((change, failure) -> null).join();
       }
     }
@@ -274,14 +277,14 @@ public final class SnapshotPublishCommand extends StoreCommand {
 
   /** A cluster that snapshots are taken of. */
   static final class StoreSource implements SnapshotSource {
-    /** Nobody uses this key. Any answer about it tells the revision. */
+    /** An unused key. Any response about it includes the revision. */
     private static final String ANY_KEY = "config/stele/none";
 
     private final StoreClient store;
     private final SnapshotSaver saver;
 
     /**
-     * @param kinds the only ones that are taken; none: all
+     * @param kinds the kinds to include; empty for all
      */
     StoreSource(StoreClient store, List<String> kinds) {
       this.store = store;
@@ -314,7 +317,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
       }
     }
 
-    /** After a restore the next try is to see the new history. */
+    /** After a restore, the next attempt must see the new history. */
     private SteleException noticed(SteleException failure) {
       if (failure instanceof WrongEpochException) {
         store.forgetEpoch();
@@ -324,8 +327,8 @@ public final class SnapshotPublishCommand extends StoreCommand {
   }
 
   /**
-   * Where a snapshot lies until it is published: in a folder that only this user can look into. The
-   * next publisher deletes what a killed one of the same user left.
+   * Holds a snapshot until it is published, in a directory that only this user can read. The next
+   * publisher deletes what a killed publisher of the same user left behind.
    */
   static final class WorkFile implements AutoCloseable {
     private static final String NAME = "taken.snapshot";

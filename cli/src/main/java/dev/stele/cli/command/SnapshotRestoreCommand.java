@@ -123,7 +123,7 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
         permissions(node, restored).map(line -> line + System.lineSeparator()).orElse(""));
   }
 
-  /** What has to be known of who may do what in the new cluster. */
+  /** What the operator needs to know about permissions in the new cluster. */
   public static Optional<String> permissions(StoreConfig node, Restored restored) {
     if (restored.authMode().isEmpty()) {
       return node.cluster().auth().isEmpty() || node.cluster().auth().equals("open")

@@ -150,7 +150,7 @@ public final class StatusCommand extends StoreCommand {
     lines.forEach((name, addresses) -> print(name + " listeners: " + addresses));
   }
 
-  /** One that has not is known by its addresses only. */
+  /** For a node that has not responded, only the addresses are known. */
   private static boolean hasAnswered(NodeStatus node) {
     return !node.version().isEmpty();
   }

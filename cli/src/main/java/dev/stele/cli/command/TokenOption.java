@@ -6,7 +6,7 @@ import dev.stele.client.LeaseRef;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** A lease at one holding of it. */
+/** Identifies one grant of a lease by its fencing token. */
 final class TokenOption {
   @Parameters(paramLabel = "NAME", description = "The lease's name, without lease/.")
   private String name = "";

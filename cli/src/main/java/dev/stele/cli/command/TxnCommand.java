@@ -247,10 +247,11 @@ public final class TxnCommand extends StoreCommand {
   }
 
   /**
-   * Runs a transaction whose bodies are compared by what they say. The store compares bytes, as
-   * every client relies on, and keeps JSON as it was written: with other spaces or another order it
-   * would be another body. So bodies are read and compared here, and a branch runs only where each
-   * fact that decided for it still stands at the revision that was read. Otherwise it begins anew.
+   * Runs a transaction that compares bodies by meaning. The store compares bytes, which every
+   * client relies on, and keeps JSON as written, so different whitespace or field order makes a
+   * different body. This class therefore reads and compares the bodies itself. A branch runs only
+   * if each fact that decided it still has the revision that was read. Otherwise the transaction is
+   * retried.
    */
   static final class TxnRun {
     static final int TRIES = 100;
@@ -267,13 +268,13 @@ public final class TxnCommand extends StoreCommand {
       this.others = txn.compares().stream().filter(compare -> !isOfBodies(compare)).toList();
     }
 
-    /** Only the store can say which body is greater. */
+    /** Only the store can decide which body is greater. */
     private static boolean isOfBodies(Compare compare) {
       return compare.target() instanceof Compare.Body
           && (compare.relation() == Relation.EQUAL || compare.relation() == Relation.NOT_EQUAL);
     }
 
-    /** A body that was compared, and the condition that it is still what it was. */
+    /** The result of comparing a body, and the condition that the body is unchanged. */
     private record Seen(boolean holds, Compare unchanged) {}
 
     CompletableFuture<TxnResult> run() {

@@ -48,7 +48,7 @@ public final class WatchCommand extends StoreCommand {
 
   @ArgGroup private @Nullable Start start;
 
-  /** One of them at most. */
+  /** Mutually exclusive options. */
   static final class Start {
     @Option(
         names = "--from",

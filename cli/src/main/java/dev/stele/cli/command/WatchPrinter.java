@@ -26,12 +26,12 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Prints what a watch hands over, a line each, and out at once. The first facts are held until they
- * are complete, since they come anew when the node is lost amid them; beyond {@link
- * #MAX_HELD_BYTES} they are printed as they come, and then such a loss is the end.
+ * Prints a watch's events, one per line, and flushes immediately. The initial facts are buffered
+ * until they are complete, because they are sent again if the node is lost partway. Beyond {@link
+ * #MAX_HELD_BYTES} they are printed as they arrive, and such a loss then ends the watch.
  */
 final class WatchPrinter implements WatchListener {
-  /** Of bodies of first facts. */
+  /** The limit for the buffered bodies of initial facts. */
   static final long MAX_HELD_BYTES = 16 << 20;
 
   private final Terminal terminal;
@@ -47,7 +47,7 @@ final class WatchPrinter implements WatchListener {
   private long left;
   private @Nullable Watch named;
 
-  /** {@code reports} whether the watch has a name, and is told what was printed. */
+  /** {@code reports} is whether the watch has a name, and is notified of what was printed. */
   WatchPrinter(Terminal terminal, boolean json, BodyViews bodies, long count, boolean reports) {
     this.terminal = terminal;
     this.json = json;
@@ -72,12 +72,12 @@ final class WatchPrinter implements WatchListener {
             });
   }
 
-  /** Completes once a node has begun the watch, or it is over. */
+  /** Completes when a node has established the watch, or the watch has ended. */
   CompletableFuture<Void> begun() {
     return begun;
   }
 
-  /** Completes when enough was printed, nobody reads it any more, or the watch is over. */
+  /** Completes when enough was printed, the reader is gone, or the watch has ended. */
   CompletableFuture<Void> done() {
     return done;
   }
@@ -220,7 +220,7 @@ final class WatchPrinter implements WatchListener {
     given();
   }
 
-  /** Behind the body, since nobody knows how wide a column the names to come would need. */
+  /** Printed after the body, because the column width that future names need is unknown. */
   private static String by(String name) {
     return name.isEmpty() ? "" : "  by " + name;
   }

@@ -20,13 +20,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A command in a process group of its own, watched by a process in a session of its own, which ends
- * all that came of it at the last deadline that it was told, and at once when this process is dead.
- * It is a shell script, {@code watchdog.sh}: small enough to be there at once, and with nothing in
- * it that could pause.
+ * Runs a command in its own process group, supervised by a watchdog process in its own session. The
+ * watchdog kills the command and its descendants at the last deadline that it received, or
+ * immediately if this process dies. It is a shell script, {@code watchdog.sh}: small enough to
+ * start instantly, and with nothing in it that could pause.
  *
- * <p>It is told by a named pipe, so that standard input, output and error stay the command's. Linux
- * only. Not thread-safe, except {@link #end} and {@link #pass}.
+ * <p>It is controlled through a named pipe, so that the command keeps standard input, output and
+ * error. Linux only. Not thread-safe, except {@link #end} and {@link #pass}.
  */
 final class Watchdog implements AutoCloseable {
   private static final Path UPTIME = Path.of("/proc/uptime");
@@ -79,7 +79,7 @@ final class Watchdog implements AutoCloseable {
       if (mkfifo.waitFor() != 0) {
         throw CliException.fileUnavailable("cannot create a named pipe in " + directory);
       }
-      // For reading too, so that the open does not wait for the watchdog's.
+      // Opened for reading too, so that the open does not block until the watchdog opens the pipe.
       pipe = new RandomAccessFile(fifo.toFile(), "rw");
       List<String> line =
           new ArrayList<>(
@@ -163,8 +163,8 @@ final class Watchdog implements AutoCloseable {
   }
 
   /**
-   * The boot clock, which all processes share and which goes on while one is stopped; not above
-   * what it truly is. To add what is left of something, read it before that.
+   * The boot clock, which all processes share and which keeps running while one is stopped. Never
+   * above the true value. To compute a deadline, read this before the remaining time.
    */
   static long bootMillis() throws IOException {
     String text = Files.readString(UPTIME);
@@ -172,16 +172,16 @@ final class Watchdog implements AutoCloseable {
     return Long.parseLong(ticks) * MILLIS_A_TICK;
   }
 
-  /** The group may run until the boot clock shows this; never less than it was told before. */
+  /** Lets the group run until this boot clock time. The deadline never moves earlier. */
   void until(long bootMillis) throws IOException {
     if (bootMillis > toldMillis) {
       toldMillis = bootMillis;
-      // Its own clock is read as coarsely.
+      // The watchdog's clock has the same coarse resolution.
       tell("until " + (bootMillis - MILLIS_A_TICK));
     }
   }
 
-  /** Has the group end: SIGTERM now, SIGKILL after the grace. Any thread. */
+  /** Stops the group: SIGTERM now, SIGKILL after the grace period. Callable from any thread. */
   void end() throws IOException {
     tell("end");
   }
@@ -197,7 +197,7 @@ final class Watchdog implements AutoCloseable {
     pipe.write(bytes);
   }
 
-  /** Has the group killed, now. */
+  /** Kills the group immediately. */
   void abandon() throws IOException {
     pipe.close();
   }
@@ -220,12 +220,12 @@ final class Watchdog implements AutoCloseable {
     }
   }
 
-  /** The command's own, or 128 and the signal that ended it. */
+  /** The command's exit code, or 128 plus the signal that killed it. */
   int exitCode() {
     return process.exitValue();
   }
 
-  /** Whether it was ended, or asked to end, because of the deadline. */
+  /** Whether the command was killed, or asked to stop, because of the deadline. */
   boolean wasOverdue() {
     return Files.exists(directory.resolve(FIFO + OVERDUE));
   }
@@ -234,7 +234,7 @@ final class Watchdog implements AutoCloseable {
     return process.pid();
   }
 
-  /** Has the group killed if it still runs, and waits for that. */
+  /** Kills the group if it is still running, and waits for it to exit. */
   @Override
   public void close() throws IOException {
     pipe.close();

@@ -12,7 +12,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Six applications that read their port from the store: two of them first, to try what is new. */
+/**
+ * Six applications that read their port from the store. Two are canaries, and get a new value
+ * first.
+ */
 final class Applications implements AutoCloseable {
   static final FactKey<ConfigDocument> CANARIES = Keys.config("demo/canaries");
   static final FactKey<ConfigDocument> OTHERS = Keys.config("demo/others");
@@ -26,7 +29,7 @@ final class Applications implements AutoCloseable {
   private final List<LiveConfig<Integer>> configs = new ArrayList<>();
   private final List<Taken> taken = new CopyOnWriteArrayList<>();
 
-  /** An application listens at a port. */
+  /** An application has started to listen on a port. */
   private record Taken(FactKey<ConfigDocument> ring, int port) {}
 
   Applications(StoreClient store) {
@@ -58,7 +61,7 @@ final class Applications implements AutoCloseable {
     return configs.stream().allMatch(config -> config.get() == port);
   }
 
-  /** Whether the two had taken {@code port} before any of the others did. */
+  /** Whether the two canaries took {@code port} before any of the others did. */
   boolean tookInOrder(int port) {
     List<FactKey<ConfigDocument>> rings =
         taken.stream().filter(each -> each.port() == port).map(Taken::ring).toList();

@@ -8,9 +8,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 
 /**
- * A shell that puts everything away once this process has ended, however it ended: it wakes what is
- * stopped, waits until all processes are gone, which end with this one by themselves, and deletes
- * the folder. Thread-safe.
+ * A shell that cleans up after this process exits, however it exits. It resumes stopped processes,
+ * waits until all processes are gone (they exit with this one), and deletes the directory.
+ * Thread-safe.
  */
 final class Caretaker implements AutoCloseable {
   private static final String SCRIPT =
@@ -38,25 +38,25 @@ final class Caretaker implements AutoCloseable {
   private final Writer orders;
   private final BufferedReader answers;
 
-  /** Looks after this folder. */
+  /** Cleans up this directory. */
   Caretaker(Path folder) throws IOException {
     shell = new ProcessBuilder("sh", "-c", SCRIPT, "sh", folder.toString()).start();
     orders = shell.outputWriter(StandardCharsets.UTF_8);
     answers = shell.inputReader(StandardCharsets.UTF_8);
   }
 
-  /** Has it wait for the end of this process too. */
+  /** Adds a process whose exit the shell waits for. */
   synchronized void mind(long pid) throws IOException {
     say("mind", pid);
   }
 
-  /** Stops a process as Ctrl-Z does, without asking it. */
+  /** Forcibly suspends a process, as Ctrl-Z does. */
   synchronized void stop(long pid) throws IOException {
     say("STOP", pid);
     answers.readLine();
   }
 
-  /** Lets it go on. */
+  /** Resumes a suspended process. */
   synchronized void wake(long pid) throws IOException {
     say("CONT", pid);
     answers.readLine();
@@ -67,7 +67,7 @@ final class Caretaker implements AutoCloseable {
     orders.flush();
   }
 
-  /** Returns when everything is put away. */
+  /** Returns when the cleanup is complete. */
   @Override
   public void close() throws IOException {
     orders.close();

@@ -69,7 +69,7 @@ final class ConsoleDemo {
     }
   }
 
-  /** The user is welcome to kill nodes and to edit the data, so a failure ends nothing. */
+  /** The user may kill nodes and edit the data, so a failure does not stop the demo. */
   private static void step(Terminal terminal, List<Workload> workloads, int tick)
       throws InterruptedException {
     for (Workload workload : workloads) {

@@ -15,8 +15,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A process that runs a {@link DemoController}. What it asks of the ledger comes through its
- * standard output and is answered through its standard input, so that there is no port to take.
+ * A process that runs a {@link DemoController}. It sends ledger requests on its standard output and
+ * receives responses on its standard input, so that no port is needed.
  */
 final class ControllerProcess {
   private final String name;
@@ -29,7 +29,7 @@ final class ControllerProcess {
   private volatile long token;
   private volatile @Nullable String storeSaid;
 
-  /** Stops the process when it asks for something. */
+  /** Suspends the process when it sends a request. */
   private record Stop(CompletableFuture<Entry> asked, CompletableFuture<Void> goOn) {}
 
   private ControllerProcess(String name, Ledger ledger, Caretaker caretaker, Process process) {
@@ -41,10 +41,10 @@ final class ControllerProcess {
   }
 
   /**
-   * Starts one. It ends when this process does.
+   * Starts the process, which exits when this one does.
    *
    * @param launcher the script that starts it
-   * @param log gets what it says besides
+   * @param log receives its other output
    */
   static ControllerProcess start(
       String name, String endpoints, Ledger ledger, Caretaker caretaker, Path launcher, Path log)
@@ -52,7 +52,7 @@ final class ControllerProcess {
     ProcessBuilder builder =
         new ProcessBuilder(launcher.toString(), "demo", "--controller-of", endpoints)
             .redirectError(Redirect.appendTo(log.toFile()));
-    // The jars are those that this process runs from.
+    // Use the same jars as this process.
     builder.environment().put("STELE_NO_BUILD", "1");
     Process process = builder.start();
     caretaker.mind(process.pid());
@@ -63,7 +63,7 @@ final class ControllerProcess {
     return started;
   }
 
-  /** Reads what the process asks and says, until it ends. */
+  /** Reads the process's requests and messages until it exits. */
   private void serve() {
     try (BufferedReader lines = process.inputReader(StandardCharsets.UTF_8)) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
@@ -79,7 +79,7 @@ final class ControllerProcess {
         }
       }
     } catch (IOException ended) {
-      // Whoever waits for this controller sees that nothing comes of it.
+      // Callers that wait for this controller see that it makes no progress.
       token = 0;
     }
   }
@@ -110,21 +110,25 @@ final class ControllerProcess {
     return name;
   }
 
-  /** Of its term; 0 while it does not lead, or does not know yet that it does. */
+  /**
+   * The fencing token of its term; 0 while it is not the leader, or does not know yet that it is.
+   */
   long token() {
     return token;
   }
 
-  /** What the store said to a write that was made without asking whether this process leads. */
+  /**
+   * The store's response to a write that was made without checking that this process is the leader.
+   */
   Optional<String> storeSaid() {
     return Optional.ofNullable(storeSaid);
   }
 
   /**
-   * Stops the process in the middle of its work, by SIGSTOP: when it has sent the ledger something
-   * and before that arrives.
+   * Suspends the process with SIGSTOP after it has sent a ledger request, and before that request
+   * arrives.
    *
-   * @return what is on its way, once it is stopped
+   * @return the request in flight, once the process is suspended
    */
   CompletableFuture<Entry> pause() {
     Stop stop = new Stop(new CompletableFuture<>(), new CompletableFuture<>());
@@ -133,7 +137,7 @@ final class ControllerProcess {
     return stop.asked();
   }
 
-  /** Lets the process go on, and what it has sent arrive. */
+  /** Resumes the process, and delivers the request that it sent. */
   void wake() throws IOException {
     caretaker.wake(process.pid());
     letArrive();
@@ -146,7 +150,7 @@ final class ControllerProcess {
     }
   }
 
-  /** Ends the process, also a stopped one. */
+  /** Terminates the process, even if it is suspended. */
   void end() {
     process.destroyForcibly();
     process.onExit().join();

@@ -31,12 +31,12 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 
-/** The story that {@code stele demo} tells while it happens, and the judgement at its end. */
+/** The scenario that {@code stele demo} runs and narrates, and the check at its end. */
 final class Demo {
-  /** What has not come by then does not come. */
+  /** The deadline for everything that the demo waits for. */
   private static final Duration LONGEST = Duration.ofSeconds(105);
 
-  /** Nobody waits longer for the node that was killed. */
+  /** The limit for waiting for the killed node. */
   private static final Duration PATIENCE = Duration.ofSeconds(80);
 
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
@@ -61,7 +61,7 @@ final class Demo {
     this.wishes = new Wishes(store);
   }
 
-  /** Tells it all, and leaves nothing behind. Gives the exit code. */
+  /** Runs the scenario, cleans up, and returns the exit code. */
   static int play(Terminal terminal) throws IOException, InterruptedException {
     Teller teller = new Teller(terminal.out());
     List<String> broken;
@@ -135,7 +135,7 @@ final class Demo {
         revision(Applications.CANARIES));
   }
 
-  /** Has one of the controllers' processes carry it out; returns how it ended. */
+  /** Has one of the controller processes run the rollout, and returns its outcome. */
   private Rollout rollOut(String port) throws InterruptedException, TimeoutException {
     FactKey<Rollout> key = Keys.rollout("demo/" + port);
     Calls.await(store.rollouts().begin(key.name(), Applications.port(port), Applications.plan()));
@@ -199,7 +199,7 @@ final class Demo {
     teller.tell("%s writes to the store with its old token. The response: %s.", old.name(), answer);
   }
 
-  /** Waits until what was wished for last is done. */
+  /** Waits until the latest desired state is applied. */
   private void theLedgerIsHeldAgainstTheStore() throws InterruptedException, TimeoutException {
     teller.title("Checking the results");
     boolean back = awaitRestart();
@@ -231,7 +231,7 @@ final class Demo {
     }
   }
 
-  /** A node starts in some seconds, and in a minute where others want the processor too. */
+  /** A node starts in a few seconds, or in a minute under CPU contention. */
   private boolean awaitRestart() throws InterruptedException {
     while (!restarted.isDone() && teller.time().compareTo(PATIENCE) < 0) {
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
@@ -264,7 +264,7 @@ final class Demo {
   }
 
   private Optional<ControllerProcess> active() {
-    // One that was deposed may not have noticed yet.
+    // A deposed leader may not have noticed yet.
     return controllers.stream()
         .filter(each -> each.token() > 0)
         .max(Comparator.comparingLong(ControllerProcess::token));
@@ -280,7 +280,7 @@ final class Demo {
     }
   }
 
-  /** Says what happens, each thing with its time since the beginning. */
+  /** Prints each event with the time since the start. */
   private static final class Teller {
     private static final int WIDTH = 100;
     private static final String INDENT = " ".repeat(8);
@@ -314,7 +314,7 @@ final class Demo {
       }
       out.println(line);
       if (out.checkError()) {
-        // Nobody reads on: as after Ctrl-C.
+        // The reader is gone: behave as after Ctrl-C.
         Thread.currentThread().interrupt();
       }
     }

@@ -63,7 +63,7 @@ public final class DemoCommand implements Callable<Integer> {
       return ShutdownHook.run(
           () -> console ? ConsoleDemo.run(terminal, consoleOptions) : Demo.play(terminal));
     } catch (InterruptedException enough) {
-      // Ctrl-C, or nobody reads on.
+      // Ctrl-C, or the reader is gone.
       return ExitCode.OK;
     }
   }

@@ -27,14 +27,14 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The program that competes with itself: for each service that is wished for it writes into the
- * ledger what is to run. See {@link ControllerProcess} for how it speaks.
+ * A controller whose instances compete for leadership. For each desired service it writes to the
+ * ledger what should run. See {@link ControllerProcess} for its protocol.
  */
 final class DemoController {
-  /** Where wishes stand. */
+  /** The key prefix of the desired state. */
   static final String SERVICES = "demo/";
 
-  /** What a leader that has been deposed tries to write. Nobody should ever see it. */
+  /** The key that a deposed leader tries to write. It must never appear. */
   static final String LATE = "demo/late";
 
   static final String LEADS = "leads";
@@ -43,7 +43,7 @@ final class DemoController {
   static final String WRITE = "write";
   static final String STORE_SAID = "store-said";
 
-  /** After this time without a sign of life the other one takes over. */
+  /** The other controller takes over after this long without a renewal. */
   static final Duration TTL = Duration.ofSeconds(3);
 
   private static final String NAME = "demo";
@@ -59,9 +59,9 @@ final class DemoController {
     this.out = out;
   }
 
-  /** Runs until standard input ends, which it does with the process that started this one. */
+  /** Runs until standard input closes, which happens when the parent process exits. */
   static void run(Terminal terminal, String endpoints) throws IOException {
-    // Neither is closed: whoever started this has ended, and nothing is left to be given back.
+    // Neither is closed: the parent process has exited, and nothing is left to release.
     StoreClient store = terminal.stores().open(endpoints, TIMEOUT);
     DemoController demo = new DemoController(store, terminal.out());
     Controller controller =
@@ -113,7 +113,10 @@ final class DemoController {
     }
   }
 
-  /** Asks the ledger. Others wait meanwhile, and an interrupt does not part question and answer. */
+  /**
+   * Sends a request to the ledger. Other threads wait, and an interrupt does not separate a request
+   * from its response.
+   */
   private synchronized Answer ask(String question) {
     say(question);
     boolean interrupted = false;
@@ -132,7 +135,7 @@ final class DemoController {
     }
   }
 
-  /** What is done outside the store for one wish. */
+  /** The external effect for one desired service. */
   private final class LedgerEntry implements Effect {
     private final Fact<DesiredState> wish;
     private final long token;
@@ -173,11 +176,11 @@ final class DemoController {
     }
 
     /**
-     * Writes as a program would that does not know what has become of its lease. {@link Pass#put}
-     * knows, and would not even ask the store.
+     * Writes like a program that is unaware that it lost its lease. {@link Pass#put} would know,
+     * and would not even contact the store.
      */
     private String tryTheStore() {
-      // Not interrupted by the loss of the lease: it is stubborn.
+      // Deliberately not interrupted by the loss of the lease.
       try {
         store
             .facts()

@@ -9,8 +9,8 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * What controllers act on: a system outside the store, which knows of it only that a greater token
- * is a later leader's. It judges the demonstration. Thread-safe.
+ * The external system that the controllers act on. It knows only that a greater fencing token
+ * belongs to a later leader. It also checks the demo's outcome. Thread-safe.
  */
 final class Ledger {
   private final List<Entry> entries = new ArrayList<>();
@@ -19,23 +19,23 @@ final class Ledger {
   private int refused;
 
   /**
-   * What a controller did.
+   * A controller's action.
    *
-   * @param id the same however often it tries
-   * @param token of the term that it acts in
-   * @param revision of the wish for this service
+   * @param id the same for every retry
+   * @param token the fencing token of the controller's term
+   * @param revision of this service's desired state
    */
   record Entry(String id, long token, String service, long revision, long replicas) {}
 
-  /** What it says. */
+  /** The ledger's response. */
   enum Answer {
     YES,
     NO,
-    /** Somebody with a greater token was here. */
+    /** The ledger has seen a greater fencing token. */
     REFUSED
   }
 
-  /** Writes it down, unless a later leader was here. */
+  /** Records the entry, unless the ledger has seen a later leader. */
   synchronized Answer write(Entry entry) {
     if (isOld(entry.token())) {
       return Answer.REFUSED;
@@ -45,7 +45,7 @@ final class Ledger {
     return Answer.YES;
   }
 
-  /** Whether this was written. From then on nobody with a lesser token can write it. */
+  /** Whether this entry was written. Afterwards, no caller with a lower token can write it. */
   synchronized Answer look(long token, String id) {
     if (isOld(token)) {
       return Answer.REFUSED;
@@ -78,9 +78,9 @@ final class Ledger {
   }
 
   /**
-   * The promises that are broken, for people.
+   * Descriptions of the violated guarantees.
    *
-   * @param wished the last revision of each service's wish
+   * @param wished the last revision of each service's desired state
    */
   synchronized List<String> problems(Map<String, Long> wished) {
     List<String> problems = new ArrayList<>();

@@ -21,7 +21,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/** The nodes and controllers of the demonstration. Once it is closed, nothing is left of them. */
+/** The nodes and controllers of the demo. Closing it removes all of them. */
 final class Stage implements AutoCloseable {
   private static final int NODES = 3;
 
@@ -58,7 +58,7 @@ final class Stage implements AutoCloseable {
     return cluster.plan();
   }
 
-  /** Nodes say how long they take to start, which is no part of the story. */
+  /** Suppresses the nodes' startup progress, which is not part of the demo. */
   private static Terminal silent(Terminal terminal) {
     return new Terminal(
         terminal.out(),
@@ -77,7 +77,7 @@ final class Stage implements AutoCloseable {
     }
   }
 
-  /** The same, and does not wait for it. */
+  /** The same, asynchronously. */
   CompletableFuture<Void> startNodesMeanwhile() {
     CompletableFuture<Void> started = new CompletableFuture<>();
     background.execute(
@@ -99,7 +99,7 @@ final class Stage implements AutoCloseable {
     return String.join(",", cluster.plan().all().stream().map(DevNode::client).toList());
   }
 
-  /** Ends a node without asking it. */
+  /** Kills a node. */
   void kill(String node) throws IOException {
     for (NodeProcess process : cluster.running()) {
       if (process.id().equals(node)) {
@@ -119,7 +119,7 @@ final class Stage implements AutoCloseable {
 
   @Override
   public void close() throws IOException, InterruptedException {
-    // Another interruption, say a second Ctrl-C, is not to leave half of it.
+    // Another interrupt, such as a second Ctrl-C, must not leave the cleanup half done.
     boolean interrupted = Thread.interrupted();
     try (caretaker) {
       controllers.forEach(ControllerProcess::end);

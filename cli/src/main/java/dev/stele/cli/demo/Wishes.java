@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
-/** Somebody who changes his mind all the time: how many replicas of which service. */
+/** Continuously changes the desired number of replicas of each service. */
 final class Wishes implements AutoCloseable {
   /** How many services there are. */
   static final int SERVICES = 20;
@@ -64,7 +64,7 @@ final class Wishes implements AutoCloseable {
     return written;
   }
 
-  /** The revision of each service's last wish. */
+  /** The revision of each service's latest desired state. */
   Map<String, Long> last() {
     return Map.copyOf(last);
   }
@@ -84,7 +84,7 @@ final class Wishes implements AutoCloseable {
     return failure;
   }
 
-  /** No more wishes. Returns when the last one was answered. */
+  /** Stops writing. Returns when the last write has completed. */
   @Override
   public void close() throws InterruptedException {
     enough = true;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** A cluster, two controllers and what may happen to them, shown in a minute. */
+/** A one-minute demo of a cluster and two controllers under faults. */
 @NullMarked
 package dev.stele.cli.demo;
 

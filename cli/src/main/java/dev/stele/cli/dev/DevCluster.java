@@ -35,7 +35,7 @@ public final class DevCluster {
   /** How long the nodes may take until all of them serve. */
   static final Duration START_BOUND = Duration.ofSeconds(90);
 
-  /** How long a node may take to stop by itself. */
+  /** How long a node may take to stop gracefully. */
   public static final Duration STOP_BOUND = Duration.ofSeconds(20);
 
   /** Lines of a log that are shown when a node does not start. */
@@ -47,13 +47,13 @@ public final class DevCluster {
   private final Terminal terminal;
   private final DevPlan plan;
 
-  /** Says on {@code terminal} how far it is. */
+  /** Reports progress on {@code terminal}. */
   public DevCluster(Terminal terminal, DevPlan plan) {
     this.terminal = terminal;
     this.plan = plan;
   }
 
-  /** What it is made of. */
+  /** The cluster's layout. */
   public DevPlan plan() {
     return plan;
   }
@@ -68,11 +68,11 @@ public final class DevCluster {
   }
 
   /**
-   * Starts the nodes that don't run, and returns when all of them serve. When one of them does not,
-   * those that this call started are stopped again.
+   * Starts the nodes that are not running, and returns when all are ready. If one does not become
+   * ready, the nodes that this call started are stopped again.
    *
    * @param settings {@code key=value} each, for the nodes that this call starts
-   * @param bound whether the nodes end when this process does
+   * @param bound whether the nodes exit when this process does
    */
   public List<NodeProcess> start(List<String> settings, boolean bound)
       throws IOException, InterruptedException {
@@ -145,7 +145,7 @@ public final class DevCluster {
     return all;
   }
 
-  /** Stops these, all at once. */
+  /** Stops these processes in parallel. */
   public static void stop(List<NodeProcess> processes) throws IOException, InterruptedException {
     processes.forEach(NodeProcess::terminate);
     long end = System.nanoTime() + STOP_BOUND.toNanos();
@@ -189,10 +189,10 @@ public final class DevCluster {
     terminal.err().flush();
   }
 
-  /** What a node's JVM is told; the rest of this process's STELE_ variables is not passed on. */
+  /** The variables for a node's JVM; this process's other STELE_ variables are not passed on. */
   private Map<String, String> variables() {
     Map<String, String> variables = new LinkedHashMap<>();
-    // The jars are those that this process runs from.
+    // Use the same jars as this process.
     variables.put("STELE_NO_BUILD", "1");
     variables.put("STELE_SERVER_HEAP", HEAP);
     for (String name :
@@ -268,7 +268,7 @@ public final class DevCluster {
       this.lock = lock;
     }
 
-    /** Takes the directory, and makes it if there is none. */
+    /** Locks the directory, and creates it if it is missing. */
     static DevDirectory open(Path data) throws IOException {
       if (Files.exists(data) && !isOurs(data)) {
         throw CliException.badInput(
@@ -316,7 +316,7 @@ public final class DevCluster {
       return false;
     }
 
-    /** Whether a local cluster made it, or nobody has written into it yet. */
+    /** Whether a local cluster created the directory, or it is still unused. */
     private static boolean isOurs(Path data) throws IOException {
       if (!Files.isDirectory(data)) {
         return false;
@@ -336,13 +336,13 @@ public final class DevCluster {
     }
   }
 
-  /** Asks a node whether it serves. */
+  /** Checks whether a node is ready. */
   static final class Readiness {
     private static final int TIMEOUT_MILLIS = 1_000;
 
     private Readiness() {}
 
-    /** Whether {@code /readyz} at {@code host:port} says yes. */
+    /** Whether {@code /readyz} at {@code host:port} reports ready. */
     static boolean isReady(String http) {
       try {
         HttpURLConnection connection =

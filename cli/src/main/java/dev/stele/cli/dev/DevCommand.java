@@ -181,7 +181,7 @@ public final class DevCommand implements Callable<Integer> {
     return ExitCode.OK;
   }
 
-  /** Nobody but the nodes may do anything in a new secure cluster, so one of them says who may. */
+  /** In a new secure cluster only nodes have access, so a node grants the first roles. */
   private void grant(DevPlan plan) throws Exception {
     String endpoints = plan.all().stream().map(DevNode::client).collect(Collectors.joining(","));
     try (StoreClient node =
@@ -222,7 +222,7 @@ public final class DevCommand implements Callable<Integer> {
     }
   }
 
-  /** What was saved stands; other options than those it was made with are refused. */
+  /** A saved plan takes precedence; options that conflict with it are rejected. */
   private DevPlan plan(Path directory, Optional<DevPlan> saved) {
     if (saved.isEmpty()) {
       return DevPlan.create(
@@ -389,7 +389,7 @@ public final class DevCommand implements Callable<Integer> {
     terminal.err().flush();
   }
 
-  /** Makes the data of all nodes out of a snapshot. */
+  /** Restores every node's data from a snapshot. */
   private void restoreNodes(DevPlan plan, Path snapshot) throws IOException {
     plan.saveNodes();
     RestoreWithProgress restorer = new RestoreWithProgress(terminal);

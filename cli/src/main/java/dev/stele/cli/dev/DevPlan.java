@@ -25,18 +25,18 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * What a local cluster is made of. Kept in its data directory, so that a restart finds the same
+ * The layout of a local cluster. Stored in its data directory, so that a restart finds the same
  * cluster.
  *
  * @param data the directory of all its nodes
- * @param nodes how many
- * @param port of the first node's API; node i has its listeners from {@code port + 10·i} on
- * @param name tells this cluster from other local ones
- * @param secret what its nodes prove to each other
+ * @param nodes the number of nodes
+ * @param port of the first node's API; node i's listeners start at {@code port + 10·i}
+ * @param name distinguishes this cluster from other local ones
+ * @param secret with which its nodes authenticate each other
  * @param secure whether everything is encrypted
  */
 public record DevPlan(Path data, int nodes, int port, String name, String secret, boolean secure) {
-  /** The most nodes: as many as a cluster's configuration lists. */
+  /** The maximum number of nodes that a cluster's configuration can list. */
   static final int NODES_MAX = 9;
 
   /** Between the first ports of two nodes. */
@@ -71,7 +71,7 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
     return create(data, nodes, port, false);
   }
 
-  /** The same; {@code secure} if everything is to be encrypted, and permissions count. */
+  /** The same; {@code secure} encrypts everything and enforces permissions. */
   public static DevPlan create(Path data, int nodes, int port, boolean secure) {
     return new DevPlan(
         data, nodes, port, "dev-" + random(NAME_BYTES), random(SECRET_BYTES), secure);
@@ -99,7 +99,7 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
     }
   }
 
-  /** Writes down what the cluster is and how each node is configured; for this user's eyes only. */
+  /** Saves the plan and each node's configuration, readable only by this user. */
   void save() throws IOException {
     saveNodes();
     String saved =
@@ -113,7 +113,7 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
     writePrivately(data.resolve(FILE), saved + "\n");
   }
 
-  /** Writes down how each node is configured, and not yet that there is a cluster. */
+  /** Saves each node's configuration, without yet recording that the cluster exists. */
   public void saveNodes() throws IOException {
     Files.createDirectories(data);
     Files.writeString(data.resolve(IGNORE), "*\n");
@@ -126,7 +126,7 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
     }
   }
 
-  /** Makes the certificates of a secure cluster: of its authority, nodes and clients. */
+  /** Creates the CA, node and client certificates of a secure cluster. */
   public void makeCertificates() throws IOException {
     makeCertificates(List.of());
   }
@@ -146,7 +146,7 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
     for (String client : clients) {
       write(client, issuer.client(CertificateName.client(name, client), now, CERTIFICATES_LAST));
     }
-    // Last: it tells that the others are there. Nobody needs the authority's key again.
+    // Written last, to mark the other files as complete. The CA's key is not needed again.
     PemFiles.write(authority(), List.of(issuer.certificate()), true);
   }
 
@@ -165,7 +165,7 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
     return CertificateName.client(name, READER);
   }
 
-  /** What clients of a secure cluster trust. */
+  /** The CA certificate that clients of a secure cluster trust. */
   Path authority() {
     return certificate("ca");
   }
@@ -204,7 +204,9 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
         .toList();
   }
 
-  /** All that any cluster writes into {@code data}; what else lies there is somebody else's. */
+  /**
+   * Everything that a cluster writes into {@code data}; other files there are not the cluster's.
+   */
   static List<Path> written(Path data) {
     return Stream.concat(
             Stream.of(FILE, IGNORE, TLS), IntStream.range(0, NODES_MAX).mapToObj(i -> "n" + i))

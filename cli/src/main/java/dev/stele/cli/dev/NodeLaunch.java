@@ -9,9 +9,9 @@ import java.util.Map;
  * How node processes are started.
  *
  * @param launcher the script that starts them
- * @param variables all that a node gets of those that begin with {@code STELE_}
- * @param settings {@code key=value} each, which win over a node's file
- * @param bound whether a node ends when this process does
+ * @param variables the only {@code STELE_} variables that a node gets
+ * @param settings {@code key=value} each, which override a node's file
+ * @param bound whether a node exits when this process does
  */
 record NodeLaunch(
     Path launcher, Map<String, String> variables, List<String> settings, boolean bound) {

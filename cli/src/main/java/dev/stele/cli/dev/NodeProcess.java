@@ -13,13 +13,12 @@ import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * The process of a node, found again by later calls. A pid alone proves nothing, since pids are
- * used again: the process counts as the node only if its command line names the node's
- * configuration file, or, where a command line can't be seen, if it was started when the pid was
- * noted.
+ * A node's process, which later invocations can find again. Pids are reused, so the process counts
+ * as the node only if its command line names the node's configuration file or, if the command line
+ * is not visible, if it started when the pid was recorded.
  */
 public final class NodeProcess {
-  /** How far two readings of one process's start may lie apart. */
+  /** The allowed difference between two readings of a process's start time. */
   static final Duration START_TOLERANCE = Duration.ofSeconds(2);
 
   private static final Duration EXIT_POLL = Duration.ofMillis(10);
@@ -94,7 +93,7 @@ public final class NodeProcess {
   static NodeProcess start(DevNode node, NodeLaunch launch) throws IOException {
     List<String> command = new ArrayList<>();
     if (Files.isExecutable(Path.of("/usr/bin/setsid"))) {
-      // Its own session: a Ctrl-C meant for whoever started it must not reach it.
+      // A new session, so that a Ctrl-C meant for the parent does not reach the node.
       command.add("/usr/bin/setsid");
     }
     command.addAll(
@@ -110,7 +109,7 @@ public final class NodeProcess {
             .redirectOutput(Redirect.appendTo(node.log().toFile()))
             .redirectInput(
                 launch.bound() ? Redirect.PIPE : Redirect.from(Path.of("/dev/null").toFile()));
-    // Variables would win over the file that was written for the node.
+    // Environment variables would override the node's configuration file.
     builder.environment().keySet().removeIf(name -> name.startsWith("STELE_"));
     builder.environment().putAll(launch.variables());
     ProcessHandle handle = builder.start().toHandle();
@@ -119,12 +118,12 @@ public final class NodeProcess {
     return new NodeProcess(node, handle);
   }
 
-  /** Asks it to end. */
+  /** Asks the process to exit. */
   void terminate() {
     handle.destroy();
   }
 
-  /** Ends it as {@code kill -9} does, and returns when it is gone. */
+  /** Kills the process as {@code kill -9} does, and waits until it is gone. */
   public void kill() {
     handle.destroyForcibly();
     while (isAlive()) {
@@ -132,7 +131,7 @@ public final class NodeProcess {
     }
   }
 
-  /** Waits for its end, and ends it by force after the bound. */
+  /** Waits for the process to exit, and kills it after the timeout. */
   void awaitEnd(Duration bound) throws IOException, InterruptedException {
     long start = System.nanoTime();
     while (isAlive() && System.nanoTime() - start < bound.toNanos()) {

@@ -79,7 +79,7 @@ final class Nodes implements AutoCloseable {
     }
   }
 
-  /** Those that the user chose. */
+  /** The endpoints that the user chose. */
   List<String> endpoints() {
     return endpoints;
   }

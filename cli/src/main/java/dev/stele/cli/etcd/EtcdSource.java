@@ -58,7 +58,7 @@ final class EtcdSource implements AutoCloseable {
   private final Duration timeout;
   private Channel channel;
 
-  /** Before the first answer an error is more likely a wrong option than an election. */
+  /** Before the first response, an error is more likely a wrong option than an election. */
   private boolean answered;
 
   /** The response was larger than {@link #RESPONSE_MAX_BYTES}. */

@@ -33,10 +33,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Bodies as people write and read them. A body of a built-in kind is its Protobuf message and is
- * shown as Protobuf's JSON with all its fields, also those that are 0 or empty, and with 64-bit
- * numbers as numbers. Permissions are text. Of other kinds, a body that is JSON is shown as it is,
- * and any other as {@code {"base64": …}}.
+ * Converts bodies to and from their human-readable form. A body of a built-in kind is a Protobuf
+ * message, shown as Protobuf JSON with all fields (including zero and empty ones) and with 64-bit
+ * integers as numbers. Permissions are text. For other kinds, a JSON body is shown unchanged, and
+ * any other body as {@code {"base64": …}}.
  */
 public final class BodyFormat {
   private static final Set<String> BUILT_IN =
@@ -130,7 +130,7 @@ public final class BodyFormat {
   }
 
   /**
-   * The body as JSON. Total: what can't be read as its kind's type is shown as {@code {"base64":
+   * The body as JSON. A body that cannot be parsed as its kind's type is shown as {@code {"base64":
    * …}}.
    */
   public static JsonNode decode(String kind, byte[] body) {
@@ -146,7 +146,8 @@ public final class BodyFormat {
   }
 
   /**
-   * Whether two bodies of {@code kind} say the same; JSON does with other spaces or another order.
+   * Whether two bodies of {@code kind} are equivalent. For JSON, whitespace and field order are
+   * ignored.
    */
   public static boolean isSame(String kind, byte[] one, byte[] other) {
     return Arrays.equals(one, other)

@@ -32,7 +32,7 @@ public final class Json {
     return JsonNodeFactory.instance.objectNode();
   }
 
-  /** A number of unsigned 64 bits. */
+  /** An unsigned 64-bit number. */
   public static JsonNode unsigned(long bits) {
     return bits < 0
         ? BigIntegerNode.valueOf(new BigInteger(Long.toUnsignedString(bits)))
@@ -40,10 +40,10 @@ public final class Json {
   }
 
   /**
-   * Reads one document.
+   * Parses one document.
    *
-   * @throws JsonProcessingException when it is none, or more than one; {@link #problem} says it
-   *     short
+   * @throws JsonProcessingException unless the text is exactly one document; {@link #problem} gives
+   *     a short description
    */
   public static JsonNode read(String text) throws JsonProcessingException {
     try (JsonParser parser = JsonTrees.parser(new StringReader(text))) {
@@ -71,7 +71,7 @@ public final class Json {
     return escapeLoneSurrogates(text.toString());
   }
 
-  /** JSON can name them, but UTF-8 would turn them into question marks. */
+  /** JSON can escape lone surrogates, but UTF-8 would turn them into question marks. */
   private static String escapeLoneSurrogates(String json) {
     StringBuilder escaped = new StringBuilder(json.length());
     for (int at = 0; at < json.length(); at = json.offsetByCodePoints(at, 1)) {
@@ -85,7 +85,7 @@ public final class Json {
     return escaped.toString();
   }
 
-  /** As the node's own {@code toString} does, which loads all of Jackson's mapper first. */
+  /** Equivalent to the node's {@code toString}, which would load Jackson's whole mapper first. */
   private static void write(JsonNode node, JsonGenerator to) throws IOException {
     if (node instanceof ObjectNode object) {
       to.writeStartObject();

@@ -175,7 +175,7 @@ final class MessageJson {
     texts.forEach(node::put);
   }
 
-  /** By name; a newer program's choice, which has none here, by number. */
+  /** Writes an enum value by name, or by number if it is from a newer release and unknown here. */
   private void choice(String name, ProtocolMessageEnum choice, int number) {
     String known = ((Enum<?>) choice).name();
     if (known.equals("UNRECOGNIZED")) {

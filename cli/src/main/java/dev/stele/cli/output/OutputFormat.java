@@ -4,16 +4,16 @@ package dev.stele.cli.output;
 import java.util.List;
 import java.util.Locale;
 
-/** For whom a command prints. */
+/** A command's output format. */
 public enum OutputFormat {
-  /** People. */
+  /** Human-readable. */
   TABLE,
-  /** Programs: one document on one line. */
+  /** Machine-readable: one document on one line. */
   JSON;
 
-  /** What the arguments ask for, also when they are wrong otherwise. */
+  /** The format that the arguments request, even if they are otherwise invalid. */
   public static OutputFormat askedBy(List<String> arguments) {
-    // What stands behind it belongs to another program.
+    // Arguments after -- belong to another program.
     int end = arguments.indexOf("--");
     for (int i = 0; i < (end < 0 ? arguments.size() : end); i++) {
       String argument = arguments.get(i);

@@ -13,7 +13,7 @@ public final class OutputOption {
       description = "The output format: ${COMPLETION-CANDIDATES} (default: table).")
   private OutputFormat format = OutputFormat.TABLE;
 
-  /** Takes the option where picocli does not. */
+  /** Parses the option when picocli is not used. */
   public void take(PlainArguments given) {
     String longName = given.value("--output");
     String name = longName != null ? longName : given.value("-o");
@@ -21,7 +21,7 @@ public final class OutputOption {
     format = "json".equals(name) ? OutputFormat.JSON : OutputFormat.TABLE;
   }
 
-  /** Whether programs read it. */
+  /** Whether the output is JSON. */
   public boolean isJson() {
     return format == OutputFormat.JSON;
   }

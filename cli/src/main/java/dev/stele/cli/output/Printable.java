@@ -4,7 +4,7 @@ package dev.stele.cli.output;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** Keeps what others wrote from moving the cursor or colouring the terminal of whoever reads it. */
+/** Prevents text written by others from moving the cursor or changing the terminal's colours. */
 public final class Printable {
   private Printable() {}
 

@@ -3,7 +3,7 @@ package dev.stele.cli.output;
 
 import java.io.PrintStream;
 
-/** A line that is written over again and again, where a person looks. */
+/** A progress line that is overwritten in place on an interactive terminal. */
 public final class ProgressLine {
   private static final String ERASE = "\r\u001b[K";
 
@@ -12,14 +12,14 @@ public final class ProgressLine {
   private boolean shown;
 
   /**
-   * @param interactive whether a person looks at {@code out}; nothing is written otherwise
+   * @param interactive whether {@code out} is an interactive terminal; nothing is written otherwise
    */
   public ProgressLine(PrintStream out, boolean interactive) {
     this.out = out;
     this.interactive = interactive;
   }
 
-  /** Shows {@code text} in place of what stands there. */
+  /** Replaces the line with {@code text}. */
   public void show(String text) {
     if (interactive) {
       shown = true;
@@ -28,7 +28,7 @@ public final class ProgressLine {
     }
   }
 
-  /** Takes the line away. */
+  /** Clears the line. */
   public void end() {
     if (shown) {
       out.print(ERASE);

@@ -16,14 +16,14 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Standard output, which knows why it could not be written; a {@link PrintStream} alone says only
- * that.
+ * Standard output that records why a write failed. A plain {@link PrintStream} reports only that it
+ * failed.
  */
 public final class Results extends PrintStream {
   private static final int BUFFER_BYTES = 1 << 16;
   private static final Path STANDARD_OUTPUT = Path.of("/dev/stdout");
 
-  /** Of a file's mode: what it is, and two of the things that it may be. */
+  /** The file type mask of a file mode, and two of the types. */
   private static final int TYPE = 0170000;
 
   private static final int PIPE = 0010000;
@@ -41,19 +41,19 @@ public final class Results extends PrintStream {
   /**
    * Writes to {@code to}.
    *
-   * @param hasReader whether a program reads there, which may end when it has enough
+   * @param hasReader whether another program reads the output, and may exit early
    */
   public static Results to(OutputStream to, BooleanSupplier hasReader) {
     return new Results(new Noting(to), hasReader);
   }
 
-  /** This process's own. */
+  /** The standard output of this process. */
   public static Results standard() {
     OutputStream out = new FileOutputStream(FileDescriptor.out);
     return to(new BufferedOutputStream(out, BUFFER_BYTES), Results::isPipe);
   }
 
-  /** Why not all of {@code out} was written; empty too if its reader went away by itself. */
+  /** Why {@code out} was not written completely; also empty if its reader closed it. */
   public static Optional<String> lost(PrintStream out) {
     if (!out.checkError()
         || !(out instanceof Results results)

@@ -4,13 +4,13 @@ package dev.stele.cli.output;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Columns under a head line, each as wide as its widest cell. The last one is not padded. */
+/** Columns under a header line, each as wide as its widest cell. The last one is not padded. */
 public final class Table {
   private static final String GAP = "  ";
 
   private final List<List<String>> rows = new ArrayList<>();
 
-  /** A table whose first line is this. */
+  /** Creates a table with this header. */
   public Table(String... head) {
     rows.add(List.of(head));
   }
@@ -29,7 +29,7 @@ public final class Table {
     return this;
   }
 
-  /** The lines, each with its end. */
+  /** The lines, each with its line terminator. */
   public String text() {
     int columns = rows.get(0).size();
     int[] widths = new int[columns];

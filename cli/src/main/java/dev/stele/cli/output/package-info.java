@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** What is printed, for people and for programs. */
+/** Human-readable and machine-readable output. */
 @NullMarked
 package dev.stele.cli.output;
 

@@ -12,7 +12,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** Where a node's configuration is from: {@code --config}, variables, {@code --set}. */
+/**
+ * The sources of a node's configuration: {@code --config}, environment variables and {@code --set}.
+ */
 public final class ConfigOptions {
   @Option(
       names = "--config",
@@ -32,19 +34,19 @@ public final class ConfigOptions {
   }
 
   /**
-   * Reads all of it.
+   * Loads the configuration from all sources.
    *
-   * @throws dev.stele.server.boot.config.ConfigException with everything that is wrong
+   * @throws dev.stele.server.boot.config.ConfigException listing every problem
    */
   public LoadedConfig load(Terminal terminal) {
     return ConfigLoader.load(sources(terminal, List.of()));
   }
 
   /**
-   * The same for a command that does not talk Raft. It works without the cluster secret, which may
-   * be in the node's environment only.
+   * The same for a command that does not use Raft. It works without the cluster secret, which may
+   * be only in the node's environment.
    *
-   * @param more {@code key=value} each, which win over all others
+   * @param more {@code key=value} each, which override all other sources
    */
   public LoadedConfig loadWithoutSecret(Terminal terminal, List<String> more) {
     ConfigSources sources = sources(terminal, more);

@@ -78,7 +78,7 @@ public final class RehearseCommand implements Callable<Integer> {
     return ExitCode.OK;
   }
 
-  /** A class that is not in the archive takes a node ten times as long, while a caller waits. */
+  /** A class that is not in the archive takes ten times as long to load, while a caller waits. */
   private static void actAsAController(StoreClient store) throws InterruptedException {
     FactKey<DesiredState> key = Keys.desired("rehearsal");
     CountDownLatch seen = new CountDownLatch(1);

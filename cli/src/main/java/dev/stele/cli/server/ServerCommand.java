@@ -66,14 +66,14 @@ public final class ServerCommand implements Callable<Integer> {
     return ExitCode.OK;
   }
 
-  /** The process at the other end has ended: this node must not outlive it. */
+  /** The process at the other end has exited, and this node must not outlive it. */
   private static void exitWhenClosed(InputStream in) {
     try {
       while (in.read() >= 0) {
-        // Nothing is expected; only the end counts.
+        // No input is expected; only EOF matters.
       }
     } catch (IOException gone) {
-      // As good as the end.
+      // Treated as EOF.
     }
     System.exit(ExitCode.OK);
   }

@@ -28,7 +28,9 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.bridge.SLF4JBridgeHandler;
 import org.slf4j.event.KeyValuePair;
 
-/** A node's log on standard error: a line an event, its fields as {@code key=value} or as JSON. */
+/**
+ * A node's log on standard error: one line per event, with fields as {@code key=value} or as JSON.
+ */
 final class ServerLog {
   /** What follows the message is every field of the event: node, term, revision, … */
   private static final String PATTERN =
@@ -39,11 +41,14 @@ final class ServerLog {
   private static final List<String> CHATTY =
       List.of("org.apache.ratis", "io.grpc", "io.netty", "org.rocksdb");
 
-  /** Warns, with a stack trace, of each call that its caller breaks off: callers fill no disk. */
+  /**
+   * Logs a stack trace for each call that a client aborts. Clients must not be able to fill the
+   * disk.
+   */
   private static final String CALLERS_FAULTS =
       "io.grpc.netty.shaded.io.grpc.netty.NettyServerHandler";
 
-  /** Warns, with a stack trace, of what ends the start, which is told in a line then. */
+  /** Logs a stack trace for a startup failure, which is then reported in one line anyway. */
   private static final String STARTS = "org.apache.ratis.util.LifeCycle";
 
   private static final String RECENT = "recent";
@@ -122,7 +127,7 @@ final class ServerLog {
   }
 
   /**
-   * The fields of an event: the node first, whoever logged it, then those that the event came with.
+   * The fields of an event: first the node, regardless of the logger, then the event's own fields.
    */
   static final class NodeFields {
     /** Property of the logger context. */
@@ -140,7 +145,7 @@ final class ServerLog {
       return fields;
     }
 
-    /** {@code key=value}; a value is quoted where it would be read as something else. */
+    /** {@code key=value}; a value is quoted if it would be ambiguous. */
     static final class AsText extends ClassicConverter {
       @Override
       public String convert(ILoggingEvent event) {
@@ -155,7 +160,7 @@ final class ServerLog {
       }
     }
 
-    /** Fields of the event's object; numbers and truths stay what they are. */
+    /** Fields of the event's JSON object; numbers and booleans keep their types. */
     static final class AsJson extends AbstractJsonProvider<ILoggingEvent> {
       @Override
       public void writeTo(JsonGenerator generator, ILoggingEvent event) throws IOException {
@@ -173,8 +178,8 @@ final class ServerLog {
   }
 
   /**
-   * Keeps the libraries of a short command silent: what it has to say, it says itself. Found by
-   * Logback as a service; the server replaces it once it knows its configuration.
+   * Silences library logging in short commands, which print their own messages. Logback finds it as
+   * a service; the server replaces it once it has loaded its configuration.
    */
   public static final class QuietLog extends ContextAwareBase implements Configurator {
     @Override

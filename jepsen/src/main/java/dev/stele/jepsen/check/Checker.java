@@ -26,7 +26,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks histories against one promise. Stateless: one object may check several histories at a
+ * Checks histories against one guarantee. Stateless: one object may check several histories at a
  * time.
  */
 public interface Checker {
@@ -34,7 +34,7 @@ public interface Checker {
   String name();
 
   /**
-   * Whether the promise is about this operation. A history without any such operation is not
+   * Whether the guarantee applies to this operation. A history without any such operation is not
    * checked.
    */
   boolean judges(Operation operation);
@@ -109,7 +109,10 @@ public interface Checker {
       return asked;
     }
 
-    /** Runs the checkers that have an answer to check: a history without any answer is no pass. */
+    /**
+     * Runs the checkers that have a response to check. A history without any response does not
+     * pass.
+     */
     private static Map<String, Verdict> verdicts(
         List<Operation> history, List<Checker> checkers, Limits limits) {
       Map<String, Verdict> verdicts = new TreeMap<>();
@@ -121,7 +124,7 @@ public interface Checker {
       return verdicts;
     }
 
-    /** For faults also failed ones: those never ended. */
+    /** Failed fault operations count too: those faults never ended. */
     private static boolean isAnswer(Operation operation) {
       return operation.isOk() || operation.action() instanceof Action.Fault;
     }

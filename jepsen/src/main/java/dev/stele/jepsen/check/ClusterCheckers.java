@@ -68,10 +68,10 @@ public final class ClusterCheckers {
   }
 
   /**
-   * Checks that changes are acknowledged again soon after a fault, and that every node serves
-   * again. The next fault pauses the clock and does not reset it, so the time without an
-   * acknowledgement adds up over several faults. The clock runs on during a fault that leaves a
-   * majority, which has to go on by itself.
+   * Checks that writes are acknowledged again soon after a fault, and that every node serves again.
+   * The next fault pauses the clock without resetting it, so the time without an acknowledgement
+   * accumulates over several faults. The clock keeps running during a fault that leaves a quorum,
+   * which must make progress on its own.
    */
   public static final class RecoveryChecker implements Checker {
     /** How long a cluster may take to recover. */
@@ -164,7 +164,7 @@ public final class ClusterCheckers {
           isTold = false;
           at = change;
           if (lasting.isEmpty()) {
-            // Later silence has other causes: the load may have ended.
+            // Later gaps have other causes: the load may have ended.
             isOver = true;
             return;
           }

@@ -308,11 +308,11 @@ final class DependencyGraph {
   record Dependency(int from, int to, Kind kind, String key, long element) {
     /** The names are Adya's (<i>Weak Consistency</i>, MIT 1999, section 3.1). */
     enum Kind {
-      /** The second wrote over what the first had written. */
+      /** The second overwrote what the first had written. */
       WW,
       /** The second read what the first had written. */
       WR,
-      /** The first read what the second wrote over. */
+      /** The first read what the second overwrote. */
       RW,
       /** The first had returned before the second was called. */
       REAL_TIME

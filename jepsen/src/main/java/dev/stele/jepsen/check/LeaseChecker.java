@@ -18,14 +18,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks that leases protect what they guard. Tokens grow from grant to grant. A guarded resource
- * never accepts a token below one that it has accepted, or that another holder was granted. And a
- * lease is not granted before its time to live is over, counted from when the previous holder sent
- * its last acknowledged renewal, unless that holder released it.
+ * Checks that leases protect what they guard. Fencing tokens increase from grant to grant. A
+ * guarded resource never accepts a token below one that it has accepted, or that another holder was
+ * granted. A lease is not granted again before its TTL has elapsed, counted from when the previous
+ * holder sent its last acknowledged renewal, unless that holder released it.
  *
- * <p>That two clients believe at one time to hold a lease is reported, and is no anomaly: no lock
- * service can keep a client from being paused (Kleppmann, <i>How to do distributed locking</i>,
- * 2016). Tokens protect against that.
+ * <p>Two clients that believe they hold a lease at the same time are reported, but are not an
+ * anomaly: no lock service can prevent a client from being paused (Kleppmann, <i>How to do
+ * distributed locking</i>, 2016). Fencing tokens protect against that.
  */
 public final class LeaseChecker implements Checker {
   @Override
@@ -70,7 +70,8 @@ public final class LeaseChecker implements Checker {
   }
 
   /**
-   * A token is old as soon as another holder was granted a later one, even if that one is not used.
+   * A token is stale as soon as another holder is granted a later one, even if that one is never
+   * used.
    */
   private static void checkUses(
       String name, List<Operation> guards, Map<Long, OneLease> byToken, Findings findings) {
@@ -301,7 +302,7 @@ public final class LeaseChecker implements Checker {
     }
   }
 
-  /** Until when leases are certainly valid, by the requests and answers of their holders. */
+  /** Until when leases are certainly valid, according to their holders' requests and responses. */
   static final class LeaseTerms {
     private final Map<Long, Promise> promises = new HashMap<>();
     private final Map<Long, Long> released = new HashMap<>();

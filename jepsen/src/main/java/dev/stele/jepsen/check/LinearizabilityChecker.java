@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Checks that each operation took effect at one point between its call and its return.
  *
- * <p>Parts of the data are checked one by one: a history is linearizable exactly when each part of
- * it is (Herlihy and Wing, <i>Linearizability</i>, TOPLAS 12(3), 1990, theorem 1). Small parts come
- * first, and the check ends with the first part that has no order.
+ * <p>Parts of the data are checked separately: a history is linearizable if and only if each part
+ * is (Herlihy and Wing, <i>Linearizability</i>, TOPLAS 12(3), 1990, theorem 1). Small parts come
+ * first, and the check stops at the first part that has no linearization.
  */
 public final class LinearizabilityChecker<S> implements Checker {
   /** How many operations are shown before the one that does not fit. */
@@ -29,7 +29,7 @@ public final class LinearizabilityChecker<S> implements Checker {
   private final String name;
   private final Model<S> model;
 
-  /** A checker by this model. */
+  /** Creates a checker for this model. */
   public LinearizabilityChecker(String name, Model<S> model) {
     this.name = name;
     this.model = model;
@@ -104,7 +104,7 @@ public final class LinearizabilityChecker<S> implements Checker {
   }
 
   /**
-   * A model of the data: what a single copy would answer, one operation after the other.
+   * A sequential model of the data: how a single copy would respond to each operation.
    *
    * @param <S> its state: immutable, with {@code equals} by value
    */
@@ -232,8 +232,8 @@ public final class LinearizabilityChecker<S> implements Checker {
   }
 
   /**
-   * Locks that one process at a time has, and that any process may free. The state is whether the
-   * lock is taken.
+   * Locks that one process holds at a time, and that any process may release. The state is whether
+   * the lock is held.
    *
    * <p>Stele's leases are checked differently, because they expire without the client's knowledge.
    */

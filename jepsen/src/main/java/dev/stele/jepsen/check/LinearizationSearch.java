@@ -36,7 +36,8 @@ final class LinearizationSearch<S> {
   private static final int NOT_TRIED = -2;
 
   /**
-   * The most steps of open operations that are cached: each is tried in a state again and again.
+   * The maximum number of cached steps of open operations. Each is tried repeatedly in the same
+   * state.
    */
   private static final int MAX_REMEMBERED = 10_000_000;
 
@@ -78,9 +79,9 @@ final class LinearizationSearch<S> {
   }
 
   /**
-   * Where the search could not go on.
+   * Where the search got stuck.
    *
-   * @param order the longest that was found
+   * @param order the longest order found
    * @param stuck the operation that had to come next and did not fit
    * @param state after the order
    */

@@ -140,7 +140,8 @@ public record ListAppendChecker(String name, boolean realTime) implements Checke
 
     private void gatherViews(int number) {
       Operation reader = transactions.get(number);
-      // What it has to read from now on, once it has read the list; until then, what it appended.
+      // What the transaction must read from now on, once it has read the list; until then, what it
+      // appended.
       Map<String, List<Long>> known = new HashMap<>();
       Map<String, List<Long>> appended = new HashMap<>();
       for (Action.Step step : steps(reader)) {

@@ -16,8 +16,8 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks that revisions only grow. An answer never has a lower revision than one that had arrived
- * before its call. Each change has its own revision, and one revision of a key has one content.
+ * Checks that revisions are monotonic. A response never has a lower revision than one that arrived
+ * before its call. Each change has its own revision, and each revision of a key has one value.
  */
 public final class RevisionChecker implements Checker {
   @Override
@@ -80,7 +80,7 @@ public final class RevisionChecker implements Checker {
         : ((Action.Write) operation.action()).value();
   }
 
-  /** Finds answers with a lower number than one that had arrived before their call. */
+  /** Finds responses with a lower number than one that arrived before their call. */
   static final class MonotonicCheck {
     private final ToLongFunction<Operation> number;
     private final BiConsumer<Operation, Operation> fallen;

@@ -14,13 +14,13 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Checks that a right which was taken away is gone. No caller changes anything above the revision
- * of its revocation, whatever it was told, until it has its right again. No read that begins after
- * the acknowledged revocation is answered, and no read at all shows anything newer than it. And a
- * right that was given counts at once.
+ * Checks that a revoked permission is gone. Whatever response it received, a caller changes nothing
+ * above the revision of its revocation until the permission is granted again. No read that starts
+ * after the acknowledged revocation succeeds, and no read returns anything newer than the
+ * revocation. A grant takes effect immediately.
  *
- * <p>The store's own history says when each right was given and taken. It is read at the end, so it
- * includes changes of which nobody got an answer.
+ * <p>The store's own history shows when each permission was granted and revoked. It is read at the
+ * end, so it includes changes whose responses were lost.
  */
 public final class RightsChecker implements Checker {
   private static final String GRANT = "grant/";
@@ -86,7 +86,7 @@ public final class RightsChecker implements Checker {
     return callers;
   }
 
-  /** Whose keys an operation is about; empty for others. */
+  /** The caller whose keys an operation accesses; empty for other operations. */
   private static String caller(Action action) {
     if (action instanceof Action.Write write) {
       return owner(write.key());
@@ -101,7 +101,7 @@ public final class RightsChecker implements Checker {
     return key.substring(0, Math.max(0, key.indexOf('/')));
   }
 
-  /** Finds changes of which their callers may have heard nothing. */
+  /** Finds changes for which the caller may have received no response. */
   private static void checkApplied(
       Action.Commit commit,
       Operation told,
@@ -120,11 +120,11 @@ public final class RightsChecker implements Checker {
     }
   }
 
-  /** When one caller had its right. */
+  /** When one caller had its permission. */
   private static final class Standing {
     private final String caller;
 
-    /** By the revision from which on it counts. */
+    /** Keyed by the revision at which it takes effect. */
     private final TreeMap<Long, Permitted> permitted = new TreeMap<>();
 
     /** Those that were acknowledged. */
@@ -200,7 +200,7 @@ public final class RightsChecker implements Checker {
           local
               ? ((Action.ReadLocal) read.action()).modified()
               : ((Action.Read) read.action()).modified();
-      // What a node without news answers may be as old as it likes.
+      // A response from a lagging node may be arbitrarily stale.
       long from = local ? shown : Math.max(shown, known(read));
       if (!mayHave(true, from, read)) {
         findings.add(
@@ -210,7 +210,7 @@ public final class RightsChecker implements Checker {
       }
     }
 
-    /** The last change of the right that was acknowledged when {@code operation} began; or 0. */
+    /** The last permission change that was acknowledged when {@code operation} began; or 0. */
     private long known(Operation operation) {
       long revision = 0;
       for (Operation permit : acknowledged) {
@@ -225,8 +225,8 @@ public final class RightsChecker implements Checker {
     }
 
     /**
-     * Whether the caller may have been allowed, or not, at a revision that is at least {@code from}
-     * and stood before {@code operation} ended.
+     * Whether the caller may have been allowed (or denied) at a revision that is at least {@code
+     * from} and existed before {@code operation} ended.
      */
     private boolean mayHave(boolean allowed, long from, Operation operation) {
       Map.Entry<Long, Permitted> standing = permitted.floorEntry(from);

@@ -88,7 +88,7 @@ final class SearchState {
     private final long maxBytes;
     private long bytes;
 
-    /** Words with their hash, which is needed again and again. */
+    /** Words with their cached hash. */
     private static final class Key {
       private final long[] words;
       private final int hash;

@@ -145,9 +145,10 @@ public final class SetAndCounterCheckers {
   }
 
   /**
-   * Checks that each addition to a counter happened once. A read has to include everything that was
-   * acknowledged before it, and may include what was under way or has no answer. Outside of these
-   * limits an addition was lost or done twice. A counter that is only raised never falls.
+   * Checks that each addition to a counter happened once. A read must include everything that was
+   * acknowledged before it, and may include additions that were in flight or got no response. A
+   * value outside these bounds means that an addition was lost or applied twice. A counter that is
+   * only incremented never decreases.
    */
   public static final class CounterChecker implements Checker {
     @Override

@@ -11,7 +11,7 @@ import java.util.TreeMap;
 /** The result of a checker. */
 public sealed interface Verdict {
   /**
-   * The promise was kept.
+   * The guarantee held.
    *
    * @param notes remarks
    */
@@ -22,7 +22,7 @@ public sealed interface Verdict {
   }
 
   /**
-   * The promise was broken.
+   * The guarantee was violated.
    *
    * @param first some of the anomalies, at least one
    * @param total how many were found; there may be more, because some checkers stop early
@@ -39,22 +39,22 @@ public sealed interface Verdict {
   }
 
   /**
-   * The checker could not decide: the history lacks something, or the check would take too long. It
-   * is no pass.
+   * The checker could not decide: the history lacks something, or the check would take too long.
+   * This is not a pass.
    */
   record Unknown(String reason) implements Verdict {}
 
-  /** Whether the promise was kept. */
+  /** Whether the guarantee held. */
   default boolean isValid() {
     return this instanceof Valid;
   }
 
   /**
-   * Something that a promise forbids.
+   * A violation of a guarantee.
    *
-   * @param name of its kind, as the literature calls it
-   * @param says what happened, for people
-   * @param evidence the operations that show it, in their order
+   * @param name of its type, as in the literature
+   * @param says a description of what happened
+   * @param evidence the operations that show it, in order
    */
   record Anomaly(String name, String says, List<Operation> evidence) {
     public Anomaly {
@@ -123,7 +123,10 @@ public sealed interface Verdict {
       verdicts = Collections.unmodifiableMap(new TreeMap<>(verdicts));
     }
 
-    /** Anomalies if any checker found some. Valid only if there is a checker, and all say so. */
+    /**
+     * Anomalies if any checker found some. Valid only if there is at least one checker, and all
+     * report valid.
+     */
     public Verdict overall() {
       List<Anomaly> first = new ArrayList<>();
       List<String> notes = new ArrayList<>();

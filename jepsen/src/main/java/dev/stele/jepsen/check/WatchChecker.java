@@ -20,13 +20,13 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks that each watch delivered every change once, in order and by whole revisions, with the
- * value before it; that nothing was lost or repeated when it was resumed; that progress marks are
- * true; and that no state is older than the one before. These are the guarantees that etcd's
- * robustness tests check for its watches.
+ * Checks that each watch delivered every change once, in order, in whole revisions and with the
+ * previous value; that nothing was lost or repeated when it was resumed; that progress
+ * notifications are correct; and that no state is older than the one before. etcd's robustness
+ * tests check the same guarantees for its watches.
  *
- * <p>Where a watch has to be resumed follows from what it delivered before. The position that the
- * client reports is checked, not trusted.
+ * <p>The revision at which a watch must resume follows from what it has delivered. The position
+ * that the client reports is checked, not trusted.
  */
 public final class WatchChecker implements Checker {
   @Override

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Checkers of histories. Each looks for violations of one promise, and says {@code unknown} if it
- * can't decide.
+ * History checkers. Each looks for violations of one guarantee, and reports {@code unknown} if it
+ * cannot decide.
  */
 @NullMarked
 package dev.stele.jepsen.check;

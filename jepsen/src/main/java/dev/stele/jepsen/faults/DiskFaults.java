@@ -163,9 +163,7 @@ final class DiskFaults {
     }
   }
 
-  /**
-   * The leader's disk is full to the last byte. A node may end then, but its answers must be true.
-   */
+  /** The leader's disk is completely full. The node may exit, but its responses must be correct. */
   static final class FullDisk implements Fault {
     /** Less than a block of the file system. */
     private static final long MOST_LEFT = 4096;
@@ -226,7 +224,7 @@ final class DiskFaults {
     }
   }
 
-  /** The leader's disk is slow, or its syncs fail: then the node has to end. */
+  /** The leader's disk is slow, or its syncs fail, in which case the node must exit. */
   static final class SyncFault implements Fault {
     private static final int SLOWEST_MILLIS = 400;
 
@@ -264,7 +262,7 @@ final class DiskFaults {
         public void heal() throws IOException {
           syncs.heal(leader.number());
           if (fails) {
-            // The node is restarted, whether or not it has ended.
+            // The node is restarted, whether or not it has exited.
             leader.kill();
           }
           leader.start();

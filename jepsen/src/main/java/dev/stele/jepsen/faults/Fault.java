@@ -60,7 +60,7 @@ public interface Fault {
 
   /** One injection of a fault. */
   interface Injection {
-    /** What was done, for people. */
+    /** A description of what was done. */
     String says();
 
     /** Whether the fault has had an effect, and what shows it. Called while it lasts. */
@@ -73,8 +73,8 @@ public interface Fault {
   /**
    * Whether a fault had an effect.
    *
-   * @param effective whether it had an effect; a cell with a fault that had none is invalid
-   * @param says what was seen
+   * @param effective whether it had an effect; a test run whose fault had none is invalid
+   * @param says what was observed
    */
   record Evidence(boolean effective, String says) {}
 
@@ -84,7 +84,7 @@ public interface Fault {
    * @param cluster its nodes
    * @param operator a client that knows all nodes
    * @param leaders the leaders that the workloads have seen
-   * @param begunAt revision of the store when the cell began, at least 1
+   * @param begunAt the store's revision when the test run began, at least 1
    */
   record FaultContext(SandboxCluster cluster, StoreClient operator, Leaders leaders, long begunAt) {
     private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -108,7 +108,10 @@ public interface Fault {
       return cluster.nodes().stream().filter(other -> other != node).toList();
     }
 
-    /** Requests a change of the nodes until it is done, as the documentation tells operators. */
+    /**
+     * Repeats a membership change request until it is complete, as the documentation instructs
+     * operators to.
+     */
     void change(Function<Cluster, CompletableFuture<NodeChange>> request) throws IOException {
       long until = System.nanoTime() + TIMEOUT_NANOS;
       while (true) {
@@ -262,7 +265,7 @@ public interface Fault {
       };
     }
 
-    /** Whether a majority of the nodes is left, which has to go on before the fault ends. */
+    /** Whether it leaves a quorum, which must make progress before the fault ends. */
     public boolean sparesMajority() {
       return OF_A_MINORITY.contains(this);
     }
@@ -273,9 +276,10 @@ public interface Fault {
     }
 
     /**
-     * Whether it needs a leader that is slow to notice that it was cut off. As a follower such a
-     * node is just as slow to miss its leader, so no other fault may meet it: if it has the longest
-     * log, nobody else can be elected, and most of the time that a recovery may take is gone.
+     * Whether it needs a leader that is slow to notice that it is partitioned. As a follower, such
+     * a node is equally slow to detect a lost leader, so no other fault may run with it: if it has
+     * the longest log, no other node can be elected, and most of the allowed recovery time is used
+     * up.
      */
     public boolean needsStubbornNode() {
       return this == ISOLATION;

@@ -83,8 +83,8 @@ final class NetworkFaults {
   }
 
   /**
-   * A leader is cut off in both directions, and takes long to notice it. Another node is elected,
-   * while this one still answers its clients.
+   * A leader is partitioned in both directions, and is slow to notice. Another node is elected
+   * while the old leader still responds to its clients.
    */
   static final class Isolation implements Fault {
     private final Partition cut = new Partition(Way.BOTH);
@@ -107,7 +107,7 @@ final class NetworkFaults {
       HALVES("the nodes are partitioned into two groups"),
       /** Two groups, and one node that reaches both of them. */
       BRIDGE("two groups of nodes reach each other through one node only"),
-      /** Each node receives from one other node, and sends to another one: nobody can lead. */
+      /** Each node receives from one node and sends to another, so no node can lead. */
       RING("each node receives from only one other node");
 
       private final String says;
@@ -185,7 +185,7 @@ final class NetworkFaults {
     }
   }
 
-  /** The leader's answers are lost, and requests arrive: clients send them again to other nodes. */
+  /** Requests reach the leader, but its responses are lost, so clients retry at other nodes. */
   static final class LostReplies implements Fault {
     @Override
     public Injection inject(FaultContext context, SplittableRandom random) throws IOException {

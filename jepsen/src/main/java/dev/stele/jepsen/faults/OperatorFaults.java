@@ -68,14 +68,14 @@ final class OperatorFaults {
   }
 
   /**
-   * A follower is down until the others' logs no longer have the entries that it lacks. Then it has
-   * to copy another node's state.
+   * A follower is down until the other nodes have purged the log entries that it lacks. It must
+   * then install a snapshot from a peer.
    */
   static final class LaggingNode implements Fault {
     private static final String COPIED = "installed a snapshot from a peer";
     private static final int FILLER_BYTES = 16 << 10;
 
-    /** Writes under way at a time; all rounds together fill several files of the log. */
+    /** Concurrent writes; all rounds together fill several log files. */
     private static final int FILLERS = 64;
 
     private static final int ROUNDS = 8;
@@ -83,7 +83,7 @@ final class OperatorFaults {
     private static final String PURGED = "purging the Raft log";
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** For a minute after a copy, nodes keep what may still be needed after it. */
+    /** For a minute after a snapshot transfer, nodes keep what may still be needed after it. */
     private static final long LONGEST_PURGE_NANOS = TimeUnit.SECONDS.toNanos(90);
 
     @Override
@@ -154,8 +154,8 @@ final class OperatorFaults {
   }
 
   /**
-   * The history before the cell is compacted while the cell runs. The history since then has to
-   * stay: the workload of watches reads it at the end.
+   * Compacts the history from before the test run while it runs. Later history must be kept,
+   * because the watch workload reads it at the end.
    */
   static final class Compaction implements Fault {
     @Override
@@ -182,7 +182,7 @@ final class OperatorFaults {
 
         @Override
         public void heal() {
-          // Nothing to heal: compaction is no damage.
+          // Nothing to heal: compaction causes no damage.
         }
       };
     }

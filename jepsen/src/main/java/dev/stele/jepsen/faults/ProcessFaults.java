@@ -62,7 +62,7 @@ final class ProcessFaults {
     }
   }
 
-  /** The leader is paused, and goes on later. */
+  /** The leader is paused, and later resumed. */
   static final class Pause implements Fault {
     @Override
     public Injection inject(FaultContext context, SplittableRandom random) throws IOException {
@@ -90,7 +90,7 @@ final class ProcessFaults {
     }
   }
 
-  /** The leader gets a tenth of the processor's time. */
+  /** The leader gets a tenth of the CPU time. */
   static final class SlowCpu implements Fault {
     private static final int LOOKS = 40;
     private static final long BETWEEN_LOOKS_NANOS = TimeUnit.MILLISECONDS.toNanos(23);
@@ -159,7 +159,7 @@ final class ProcessFaults {
     }
   }
 
-  /** The leader's wall clock runs at half its speed, or half as fast again. */
+  /** The leader's wall clock runs at 0.5 or 1.5 times its normal speed. */
   static final class ClockDrift implements Fault {
     private static final long HALF = 500_000;
 

@@ -70,9 +70,9 @@ public sealed interface Action {
   /**
    * Reads a key.
    *
-   * @param value answer
-   * @param modified answer: the revision of the key's last change; 0 when the key is absent or the
-   *     answer has none
+   * @param value from the response
+   * @param modified from the response: the revision of the key's last change; 0 if the key is
+   *     absent or the response has none
    */
   record Read(String key, @Nullable String value, long modified) implements Action {}
 
@@ -91,7 +91,7 @@ public sealed interface Action {
    * Sets or deletes a key if its last change has a certain revision.
    *
    * @param ifModified that revision, at least 1
-   * @param done answer: whether it had, so that the write happened
+   * @param done response: whether the revision matched, so that the write happened
    */
   record WriteIf(String key, long ifModified, @Nullable String value, boolean done)
       implements Action {
@@ -104,7 +104,7 @@ public sealed interface Action {
   /**
    * Sets or deletes a key if it has a certain value.
    *
-   * @param done answer: whether it had, so that the write happened
+   * @param done response: whether the value matched, so that the write happened
    */
   record Cas(String key, @Nullable String expected, @Nullable String value, boolean done)
       implements Action {
@@ -145,7 +145,7 @@ public sealed interface Action {
   /**
    * Reads all elements of a set.
    *
-   * @param elements answer
+   * @param elements from the response
    */
   record ReadSet(String set, List<Long> elements) implements Action {
     public ReadSet {
@@ -164,18 +164,18 @@ public sealed interface Action {
   /**
    * Reads a counter.
    *
-   * @param value answer
+   * @param value from the response
    */
   record ReadCounter(String counter, long value) implements Action {}
 
   /**
-   * A watch begins, or is resumed. Everything that one watch delivers is recorded by one process,
-   * in the order of delivery.
+   * A watch starts or resumes. One process records everything that one watch delivers, in delivery
+   * order.
    *
    * @param prefix of the keys that it selects
-   * @param from the first revision whose changes it has to deliver
-   * @param previous whether it has to deliver the value before each change
-   * @param initial answer: the state before {@code from}, if the watch requested it
+   * @param from the first revision whose changes it must deliver
+   * @param previous whether it must deliver the value before each change
+   * @param initial from the response: the state before {@code from}, if the watch requested it
    */
   record StartWatch(
       String watch, String prefix, long from, boolean previous, @Nullable List<Change> initial)
@@ -209,10 +209,10 @@ public sealed interface Action {
   }
 
   /**
-   * Requests a lease. It fails if another process has the lease.
+   * Requests a lease. It fails if another process holds the lease.
    *
-   * @param ttlNanos its time to live without a renewal
-   * @param token answer
+   * @param ttlNanos its TTL
+   * @param token from the response
    */
   record Acquire(String lease, long ttlNanos, long token) implements Action {
     @Override
@@ -236,8 +236,8 @@ public sealed interface Action {
   /**
    * Takes a claim.
    *
-   * @param claim answer: its name
-   * @param epoch answer: the epoch of this ownership
+   * @param claim from the response: its name
+   * @param epoch from the response: the epoch of this ownership
    * @param token of the owner's lease, with which the ownership ends; null if others may end the
    *     ownership, or if the history does not record it
    */
@@ -263,10 +263,10 @@ public sealed interface Action {
   }
 
   /**
-   * Gives a caller the right to read and write its keys, or takes it away. A caller's keys begin
-   * with its name.
+   * Grants or revokes a caller's permission to read and write its keys. A caller's keys start with
+   * its name.
    *
-   * @param number which no other of them has
+   * @param number unique among these actions
    */
   record Permit(String caller, long number, boolean allowed) implements Action {
     @Override
@@ -276,10 +276,11 @@ public sealed interface Action {
   }
 
   /**
-   * Reads a key as the node has it, which may lag.
+   * Reads a key from the node's local state, which may be stale.
    *
-   * @param value answer
-   * @param modified answer: the revision of the key's last change; 0 when the key is absent
+   * @param value from the response
+   * @param modified from the response: the revision of the key's last change; 0 if the key is
+   *     absent
    */
   record ReadLocal(String key, @Nullable String value, long modified) implements Action {}
 
@@ -289,8 +290,7 @@ public sealed interface Action {
   /**
    * The cluster had this fault from call to end.
    *
-   * @param sparesMajority whether a majority of the nodes could always go on; null if that is not
-   *     recorded
+   * @param sparesMajority whether a quorum could always make progress; null if that is not recorded
    */
   record Fault(String name, @Nullable Boolean sparesMajority) implements Action {
     /** A fault of which nothing more is recorded. */
@@ -332,7 +332,7 @@ public sealed interface Action {
   /**
    * Reads a list.
    *
-   * @param elements answer
+   * @param elements from the response
    */
   record ReadList(String key, List<Long> elements) implements Step {
     public ReadList {
@@ -340,7 +340,7 @@ public sealed interface Action {
     }
   }
 
-  /** An operation's request and answer as one line of text. */
+  /** An operation's request and response as one line of text. */
   final class ActionText {
     /** Longer values and lists are cut. */
     private static final int MAX_LENGTH = 200;

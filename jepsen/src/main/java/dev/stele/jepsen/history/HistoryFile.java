@@ -175,7 +175,7 @@ public final class HistoryFile {
       try {
         return HistoryFormat.operation(line, lines);
       } catch (HistoryException damaged) {
-        // A line that a crash has cut off is the last one.
+        // A line that a crash truncated can only be the last one.
         throw in.read() < 0 ? cutShort() : damaged;
       }
     }

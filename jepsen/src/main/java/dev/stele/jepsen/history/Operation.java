@@ -8,20 +8,20 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One operation of a client, from its call to its return. An event, for instance one that a watch
- * delivers, has no duration: it ends when it begins.
+ * One client operation, from its call to its return. An event, such as one that a watch delivers,
+ * has no duration.
  *
- * @param process the process, which does one operation after the other; a number within the history
- * @param client the client object, which several processes may share, with its session
- * @param node that answered; empty if it is unknown, or if no node was involved
- * @param call its beginning, in nanoseconds of one monotonic clock for the whole history
+ * @param process the process, which runs operations sequentially; a number within the history
+ * @param client the client object, with its session; several processes may share it
+ * @param node that responded; empty if unknown, or if no node was involved
+ * @param call its start, in nanoseconds of one monotonic clock for the whole history
  * @param end its return, on the same clock. If the outcome is unknown, this is when the client gave
  *     up, and the operation may take effect later
  * @param outcome what the client knows about it
- * @param revision in the answer: of a write its own, of a read the revision of the state; 0 if
- *     there is none, and for reads that are not linearizable
- * @param action the request and the answer
- * @param error why it is not {@link Operation.Outcome#OK}, for people
+ * @param revision from the response: a write's own revision, or the revision of the state that was
+ *     read; 0 if there is none, and for reads that are not linearizable
+ * @param action the request and the response
+ * @param error a description of why it is not {@link Operation.Outcome#OK}
  */
 public record Operation(
     long process,
@@ -107,8 +107,8 @@ public record Operation(
   /** What a client knows about an operation after its return. */
   public enum Outcome {
     /**
-     * It was answered. A refusal that shows the state is an answer too, for instance a compare that
-     * failed: the action has it.
+     * It got a response. That includes a rejection that reveals the state, such as a failed
+     * compare, which the action records.
      */
     @JsonProperty("ok")
     OK,

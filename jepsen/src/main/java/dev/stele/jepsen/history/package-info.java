@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Histories: what clients requested of a cluster, and the answers, as records and as files.
+ * Histories: clients' requests to a cluster and the responses, as records and as files.
  *
  * <p>They are the contract between workloads, which write them, and checkers, which read them.
  * Neither knows the other, and a file can be checked again at any time. {@link

@@ -28,8 +28,8 @@ import java.util.stream.Stream;
 import org.jboss.byteman.agent.Main;
 
 /**
- * A planted bug, with the workload and the fault that should find it. The file that plants it has
- * the same name: a Byteman rule, or a C library that is preloaded into the server.
+ * An injected bug, with the workload and the fault that should expose it. The file that injects it
+ * has the same name: a Byteman rule, or a C library that is preloaded into the server.
  */
 public enum Mutant {
   READ_UNCONFIRMED(
@@ -132,14 +132,14 @@ public enum Mutant {
     return about;
   }
 
-  /** The cell that should find it. */
+  /** The test run that should detect it. */
   public CellPlan cell(long seed) {
     return cell(workloads, fault, seed).through(protocol);
   }
 
   /**
-   * A cell for each protocol and fault that should find some of {@code mutants}, with all workloads
-   * of those.
+   * A test run for each protocol and fault that should detect some of {@code mutants}, with all
+   * their workloads.
    */
   static List<CellPlan> cells(List<Mutant> mutants, long seed) {
     return Stream.of(Protocol.values())
@@ -186,12 +186,12 @@ public enum Mutant {
                                 .collect(Collectors.joining(", ")))));
   }
 
-  /** Plants a bug into servers, and tells whether it had an effect. */
+  /** Injects a mutant into servers, and reports whether it had an effect. */
   public static final class Planting {
     private Planting() {}
 
     /**
-     * The environment variables that plant the bug into a server.
+     * The environment variables that inject the mutant into a server.
      *
      * @param folder for the rule; it must exist until the servers have started
      */

@@ -19,8 +19,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Runs the cell of each bug on a cluster that has it, and the same cells on a cluster without a
- * bug.
+ * Runs each mutant's test on a cluster with that mutant, and the same tests on an unmutated
+ * cluster.
  */
 public final class MutantRun {
   private final Path folder;
@@ -30,11 +30,11 @@ public final class MutantRun {
   private final Sandbox sandbox = Sandbox.best();
 
   /**
-   * Nothing runs yet.
+   * Does not start anything yet.
    *
-   * @param folder that gets a folder for each mutant
-   * @param inside the command that runs cells in the sandbox of its process, without its arguments
-   * @param resume whether to skip cells that {@code folder} has results of
+   * @param folder gets a subdirectory for each mutant
+   * @param inside the command that runs tests in the sandbox of its process, without its arguments
+   * @param resume whether to skip test runs that already have results in {@code folder}
    * @param progress receives the progress, a line at a time
    */
   public MutantRun(Path folder, List<String> inside, boolean resume, Consumer<String> progress) {
@@ -49,7 +49,7 @@ public final class MutantRun {
     return folder.resolve(mutant.id());
   }
 
-  /** The folder with the results without a bug. */
+  /** The directory with the unmutated results. */
   public Path unmutated() {
     return folder.resolve("unmutated");
   }
@@ -65,8 +65,8 @@ public final class MutantRun {
   }
 
   /**
-   * Runs the faults that should find these mutants, each with all their workloads at once, on
-   * servers without a planted bug.
+   * Runs the faults that should expose these mutants on unmutated servers, each with all their
+   * workloads at once.
    */
   public List<CellResult> runUnmutated(List<Mutant> mutants, List<Long> seeds)
       throws IOException, InterruptedException, SandboxException {
@@ -95,7 +95,7 @@ public final class MutantRun {
       cells = List.copyOf(cells);
     }
 
-    /** Whether the checkers found an anomaly in each of its cells. */
+    /** Whether the checkers found an anomaly in each of its test runs. */
     public boolean isCaught() {
       return acted && cells.stream().allMatch(cell -> cell.verdict() == Verdict.ANOMALIES);
     }
@@ -109,14 +109,14 @@ public final class MutantRun {
     }
 
     /**
-     * The anomaly by which it was found.
+     * The anomaly that exposed the mutant.
      *
-     * @param seconds until the answers were there that show it
+     * @param seconds until the responses that show it had arrived
      * @param anomaly its name
      */
     public record Evidence(double seconds, String anomaly) {}
 
-    /** The first anomaly in one of its cells; empty when there is none. */
+    /** The first anomaly in one of its test runs; empty if there is none. */
     public static Optional<Evidence> evidence(CellResult cell) {
       return cell.workloads().stream()
           .filter(workload -> workload.verdict() == Verdict.ANOMALIES)

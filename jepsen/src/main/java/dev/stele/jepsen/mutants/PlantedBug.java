@@ -33,10 +33,10 @@ public class PlantedBug extends Helper {
   }
 
   /**
-   * An answer of a term and an index, once the index is known.
+   * A response with a term and an index, once the index is known.
    *
-   * @param type the answer's class, which this module can't import
-   * @param otherwise the answer when there is no index
+   * @param type the response's class, which this module cannot import
+   * @param otherwise the response if there is no index
    */
   public CompletableFuture<Object> answer(
       CompletableFuture<Long> index, String type, long term, Object otherwise) {

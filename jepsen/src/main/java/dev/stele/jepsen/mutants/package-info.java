@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Bugs that are planted into servers, to test that the checkers find them. */
+/** Mutants: bugs that are injected into servers, to test that the checkers detect them. */
 @NullMarked
 package dev.stele.jepsen.mutants;
 

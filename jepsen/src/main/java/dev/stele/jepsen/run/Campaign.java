@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32;
 import java.util.zip.ZipFile;
 
-/** Runs cells in sandboxes, and collects their results. */
+/** Executes test runs in sandboxes, and collects their results. */
 public final class Campaign {
   private static final String QUICKLY = "-XX:TieredStopAtLevel=1";
 
@@ -45,12 +45,12 @@ public final class Campaign {
   }
 
   /**
-   * Nothing runs yet.
+   * Does not start anything yet.
    *
-   * @param folder that gets results, histories, logs and the report
+   * @param folder receives results, histories, logs and the report
    * @param sandbox where clusters run
-   * @param inside the command that runs cells in the sandbox of its process; the cells are appended
-   *     to it
+   * @param inside the command that runs tests in the sandbox of its process; the test runs are
+   *     appended to it
    * @param progress receives the progress, a line at a time
    */
   public Campaign(Path folder, Sandbox sandbox, List<String> inside, Consumer<String> progress) {
@@ -61,9 +61,9 @@ public final class Campaign {
   }
 
   /**
-   * Runs cells one after the other on one cluster, and on a new one after a cell that broke it.
+   * Runs the tests sequentially on one cluster, and starts a new cluster after a test breaks it.
    *
-   * @throws SandboxException when this machine lacks something; nothing was done
+   * @throws SandboxException if this machine lacks a prerequisite; nothing was done
    */
   public List<CellResult> run(List<CellPlan> cells)
       throws IOException, InterruptedException, SandboxException {
@@ -92,10 +92,10 @@ public final class Campaign {
   }
 
   /**
-   * Runs each cell on a cluster of its own, but for those that this build has finished before. So a
-   * long campaign can be interrupted and resumed. Results of another build are not used.
+   * Runs each test on its own cluster, except those that this build has already finished. So a long
+   * campaign can be interrupted and resumed. Results of another build are not used.
    *
-   * @param soFar receives all results after each cell
+   * @param soFar receives all results after each test run
    */
   public List<CellResult> resume(List<CellPlan> cells, Progress soFar)
       throws IOException, InterruptedException, SandboxException {
@@ -153,7 +153,7 @@ public final class Campaign {
     }
     Files.createDirectories(folder);
     Process process = builder.start();
-    // Nothing is written there. It is closed when this process ends, and that ends the sandbox.
+    // Nothing is written to this stream. It closes when this process exits, which ends the sandbox.
     try (OutputStream alive = process.getOutputStream()) {
       return process.waitFor();
     } finally {

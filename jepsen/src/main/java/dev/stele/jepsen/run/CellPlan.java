@@ -15,16 +15,15 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One cell of a run: workloads that run at the same time, and the fault that is injected meanwhile.
+ * One test run, called a cell: concurrent workloads, and the fault that is injected while they run.
  *
  * @param nodes of the cluster, {@link #MIN_NODES} to {@link #MAX_NODES}
  * @param workloads at least one
- * @param fault what is injected, again and again
- * @param duration of the load, whole seconds from {@link #MIN} to {@link #MAX}; recovery and last
- *     reads come on top
- * @param seed decides the schedule: which nodes a fault hits, and when. Not how operations
- *     interleave
- * @param oneFollower whether all clients know a single address, which leads to a follower
+ * @param fault injected repeatedly
+ * @param duration of the load, whole seconds from {@link #MIN} to {@link #MAX}; excludes recovery
+ *     and the final reads
+ * @param seed determines which nodes a fault hits and when, but not how operations interleave
+ * @param oneFollower whether all clients know only one address, which leads to a follower
  * @param protocol that the workloads use
  */
 public record CellPlan(
@@ -96,18 +95,18 @@ public record CellPlan(
     }
   }
 
-  /** A cell whose clients know all nodes, and use Stele's own protocol. */
+  /** A test run whose clients know all nodes, and use Stele's own protocol. */
   public CellPlan(
       int nodes, List<Workloads> workloads, Faults fault, Duration duration, long seed) {
     this(nodes, workloads, fault, duration, seed, false, Protocol.STELE);
   }
 
-  /** The same cell with clients that know one follower only. */
+  /** The same test run with clients that know only one follower. */
   public CellPlan throughOneFollower() {
     return new CellPlan(nodes, workloads, fault, duration, seed, true, protocol);
   }
 
-  /** The same cell through another protocol. */
+  /** The same test run through another protocol. */
   public CellPlan through(Protocol other) {
     return new CellPlan(nodes, workloads, fault, duration, seed, oneFollower, other);
   }
@@ -117,7 +116,7 @@ public record CellPlan(
     return workloads.stream().anyMatch(Workloads::needsSecurity);
   }
 
-  /** The name of the cell's files, unique for each cell. */
+  /** The unique name of the test run's files. */
   public String name() {
     boolean all = workloads.containsAll(Matrix.OPEN);
     String who =
@@ -128,7 +127,7 @@ public record CellPlan(
     return fault.id() + "-" + who + "-" + size + "n-" + duration.toSeconds() + "s-seed" + seed;
   }
 
-  /** The cell as one word, for {@link #parse}. */
+  /** The test run encoded as one word, for {@link #parse}. */
   public String word() {
     String who = workloads.stream().map(Workloads::id).collect(Collectors.joining("+"));
     String word = nodes + "/" + who + "/" + fault.id() + "/" + duration.toSeconds() + "/" + seed;
@@ -144,9 +143,9 @@ public record CellPlan(
   }
 
   /**
-   * The cell of a {@link #word}.
+   * Parses a {@link #word}.
    *
-   * @throws IllegalArgumentException when it is none
+   * @throws IllegalArgumentException if it is invalid
    */
   public static CellPlan parse(String word) {
     String[] parts = word.split("/", -1);
@@ -167,7 +166,7 @@ public record CellPlan(
         etcd ? Protocol.ETCD : Protocol.STELE);
   }
 
-  /** Which cells to run. */
+  /** Selects the test runs. */
   public static final class Matrix {
     /** Those that need no secure cluster. */
     static final List<Workloads> OPEN =
@@ -202,13 +201,13 @@ public record CellPlan(
     }
 
     /**
-     * The cells for a command's options; null for an option that is not given.
+     * The test runs for a command's options; an option that is not given is null.
      *
      * @param nodes of each cluster
-     * @param workloads names, split by commas
-     * @param faults names, split by commas
-     * @param secure whether clusters take TLS only, and enforce permissions
-     * @throws IllegalArgumentException when there is no such workload or fault
+     * @param workloads comma-separated names
+     * @param faults comma-separated names
+     * @param secure whether clusters require TLS and enforce permissions
+     * @throws IllegalArgumentException if there is no such workload or fault
      */
     public static Matrix of(
         @Nullable Integer nodes,
@@ -236,12 +235,12 @@ public record CellPlan(
       return new Matrix(nodes, asked, striking, duration, seed);
     }
 
-    /** A cell for each fault that was asked for. */
+    /** A test run for each requested fault. */
     public List<CellPlan> asked() {
       return cells(NODES, faults == null ? List.of(Faults.NONE) : faults, ASKED, seed);
     }
 
-    /** One cell for each fault that is quick enough for a short check. */
+    /** A test run for each fault that is fast enough for a smoke test. */
     public List<CellPlan> smoke(Sandbox sandbox) {
       return cells(
           NODES,
@@ -277,7 +276,7 @@ public record CellPlan(
           .toList();
     }
 
-    /** A cluster of an older release knows no permissions. */
+    /** A cluster of an older release does not support permissions. */
     private List<Workloads> possibleUnder(Faults fault) {
       return fault.needsOlderServers()
           ? workloads.stream().filter(each -> !each.needsSecurity()).toList()

@@ -16,20 +16,20 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of a cell; stored as JSON.
+ * The result of a test run; stored as JSON.
  *
  * @param nodes of the cluster
  * @param fault that was injected
  * @param seed of its schedule
- * @param seconds that the load lasted
- * @param quietRate the lowest rate of answered requests, a second, before an injection
+ * @param seconds the duration of the load
+ * @param quietRate the lowest rate of responses per second before an injection
  * @param strikes the injections
  * @param leaders the leaders and their times
  * @param workloads the history of each workload
- * @param problems why the cell is invalid, or what went wrong apart from the histories; empty in a
- *     good run
- * @param figures over time
- * @param build that made it; null in results of earlier builds
+ * @param problems why the run is invalid, or what went wrong apart from the histories; empty in a
+ *     successful run
+ * @param figures throughput and latency over time
+ * @param build that produced it; null in results of earlier builds
  */
 public record CellResult(
     int nodes,
@@ -72,35 +72,35 @@ public record CellResult(
     VALID,
     /** The checkers could not decide. */
     UNKNOWN,
-    /** The cell is no test: a fault had no effect, there was no load, or a step failed. */
+    /** The run proves nothing: a fault had no effect, there was no load, or a step failed. */
     INVALID,
-    /** A promise was broken. */
+    /** A guarantee was violated. */
     ANOMALIES
   }
 
   /**
    * One injection of the fault.
    *
-   * @param from seconds since the cell began
+   * @param from seconds since the test run began
    * @param to when it was healed
-   * @param recoveredAfter seconds from then to the next write that was answered; negative for never
+   * @param recoveredAfter seconds from then to the next acknowledged write; negative for never
    */
   public record InjectionResult(
       String says, double from, double to, boolean bit, String proof, double recoveredAfter) {}
 
-  /** A leader, and when the first answer named it, in seconds since the cell began. */
+  /** A leader, and when a response first named it, in seconds since the test run began. */
   public record LeaderSeen(String node, long term, double at) {}
 
   /**
    * The history of one workload.
    *
-   * @param judges the checkers that it was checked by
+   * @param judges the checkers that checked it
    * @param total anomalies found
-   * @param shownAfter seconds until the answers were there that show the first of them; negative
+   * @param shownAfter seconds until the responses that show the first anomaly had arrived; negative
    *     for never
-   * @param anomalies the first of them in words, with their evidence
+   * @param anomalies descriptions of the first anomalies, with their evidence
    * @param notes what else the checkers report
-   * @param file the history, relative to the run's folder
+   * @param file the history, relative to the run's directory
    */
   public record WorkloadResult(
       String workload,
@@ -121,7 +121,7 @@ public record CellResult(
     }
   }
 
-  /** The worst verdict of the cell. */
+  /** The worst verdict of the test run. */
   public Verdict verdict() {
     Verdict worst = problems.isEmpty() ? Verdict.VALID : Verdict.INVALID;
     for (WorkloadResult workload : workloads) {
@@ -132,7 +132,7 @@ public record CellResult(
     return worst;
   }
 
-  /** The files with the results of cells in a run's folder. A file that exists is complete. */
+  /** The result files of test runs in a campaign's directory. A file that exists is complete. */
   static final class CellFiles {
     private static final JsonMapper JSON =
         JsonMapper.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
@@ -147,7 +147,7 @@ public record CellResult(
       return folder.resolve("cells").resolve(plan.name() + ".json");
     }
 
-    /** The result of a cell; empty when it did not finish. */
+    /** The result of a test run; empty if it did not finish. */
     Optional<CellResult> read(CellPlan plan) throws IOException {
       Path file = file(plan);
       return Files.exists(file)
@@ -169,12 +169,12 @@ public record CellResult(
   }
 
   /**
-   * What a cell's clients saw over time: a value for each step of {@link #stepSeconds}.
+   * Throughput and latency as the clients saw them: one value per step of {@link #stepSeconds}.
    *
-   * @param ok requests answered in a second
-   * @param notOk those that were not
-   * @param p50Millis of those answered; 0 where there was none
-   * @param p99Millis of those answered; 0 where there was none
+   * @param ok requests per second that got a response
+   * @param notOk those that did not
+   * @param p50Millis of those that got one; 0 if there was none
+   * @param p99Millis of those that got one; 0 if there was none
    */
   public record Figures(
       double stepSeconds,
@@ -195,8 +195,8 @@ public record CellResult(
     }
 
     /**
-     * Figures of the operations that ended between two moments of the history's clock. Operations
-     * without a duration were no requests.
+     * Statistics of the operations that ended between two times on the history's clock. Operations
+     * without a duration are not requests.
      */
     static Figures of(List<Operation> operations, long fromNanos, long toNanos) {
       double seconds = (toNanos - fromNanos) / 1e9;
@@ -242,7 +242,7 @@ public record CellResult(
   static final class ResultText {
     private ResultText() {}
 
-    /** A line for the cell, and more lines for what is wrong. */
+    /** One line for the test run, and further lines for its problems. */
     static String summary(CellResult result) {
       long ok = result.workloads().stream().mapToLong(WorkloadResult::ok).sum();
       long unknown = result.workloads().stream().mapToLong(WorkloadResult::unknown).sum();

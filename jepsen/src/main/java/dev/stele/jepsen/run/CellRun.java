@@ -40,7 +40,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
-/** Runs one cell: load, injections, recovery, last reads. Used once, by one thread. */
+/** Executes one test run: load, injections, recovery and final reads. Used once, by one thread. */
 final class CellRun {
   /** The time before each injection in which the load is measured. */
   private static final Duration QUIET = Duration.ofSeconds(3);
@@ -60,8 +60,8 @@ final class CellRun {
   private static final Duration LOOK = Duration.ofMillis(100);
 
   /**
-   * With fewer requests a second an injection tests nothing. A quiet machine answers twenty times
-   * as many; a busy one still answers this many.
+   * Below this many requests per second an injection tests nothing. An idle machine serves twenty
+   * times as many; a busy one still reaches this rate.
    */
   private static final double LEAST_RATE = 50;
 
@@ -93,7 +93,7 @@ final class CellRun {
     this.progress = progress;
   }
 
-  /** Runs the cell. {@link WorkloadCheck} checks its histories. */
+  /** Runs the test. {@link WorkloadCheck} checks its histories. */
   Ran run() throws IOException, InterruptedException {
     began = clock.now();
     running.start();
@@ -103,7 +103,7 @@ final class CellRun {
       quietRate =
           Math.min(quietRate, injectUntil(clock.now() + plan.duration().minus(QUIET).toNanos()));
     } catch (IOException broken) {
-      // What clients were told until then is checked all the same.
+      // The responses that clients received until then are still checked.
       problems.add(String.valueOf(broken.getMessage()));
       whole = false;
       noteFailedNodes();
@@ -127,8 +127,8 @@ final class CellRun {
   }
 
   /**
-   * Injects the fault until the time is over, or until a client finds a broken promise. Returns the
-   * lowest load before an injection.
+   * Injects the fault until the time is up, or until a client detects a violated guarantee. Returns
+   * the lowest load before an injection.
    */
   private double injectUntil(long end) throws IOException, InterruptedException {
     double least = Double.MAX_VALUE;
@@ -148,9 +148,9 @@ final class CellRun {
   }
 
   /**
-   * Keeps the load up until the judge of recovery can decide: each workload has made a change since
-   * the last fault, or the time for that is over. A workload with few, large writes may need longer
-   * than the others on nodes that have just started.
+   * Keeps the load running until the recovery checker can decide: each workload has made a change
+   * since the last fault, or the time for that is up. On newly started nodes, a workload with few,
+   * large writes may need longer than the others.
    */
   private void awaitRecovery(long healed) throws InterruptedException {
     long until = healed + RecoveryChecker.MAX_RECOVERY.toNanos();
@@ -182,10 +182,10 @@ final class CellRun {
   }
 
   /**
-   * What a cell recorded apart from the histories.
+   * What a test run recorded apart from the histories.
    *
    * @param began on the histories' clock
-   * @param whole whether the cluster can be used for another cell
+   * @param whole whether the cluster can be reused for another test run
    * @param beside operations that belong to every history: faults and hashes
    */
   record Ran(
@@ -211,7 +211,8 @@ final class CellRun {
     try {
       injection.heal();
       healed = clock.now();
-      // The next injection needs a healthy cluster: two faults at a time are a fault of their own.
+      // The next injection needs a healthy cluster: two simultaneous faults are a separate fault
+      // type.
       context
           .cluster()
           .awaitReady(running.sawBrokenPromise() ? SOME_START : SandboxCluster.START_TIMEOUT);
@@ -235,7 +236,7 @@ final class CellRun {
     beside.add(Operation.ok(Long.MAX_VALUE, from, clock.now(), 0, named));
   }
 
-  /** A node that ends by itself has detected a fault. */
+  /** A node that exits on its own has detected a fault. */
   private void noteFailedNodes() {
     if (!beside.stream().allMatch(Operation::isOk)) {
       return;
@@ -261,7 +262,7 @@ final class CellRun {
     TimeUnit.NANOSECONDS.sleep(duration.toNanos());
   }
 
-  /** All replicas must hold the same. */
+  /** All replicas must have the same state. */
   private void compareNodes() {
     long until = clock.now() + COMPARISON.toNanos();
     long call = clock.now();
@@ -337,7 +338,7 @@ final class CellRun {
         .toList();
   }
 
-  /** The workloads of a cell while they run. */
+  /** The running workloads of a test run. */
   static final class RunningWorkloads implements AutoCloseable {
     /** The pause of each process when workloads share a cluster, so that none of them starves. */
     private static final Duration PAUSE_WHEN_SHARED = Duration.ofMillis(25);
@@ -409,9 +410,9 @@ final class CellRun {
     }
 
     /**
-     * Ends the load.
+     * Stops the load.
      *
-     * @param reads whether to make the last reads, which need a cluster that answers
+     * @param reads whether to make the final reads, which need a responsive cluster
      */
     void conclude(boolean reads) throws InterruptedException {
       parts.forEach(part -> part.workers().stop());
@@ -436,12 +437,12 @@ final class CellRun {
           .allMatch(all -> all.stream().anyMatch(it -> it.isChange() && it.end() > moment));
     }
 
-    /** Whether a client itself has found a broken promise. */
+    /** Whether a client has itself detected a violated guarantee. */
     boolean sawBrokenPromise() {
       return parts.stream().anyMatch(part -> !part.recorder().broken().isEmpty());
     }
 
-    /** All operations of all of them. */
+    /** The operations of all workloads. */
     List<Operation> operations() {
       List<Operation> all = new ArrayList<>();
       parts.forEach(part -> all.addAll(part.recorder().operations()));

@@ -43,13 +43,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.LongStream;
 
-/** Runs cells in the sandbox of this process, one after the other on one cluster. */
+/** Executes test runs in this process's sandbox, sequentially on one cluster. */
 public final class SandboxRun {
   private static final long MAX_FACTS = 100_000_000;
   private static final Duration OPERATOR_TIMEOUT = Duration.ofSeconds(20);
 
   /**
-   * Nodes keep little of the log, so that one that was away sometimes has to copy another's state.
+   * Nodes keep a short log, so that a node that was down sometimes must install a snapshot from a
+   * peer.
    */
   private static final List<String> SETTINGS =
       List.of("raft.segment-size=1MiB", "raft.keep-log=1MiB", "storage.flush-interval=1s");
@@ -61,13 +62,13 @@ public final class SandboxRun {
   private final Consumer<String> progress;
 
   /**
-   * Nothing runs yet.
+   * Does not start anything yet.
    *
    * @param launcher the script that starts Stele
-   * @param folder of the run, where results, histories and logs are kept
+   * @param folder the run's directory for results, histories and logs
    * @param environment of this process
-   * @param servers variables for the servers that plant a bug; empty for none. With a bug the
-   *     nodes' data are not kept
+   * @param servers server variables that inject a mutant; empty for none. With a mutant the nodes'
+   *     data is not kept
    * @param progress receives the progress, a line at a time
    */
   public SandboxRun(
@@ -84,9 +85,9 @@ public final class SandboxRun {
   }
 
   /**
-   * Runs the first cells, as many as can share a cluster.
+   * Executes as many of the first test runs as can share a cluster.
    *
-   * @throws IOException when the cluster can't be started, or a cell broke it
+   * @throws IOException if the cluster cannot be started, or a test run broke it
    */
   public void run(List<CellPlan> cells) throws IOException, InterruptedException {
     List<CellPlan> together = together(cells);
@@ -131,7 +132,9 @@ public final class SandboxRun {
     }
   }
 
-  /** The first cells that can share a cluster. The caller starts another one for the rest. */
+  /**
+   * The first test runs that can share a cluster. The caller starts another cluster for the rest.
+   */
   static List<CellPlan> together(List<CellPlan> cells) {
     CellPlan first = cells.get(0);
     if (first.fault().needsOlderServers()) {
@@ -228,7 +231,7 @@ public final class SandboxRun {
     /**
      * Writes a workload's history to its file, and checks it.
      *
-     * @param name of the cell, for the file
+     * @param name of the test run, for the file
      * @param about what is needed to repeat it
      */
     WorkloadResult check(

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Runs of the fault tests: a cell is workloads and one fault on one cluster. */
+/**
+ * Runs the fault tests. A test run, called a cell, is a set of workloads and one fault on one
+ * cluster.
+ */
 @NullMarked
 package dev.stele.jepsen.run;
 

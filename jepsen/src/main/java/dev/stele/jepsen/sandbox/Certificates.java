@@ -26,7 +26,7 @@ final class Certificates {
   private final CertificateIssuer authority;
   private final Instant since = Instant.now().minus(BEFORE);
 
-  /** Creates an authority whose files, and those of its certificates, are in {@code folder}. */
+  /** Creates a CA. Its files and the certificates that it issues are in {@code folder}. */
   Certificates(String cluster, Path folder) throws IOException {
     this.cluster = cluster;
     this.folder = Files.createDirectories(folder);
@@ -74,7 +74,7 @@ final class Certificates {
         "--ca=" + authorities(), "--cert=" + certificate(name), "--cert-key=" + key(name));
   }
 
-  /** Has a client show who it is: a node's id, or the name of a caller. */
+  /** Configures a client to authenticate as a node, by id, or as a caller, by name. */
   synchronized void identify(StoreClientBuilder client, String name) {
     if (!Files.exists(certificate(name))) {
       try {

@@ -88,7 +88,7 @@ public final class Disk {
     Tools.run("fsfreeze", "--freeze", root.toString());
   }
 
-  /** Lets writes go on that hang since {@link #freeze}. */
+  /** Unblocks the writes that have hung since {@link #freeze}. */
   public void thaw() throws IOException {
     Tools.run("fsfreeze", "--unfreeze", root.toString());
   }

@@ -126,7 +126,7 @@ public final class FollowerTunnel implements Closeable {
     try {
       caller.close();
     } catch (IOException closed) {
-      // It was broken already.
+      // The connection was already broken.
     }
   }
 

@@ -24,12 +24,12 @@ import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A network that needs no rights: all nodes are on loopback, with a proxy for each pair of them. A
- * node finds the others by name, and its own hosts file resolves each name to the proxy of this
- * pair. So links can be cut one by one, though all nodes use the same names.
+ * A network that needs no privileges: all nodes are on loopback, with a proxy for each pair. A node
+ * finds the others by name, and its own hosts file resolves each name to that pair's proxy. So
+ * links can be cut individually, although all nodes use the same names.
  *
- * <p>A link that is cut holds back what was sent, and delivers it when it is healed, like TCP after
- * lost packets. A link can also have a bandwidth limit and a delay, which need no kernel support.
+ * <p>A cut link holds back what was sent, and delivers it when it is healed, like TCP after packet
+ * loss. A link can also have a bandwidth limit and a delay, which need no kernel support.
  */
 public final class LoopbackNetwork implements Network {
   /** The variable with the first half of all addresses, for processes in the sandbox. */
@@ -228,7 +228,7 @@ public final class LoopbackNetwork implements Network {
       try {
         forward(from, to.getOutputStream(), direction);
       } catch (IOException broken) {
-        // The other side gets to know it, as without a proxy.
+        // The other side notices, as it would without a proxy.
       }
       direction.pass();
       close(from, to);
@@ -332,7 +332,7 @@ public final class LoopbackNetwork implements Network {
       notifyAll();
     }
 
-    /** Returns once it is not cut. */
+    /** Blocks while the link is cut. */
     synchronized void pass() throws InterruptedException {
       while (cut) {
         wait();

@@ -53,7 +53,7 @@ public final class Preload {
   }
 
   /**
-   * Controls a node's library. Writes in place and all at once, because the node has the file
+   * Controls a node's library. Writes in place and in one operation, because the node has the file
    * mapped.
    */
   void tell(int node, long... words) throws IOException {
@@ -71,7 +71,7 @@ public final class Preload {
     return ByteBuffer.wrap(bytes).order(ByteOrder.nativeOrder()).getLong(word * Long.BYTES);
   }
 
-  /** Makes processes' syncs slow, or lets them fail. */
+  /** Slows down or fails processes' syncs. */
   public static final class Syncs {
     private static final int AFFECTED = 2;
 
@@ -138,9 +138,9 @@ public final class Preload {
     }
 
     /**
-     * Lets a node's clock run at another speed, beginning with the right time.
+     * Changes the speed of a node's clock, starting from the correct time.
      *
-     * @param millionths by how much it is faster, or slower
+     * @param millionths by how much it is faster or slower
      */
     public void drift(int node, long millionths) throws IOException {
       library.tell(node, 0, millionths, System.nanoTime());

@@ -191,7 +191,7 @@ public enum Sandbox {
       }
     }
 
-    /** Whether a program is on the path, or in an administrator's. */
+    /** Whether a program is on this user's path or on an administrator's. */
     static boolean isThere(String program) {
       List<String> folders = new ArrayList<>(List.of("/usr/sbin", "/sbin"));
       folders.addAll(

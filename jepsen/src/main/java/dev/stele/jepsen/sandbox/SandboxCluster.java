@@ -33,7 +33,7 @@ public final class SandboxCluster {
   private static final String STUBBORN = "4s";
 
   /**
-   * The nodes' locales, in turns. Two have other digits, and one has another capital letter for i.
+   * The nodes' locales, round-robin. Two use non-ASCII digits, and one has a different capital i.
    */
   private static final List<String> LOCALES =
       List.of(
@@ -293,7 +293,7 @@ public final class SandboxCluster {
   /**
    * Waits until all nodes serve.
    *
-   * @throws IOException when one ends, or it takes longer
+   * @throws IOException if one exits, or on timeout
    */
   public void awaitReady(Duration longest) throws IOException {
     awaitReady(nodes, longest);
@@ -340,8 +340,8 @@ public final class SandboxCluster {
   }
 
   /**
-   * The node that, as a leader, takes seconds to notice that it was cut off. The others elect
-   * another one as fast as always, so that for a while two nodes believe to lead.
+   * The node that, as leader, takes seconds to notice that it is partitioned. The others elect a
+   * new leader at the usual speed, so for a while two nodes believe that they are leader.
    *
    * @throws IllegalStateException if the cluster was planned without one
    */
@@ -365,7 +365,10 @@ public final class SandboxCluster {
     return nodes.stream().map(ServerNode::endpoint).toList();
   }
 
-  /** Has a client of a secure cluster show that it is {@code caller}, or the node of this id. */
+  /**
+   * Configures a client of a secure cluster to authenticate as {@code caller}, or as the node with
+   * this id.
+   */
   public void identify(StoreClientBuilder client, String caller) {
     certificates.ifPresent(known -> known.identify(client, caller));
   }
@@ -377,7 +380,7 @@ public final class SandboxCluster {
     return client.token(token);
   }
 
-  /** How permissions call the client {@code caller}. */
+  /** The name of the client {@code caller} in permissions. */
   public static String callerName(String caller) {
     return "spiffe://" + NAME + "/client/" + caller;
   }

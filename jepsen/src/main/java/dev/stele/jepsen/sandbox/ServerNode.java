@@ -145,7 +145,7 @@ public final class ServerNode {
     return process != null && process.isAlive();
   }
 
-  /** Whether its process has ended by itself. */
+  /** Whether its process has exited on its own. */
   public boolean hasFailed() {
     return process != null && !process.isAlive() && !ASKED_TO.contains(process.exitValue());
   }
@@ -175,7 +175,7 @@ public final class ServerNode {
     Tools.run("kill", "-" + name, Long.toString(pid()));
   }
 
-  /** Gives it a tenth of the processor's time until the result is closed. */
+  /** Limits it to a tenth of the CPU time until the result is closed. */
   public Closeable slowDown() throws IOException {
     return SlowProcess.of(pid());
   }
@@ -187,7 +187,7 @@ public final class ServerNode {
     return stat.charAt(stat.lastIndexOf(')') + 2) == 'T';
   }
 
-  /** TCP segments that its network has sent again. */
+  /** The number of TCP segments that its network has retransmitted. */
   public long resentSegments() throws IOException {
     List<String> tcp =
         Files.readAllLines(Path.of("/proc/" + pid() + "/net/snmp")).stream()
@@ -223,7 +223,7 @@ public final class ServerNode {
   /**
    * Waits until it listens, which it does before it is a member of the cluster.
    *
-   * @throws IOException when it ends, or it takes longer than two minutes
+   * @throws IOException if it exits, or after two minutes
    */
   public void awaitListening() throws IOException {
     awaitListening(START_TIMEOUT);
@@ -305,10 +305,7 @@ public final class ServerNode {
     return id;
   }
 
-  /**
-   * A process that gets a tenth of the processor's time: it is paused and resumed ten times a
-   * second.
-   */
+  /** A process that gets a tenth of the CPU time: it is paused and resumed ten times a second. */
   public static final class SlowProcess implements Closeable {
     /**
      * It waits with {@code read}, because starting {@code sleep} would take longer than the pause.

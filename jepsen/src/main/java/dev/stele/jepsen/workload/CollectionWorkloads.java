@@ -119,7 +119,7 @@ final class CollectionWorkloads {
     private static final int PERCENT_READS = 30;
     private static final int MOST_AT_ONCE = 5;
 
-    /** An addition that others overtake this often counts as failed. */
+    /** An addition that conflicts this many times counts as failed. */
     private static final int MAX_TRIES = 16;
 
     private final KeySpace space;
@@ -217,7 +217,7 @@ final class CollectionWorkloads {
     private static final int STEPS_OF_A_LIST = 100;
     private static final int MAX_STEPS = 4;
 
-    /** A transaction that others overtake this often counts as failed. */
+    /** A transaction that conflicts this many times counts as failed. */
     private static final int MAX_TRIES = 8;
 
     private final KeySpace space;

@@ -26,7 +26,7 @@ public final class HistoryRecorder {
   /** When each was found first. */
   private final Map<String, Long> broken = new LinkedHashMap<>();
 
-  /** Histories of one cell share clock and leaders. */
+  /** The histories of one test run share the clock and the leaders. */
   public HistoryRecorder(Clock clock, Leaders leaders) {
     this.clock = clock;
     this.leaders = leaders;
@@ -60,13 +60,13 @@ public final class HistoryRecorder {
   }
 
   /**
-   * A broken promise that a client reported.
+   * A violated guarantee that a client reported.
    *
    * @param at when, in nanoseconds of the history's clock
    */
   public record Broken(long at, String says) {}
 
-  /** Records a failure with which the client reports a broken promise. */
+  /** Records a failure with which the client reports a violated guarantee. */
   void observe(SteleException failure) {
     if (failure.reason() == Reason.CORRUPT) {
       synchronized (broken) {
@@ -87,7 +87,7 @@ public final class HistoryRecorder {
     }
   }
 
-  /** Broken promises that clients reported, each once. */
+  /** The violated guarantees that clients reported, without duplicates. */
   public List<Broken> broken() {
     synchronized (broken) {
       return broken.entrySet().stream()
@@ -118,7 +118,7 @@ public final class HistoryRecorder {
     }
   }
 
-  /** The leaders, as answers name them. Thread-safe. */
+  /** The leaders that responses have named. Thread-safe. */
   public static final class Leaders {
     private final List<Leader> all = new ArrayList<>();
     private volatile long term;

@@ -24,9 +24,9 @@ final class LeaseWorkloads {
   private LeaseWorkloads() {}
 
   /**
-   * Leases that several processes want. A holder writes to a fact that the lease guards, and renews
-   * the lease for a while. Then it releases it, lets it expire, or sleeps and goes on as if it
-   * still held it.
+   * Contended leases. A holder writes to a fact that the lease guards, and renews the lease for a
+   * while. Then it releases the lease, lets it expire, or sleeps and continues as if it still held
+   * it.
    */
   static final class LeaseWorkload implements Workload {
     private static final int LEASES = 4;
@@ -34,7 +34,7 @@ final class LeaseWorkloads {
     private static final int MAX_ROUNDS = 10;
 
     /**
-     * These holders only renew, and for longer: at a node that is cut off, a write would stop them.
+     * These holders only renew, and for longer: at a partitioned node, a write would block them.
      */
     private static final int PERCENT_KEEP = 30;
 
@@ -66,7 +66,7 @@ final class LeaseWorkloads {
       hold(worker, name, held, call);
     }
 
-    /** The lease lives at least for its time to live from {@code safeFrom} on. */
+    /** The lease is valid for at least its TTL after {@code safeFrom}. */
     private void hold(Worker worker, String name, Held held, long safeFrom) {
       long believedFrom = worker.now();
       long ttlNanos = held.ttl().toNanos();
@@ -77,7 +77,8 @@ final class LeaseWorkloads {
       for (int left = rounds; left >= 0 && mine; left--) {
         boolean sleeps = worker.random().nextInt(100) < PERCENT_SLEEP;
         LockSupport.parkNanos(
-            // A third of the sleepers wake up in time: then nobody else may have the lease.
+            // A third of the sleepers wake up in time, and then no other process may hold the
+            // lease.
             sleeps
                 ? worker.random().nextLong(3 * ttlNanos)
                 : TimeUnit.MILLISECONDS.toNanos(worker.random().nextInt(200)));
@@ -172,7 +173,7 @@ final class LeaseWorkloads {
         Action acquired = new Action.Acquire(owner, grant.ttl().toNanos(), lease.token());
         worker.ok(call, acquired, lease.token());
       } catch (SteleException held) {
-        // Mostly its own lease from before, which has not expired yet.
+        // Usually its own earlier lease, which has not expired yet.
         LockSupport.parkNanos(TTL.toNanos() / 4);
         return;
       }
@@ -267,7 +268,7 @@ final class LeaseWorkloads {
       try {
         Worker.await(member.report(health));
       } catch (SteleException over) {
-        // Another process has registered the member, or nobody answers: neither matters here.
+        // Another process has registered the member, or no node responds: neither matters here.
       }
     }
   }

@@ -42,8 +42,8 @@ final class RegisterWorkloads {
     private static final int WRITERS = 5;
 
     /**
-     * For a part of each phase there are no writes. A leader that skips its check of leadership
-     * when nothing was committed is wrong only then.
+     * Part of each phase has no writes. Only then is a leader wrong that skips its quorum check
+     * when nothing was committed.
      */
     private static final long PHASE_NANOS = TimeUnit.SECONDS.toNanos(4);
 

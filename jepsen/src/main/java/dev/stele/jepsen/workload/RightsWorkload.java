@@ -18,23 +18,23 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Callers write and read facts of their own, while one process gives them the right to it and takes
- * it away again. It needs a secure cluster.
+ * Callers write and read their own facts, while one process grants and revokes their permission to
+ * do so. It needs a secure cluster.
  *
- * <p>A caller keeps a role that allows nothing here, so that nodes know it all the time.
+ * <p>A caller keeps a role that allows nothing here, so that the nodes always know the caller.
  */
 public final class RightsWorkload implements Workload {
-  /** Whoever may write the permissions. */
+  /** The caller that may write the permissions. */
   private static final String WARDEN = "warden";
 
   private static final int WARDENS_PROCESS = 0;
 
   private static final String KIND = "stele-auth/";
 
-  /** Of a caller's permission, in the history too. */
+  /** The prefix of a caller's permission, also in the history. */
   private static final String GRANT = "grant/";
 
-  /** What callers may do while they have their right. */
+  /** What callers may do while they have their permission. */
   private static final String ALLOWED = "role caller";
 
   private static final int CALLERS = 3;
@@ -43,7 +43,7 @@ public final class RightsWorkload implements Workload {
   private static final int PERCENT_LOCAL = 10;
   private static final long LONGEST_STANDING_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
 
-  /** A caller without its right asks a little less often. */
+  /** A caller without permission sends requests slightly less often. */
   private static final long REFUSED_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
   private final KeySpace space;
@@ -60,7 +60,7 @@ public final class RightsWorkload implements Workload {
     return "caller-" + process % CALLERS;
   }
 
-  /** At times no caller has its right, and only the warden can give one. */
+  /** At times no caller has permission, and only the warden can grant it. */
   @Override
   public boolean isNeededByAll(int process) {
     return process == WARDENS_PROCESS;
@@ -85,7 +85,7 @@ public final class RightsWorkload implements Workload {
     }
   }
 
-  /** The caller is the first part, so that a judge knows who may write it. */
+  /** The caller is the first segment, so that a checker knows who may write the key. */
   private static String name(String caller, int process, long number) {
     return caller + "/" + process + "-" + number;
   }
@@ -148,7 +148,7 @@ public final class RightsWorkload implements Workload {
         worker.ok(call, new Action.ReadLocal(name, value, modified), 0);
       }
     } catch (SteleException failure) {
-      // A node without news may refuse by old permissions what is asked of it alone.
+      // A lagging node may reject a local read based on stale permissions.
       worker.unread(
           call,
           linearizable ? new Action.Read(name, null, 0) : new Action.ReadLocal(name, null, 0),

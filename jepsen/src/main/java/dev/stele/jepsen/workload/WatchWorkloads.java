@@ -105,8 +105,8 @@ final class WatchWorkloads {
     private long position;
 
     /**
-     * Whether any event came. Before the first one the watch is resumed where it was to begin,
-     * whatever the client reports.
+     * Whether any event has arrived. Until then the watch resumes at its original start, whatever
+     * the client reports.
      */
     private volatile boolean wasTold;
 
@@ -117,10 +117,10 @@ final class WatchWorkloads {
     }
 
     /**
-     * Begins or resumes the watch.
+     * Starts or resumes the watch.
      *
-     * @param store for this time
-     * @param revision where to begin for the first time; 0 to begin with the present state
+     * @param store to use this time
+     * @param revision the initial start revision; 0 to start with the current state
      */
     void open(Store store, long revision) {
       position = position > 0 ? position : revision;
@@ -140,9 +140,9 @@ final class WatchWorkloads {
     }
 
     /**
-     * Ends it for now.
+     * Closes the watch until it is resumed.
      *
-     * @throws CompletionException when the watch had ended by itself, which must not happen
+     * @throws CompletionException if the watch had ended on its own, which must not happen
      */
     void close() {
       if (watch != null) {

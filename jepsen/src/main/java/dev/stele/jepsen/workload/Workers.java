@@ -97,8 +97,8 @@ public final class Workers {
     if (fault.getCause() instanceof SteleException failure && failure.reason() == Reason.CORRUPT) {
       recorder.observe(failure);
     } else {
-      // A fault of this program, or an exception that the client should not throw: the cell is
-      // invalid either way.
+      // A bug in this program, or an exception that the client should not throw: either invalidates
+      // the test run.
       problems.add(fault.toString());
     }
   }
@@ -111,7 +111,7 @@ public final class Workers {
   /**
    * Waits until all have stopped.
    *
-   * @param reads whether one of them is to make the last reads
+   * @param reads whether one of them makes the final reads
    */
   public void conclude(boolean reads) throws InterruptedException {
     long until = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(LAST_OPERATION_MILLIS);
@@ -131,14 +131,14 @@ public final class Workers {
     }
   }
 
-  /** Problems that are no answers of the store; empty in a good run. */
+  /** Problems other than the store's responses; empty in a successful run. */
   public List<String> problems() {
     return List.copyOf(problems);
   }
 
   /**
-   * One process of a workload: it does one operation after the other, and records the answers. An
-   * operation of unknown outcome never ends, so the worker goes on under another process number.
+   * One process of a workload: it runs operations sequentially, and records the responses. An
+   * operation of unknown outcome never ends, so the worker continues under a new process number.
    * Used by one thread.
    */
   public static final class Worker {
@@ -184,12 +184,12 @@ public final class Workers {
       return client;
     }
 
-    /** Its client, on the protocol of the cell. */
+    /** Its client, using the test run's protocol. */
     Store store() {
       return store;
     }
 
-    /** A client like its own that shows the certificate of {@code caller}. */
+    /** A client like its own that presents the certificate of {@code caller}. */
     StoreClient clientOf(String caller) {
       return callers.apply(caller);
     }
@@ -220,10 +220,10 @@ public final class Workers {
     }
 
     /**
-     * Makes a last read until it is answered: a node that has just been healed may still have no
+     * Retries a final read until it gets a response: a node that was just healed may still have no
      * leader.
      *
-     * @param read makes it, and tells whether it was answered
+     * @param read makes the read, and returns whether it got a response
      */
     static void readAtLast(BooleanSupplier read) {
       for (int tries = 1; !read.getAsBoolean() && tries < LAST_TRIES; tries++) {
@@ -316,17 +316,17 @@ public final class Workers {
   }
 
   /**
-   * The clients of a cell: one for each node that uses only this node, one that finds the leader,
-   * and one without sessions.
+   * The clients of a test run: one pinned to each node, one that finds the leader, and one without
+   * sessions.
    */
   public static final class Clients implements AutoCloseable {
     /** Shorter than most faults, so that outcomes stay unknown. */
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
-    /** Long enough for the answer that a leader gives when it steps down after it was cut off. */
+    /** Long enough for the response that a partitioned leader sends when it steps down. */
     private static final Duration LONG_TIMEOUT = Duration.ofSeconds(8);
 
-    /** Who they are, unless a workload has callers of its own. */
+    /** The clients' identity, unless a workload has its own callers. */
     public static final String EVERYBODY = "everybody";
 
     private final BiConsumer<StoreClientBuilder, String> identify;
@@ -356,11 +356,11 @@ public final class Workers {
     }
 
     /**
-     * They connect when they are used.
+     * The clients connect on first use.
      *
      * @param etcd the listener that belongs to each of {@code endpoints}; empty for Stele's own
      *     protocol
-     * @param identify has a client show the nodes of a secure cluster who it is
+     * @param identify configures a client to authenticate to the nodes of a secure cluster
      */
     public Clients(
         List<String> endpoints,
@@ -384,7 +384,7 @@ public final class Workers {
               .endpoints(endpoints)
               .requestTimeout(timeout)
               .sessions(sessions)
-              // A client with one endpoint stays at this node, whichever leads.
+              // A client with one endpoint stays at that node, whichever node is leader.
               .discovery(endpoints.size() > 1);
       identify.accept(builder, caller);
       StoreClient client = builder.build();

@@ -72,7 +72,7 @@ public interface Workload {
       this.maker = maker;
     }
 
-    /** As users and histories call it. */
+    /** Its name for users and in histories. */
     public String id() {
       return name().toLowerCase(Locale.ROOT);
     }
@@ -119,7 +119,7 @@ public interface Workload {
   }
 
   /**
-   * A part of the store that belongs to one workload of one cell.
+   * The part of the store that belongs to one workload of one test run.
    *
    * @param prefix of its keys, with the kind: {@code jepsen/3/register/}
    */

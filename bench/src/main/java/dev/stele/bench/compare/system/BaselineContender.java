@@ -141,7 +141,7 @@ public final class BaselineContender implements Contender {
             return node;
           }
         } catch (StatusRuntimeException silent) {
-          // It does not listen yet. The next call asks again.
+          // Not listening yet. The next call retries.
         }
       }
       return -1;

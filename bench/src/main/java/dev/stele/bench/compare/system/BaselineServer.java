@@ -115,10 +115,10 @@ public final class BaselineServer {
 
   /** Batches waiting values into log entries. Thread-safe and non-blocking. */
   static final class RatisBatches {
-    /** Entries under way at a time. */
+    /** The maximum number of entries in flight. */
     static final int UNDER_WAY = 2;
 
-    /** The most values in an entry. */
+    /** The maximum number of values per entry. */
     static final int VALUES = 1_024;
 
     private static final byte[] NOTHING = {};
@@ -206,7 +206,7 @@ public final class BaselineServer {
     private void answered(
         List<Put> batch, @Nullable RaftClientReply reply, @Nullable Throwable failure) {
       underWay.decrementAndGet();
-      // First, so that the next entry does not wait for these answers.
+      // Send first, so that the next entry does not wait for these responses.
       send();
       boolean committed = reply != null && reply.isSuccess();
       for (Put put : batch) {

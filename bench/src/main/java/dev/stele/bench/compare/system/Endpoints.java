@@ -19,13 +19,13 @@ import javax.net.ssl.SSLException;
  * Where clients reach the nodes, and whether they use TLS.
  *
  * @param addresses {@code host:port} of each node
- * @param certificate what clients show. Its key and the authority's {@code ca.crt} are beside it.
- *     Empty without TLS
+ * @param certificate the client certificate. Its key and the CA's {@code ca.crt} are in the same
+ *     directory. Empty without TLS
  */
 public record Endpoints(List<String> addresses, Optional<Path> certificate) {
   private static final int MAX_MESSAGE_BYTES = 64 << 20;
 
-  /** Keeps its own list. */
+  /** Copies the list. */
   public Endpoints {
     addresses = List.copyOf(addresses);
   }
@@ -51,7 +51,7 @@ public record Endpoints(List<String> addresses, Optional<Path> certificate) {
     return channel.build();
   }
 
-  /** The JDK's TLS, which Stele's client has too, so that encryption costs all loads the same. */
+  /** Uses the JDK's TLS, like Stele's client, so that encryption costs the same for all loads. */
   private static SslContext tls(Path own) {
     try {
       return GrpcSslContexts.configure(SslContextBuilder.forClient(), SslProvider.JDK)

@@ -28,7 +28,9 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Three etcd processes: node i has its clients at base + 10·i and its peers at the next port. */
+/**
+ * Three etcd processes: node i listens for clients at base + 10·i, and for peers at the next port.
+ */
 public final class EtcdCluster implements Cluster {
   private static final int NODES = 3;
   private static final int PORT_STEP = 10;
@@ -36,7 +38,7 @@ public final class EtcdCluster implements Cluster {
   private static final long CALL_MILLIS = 1_000;
   private static final String HOST = "127.0.0.1:";
 
-  /** A key that does not exist: only the answer's header is used. */
+  /** A key that does not exist: only the response header is used. */
   private static final ByteString NO_KEY = ByteString.copyFromUtf8("-");
 
   private final Endpoints endpoints;
@@ -114,7 +116,7 @@ public final class EtcdCluster implements Cluster {
     return launches;
   }
 
-  /** TLS for clients and between the nodes, and both have to show certificates. */
+  /** Mutual TLS, both for clients and between the nodes. */
   static List<String> tlsFlags(Path certificate) {
     return Stream.of("--", "--peer-")
         .flatMap(

@@ -61,7 +61,7 @@ final class EtcdDriver implements Driver {
   }
 
   private static CompletableFuture<Integer> askLeader(Connection<KVStub> connection) {
-    // A follower may name a leader that has ended, so only a node that names itself counts.
+    // A follower may report a dead leader, so only a node that reports itself counts.
     UnaryReply<StatusResponse, Integer> reply =
         new UnaryReply<>(
             status ->
@@ -227,7 +227,7 @@ final class EtcdDriver implements Driver {
         page -> {
           int size = page.getKvsCount();
           long revision = before == 0 ? page.getHeader().getRevision() : request.getRevision();
-          // Kubernetes goes by count, not by more.
+          // Kubernetes relies on the count field, not on the more field.
           if (page.getCount() <= size) {
             return CompletableFuture.completedFuture(new Listed(before + size, revision));
           }
@@ -247,7 +247,7 @@ final class EtcdDriver implements Driver {
    * {@code owned/POOL/ITEM} has its owner and the next epoch, under the owner's lease.
    */
   static final class EtcdClaims {
-    /** Operations of a transaction, by default. */
+    /** The default limit of operations per transaction. */
     private static final int TXN_MAX_OPERATIONS = 128;
 
     private static final ByteString FIRST_EPOCH = ByteString.copyFromUtf8("0");

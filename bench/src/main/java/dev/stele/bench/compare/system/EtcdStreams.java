@@ -133,8 +133,8 @@ final class EtcdStreams {
   }
 
   /**
-   * Watches, over one stream for each connection. They end with their stream; new ones are opened
-   * at the leader.
+   * Watches, over one stream per connection. They end with their stream; new ones are opened at the
+   * leader.
    */
   static final class EtcdWatches {
     private final LeaderChannels<KVStub> channels;

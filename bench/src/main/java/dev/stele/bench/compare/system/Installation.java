@@ -90,7 +90,7 @@ final class Installation {
    */
   record Jvm(String version, List<String> differences) {}
 
-  /** Looks at the process itself: a JVM ignores a class archive that does not fit, silently. */
+  /** Inspects the running process, because a JVM silently ignores an incompatible class archive. */
   Jvm inspect(long pid, Map<String, String> environment) {
     try {
       Path process = Path.of("/proc", Long.toString(pid));

@@ -20,8 +20,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connections to each node. Calls use those to the leader in turn. After a failed call it searches
- * for the leader; until it is found, calls fail. Thread-safe and non-blocking.
+ * Connections to each node. Calls use the connections to the leader round-robin. A failed call
+ * triggers a search for the leader, and calls fail until it is found. Thread-safe and non-blocking.
  */
 public final class LeaderChannels<S> implements AutoCloseable {
   /** How often each node is asked for the leader before the search ends. */
@@ -103,7 +103,7 @@ public final class LeaderChannels<S> implements AutoCloseable {
       return;
     }
     Connection<S> connection = nodes.get(question % nodes.size()).get(0);
-    // So that a restarted node is reached at once, without waiting for the channel's back-off.
+    // Reach a restarted node immediately, without waiting for the channel's backoff.
     nodes.get(connection.node).forEach(each -> each.channel.resetConnectBackoff());
     CompletableFuture<?> unused =
         askLeader
@@ -181,7 +181,7 @@ public final class LeaderChannels<S> implements AutoCloseable {
     void at(int node, Throwable failure);
   }
 
-  /** The answer to one unary call as a future, completed on the transport's thread. */
+  /** The response to one unary call as a future, completed on the transport's thread. */
   public static final class UnaryReply<M, R> extends CompletableFuture<R>
       implements StreamObserver<M> {
     private final Function<? super M, ? extends @Nullable R> result;
@@ -233,16 +233,16 @@ public final class LeaderChannels<S> implements AutoCloseable {
 
     private Leaders() {}
 
-    /** Tells whether a node leads. */
+    /** Reports whether a node is the leader. */
     @FunctionalInterface
     public interface Question {
       boolean leads(int node) throws IOException;
     }
 
     /**
-     * The number of the node that leads, as soon as one does.
+     * Waits for a leader and returns its index.
      *
-     * @param system its name, for people
+     * @param system its name, for messages
      */
     public static int await(String system, int nodes, Question question) throws IOException {
       long endNanos = System.nanoTime() + BOUND.toNanos();

@@ -16,12 +16,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * A program that has just been started: it calls once, and then does little at a steady rate. It
- * prints a line for each thing that it did: what, when it was due, and how long it took, both in
- * microseconds. The time counts from the program's first line.
+ * A newly started client program: it makes one call, and then runs a light load at a steady rate.
+ * It prints a line per operation: its name, when it was due and how long it took, both in
+ * microseconds. Time counts from the program's first line.
  */
 public final class NewClient {
-  /** What a control plane writes. */
+  /** The write rate of a control plane. */
   public static final int PUTS_PER_SECOND = 20;
 
   private static final int RENEWALS_PER_SECOND = 2;
@@ -48,7 +48,7 @@ public final class NewClient {
         Integer.parseInt(arguments[3]));
     System.out.print(client.done);
     System.out.flush();
-    // Threads of some clients go on for a while.
+    // Some clients' threads keep running for a while.
     Runtime.getRuntime().halt(0);
   }
 
@@ -94,7 +94,7 @@ public final class NewClient {
       throws InterruptedException, TimeoutException {
     String lease;
     try {
-      // An earlier client may still have its own.
+      // An earlier client may still hold its lease.
       String name = PREFIX + "lease-" + ProcessHandle.current().pid();
       lease = driver.grant(name, LEASE_MILLIS).get(LEASE_MILLIS, TimeUnit.MILLISECONDS);
     } catch (ExecutionException unsupported) {

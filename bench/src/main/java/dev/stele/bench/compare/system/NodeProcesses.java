@@ -140,8 +140,8 @@ public final class NodeProcesses implements AutoCloseable {
   /**
    * Waits for a condition of a node.
    *
-   * @throws IOException when the node ends, or after {@code bound}; the message has the end of its
-   *     log
+   * @throws IOException when the node exits, or after {@code bound}; the message includes the tail
+   *     of its log
    */
   public void await(int node, String what, Duration bound, Check check)
       throws IOException, InterruptedException {
@@ -193,14 +193,14 @@ public final class NodeProcesses implements AutoCloseable {
     }
   }
 
-  /** Kills all nodes with SIGKILL, because their data are not needed, and waits for their end. */
+  /** Kills all nodes with SIGKILL, because their data is not needed, and waits for them to exit. */
   @Override
   public void close() {
     endAll();
     try {
       Runtime.getRuntime().removeShutdownHook(hook);
     } catch (IllegalStateException endingAnyway) {
-      // The JVM is ending: the hook finds nothing to kill.
+      // The JVM is shutting down: the hook finds nothing to kill.
     }
   }
 

@@ -40,7 +40,7 @@ import java.util.stream.Stream;
 /** A cluster of Stele servers, started by the launcher. */
 public final class SteleCluster implements Cluster {
 
-  /** What the load may do where permissions count. */
+  /** The load's permissions when they are enforced. */
   static final String RULES = "read /\nwrite /";
 
   /** The limit of facts in the kind; the default is 100,000. */
@@ -57,7 +57,7 @@ public final class SteleCluster implements Cluster {
   private static final Duration START_BOUND = Duration.ofSeconds(90);
   private static final long CALL_MILLIS = 1_000;
 
-  /** A fact that does not exist: only the answer's header is used. */
+  /** A fact that does not exist: only the response header is used. */
   private static final ByteString NO_KEY = ByteString.copyFromUtf8("config/-");
 
   private final Way way;
@@ -155,9 +155,9 @@ public final class SteleCluster implements Cluster {
     processes.await(node, "ready", START_BOUND, () -> Programs.isOk(url));
   }
 
-  /** Raises the limit of facts, and lets the load's clients in. */
+  /** Raises the fact limit, and grants the load's clients access. */
   private void prepare(DevPlan plan) throws IOException, InterruptedException {
-    // In a new cluster with permissions only nodes may do anything.
+    // In a new cluster that enforces permissions, only nodes have access.
     Path own = plan.certificate(nodes.get(0).id());
     try (StoreClient client = endpoints(plan, own).client().build()) {
       client.facts().put(Keys.kind("config"), KindPolicy.builtIn().withMaxFacts(MAX_FACTS)).join();
@@ -169,7 +169,7 @@ public final class SteleCluster implements Cluster {
     }
   }
 
-  /** Not the role admin: it may do everything, so nothing would be looked up for it. */
+  /** Not the admin role: it allows everything, so no permission lookup would happen. */
   private void grant(StoreClient client, String caller) throws IOException, InterruptedException {
     put(client, "stele-auth/role/load", RULES);
     long granted = put(client, "stele-auth/grant/load", "name " + caller + "\nrole load");
@@ -301,7 +301,7 @@ public final class SteleCluster implements Cluster {
     processes.close();
   }
 
-  /** Through the client library, but for leases. */
+  /** Uses the client library, except for leases. */
   static final class ClientDriver extends SteleDriver implements LeaseDriver {
     private final SteleLeases leases;
 

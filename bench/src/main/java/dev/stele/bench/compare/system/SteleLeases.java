@@ -48,8 +48,8 @@ final class SteleLeases implements AutoCloseable {
   }
 
   /**
-   * The number of the connection's node if it leads, else -1. Other nodes may name a leader that
-   * has ended.
+   * The index of the connection's node if it is the leader, else -1. Other nodes may report a dead
+   * leader.
    */
   static CompletableFuture<Integer> askLeader(Connection<?> connection) {
     UnaryReply<HelloResponse, Integer> reply =
@@ -126,7 +126,7 @@ final class SteleLeases implements AutoCloseable {
     channels.close();
   }
 
-  /** A driver whose leases are these. */
+  /** A driver that uses this class for its leases. */
   interface LeaseDriver extends Driver {
     SteleLeases leases();
 

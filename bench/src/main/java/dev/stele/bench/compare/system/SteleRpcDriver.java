@@ -233,7 +233,7 @@ final class SteleRpcDriver implements LeaseDriver {
           case REFUSED -> refuse(watcher, response.getRefused().getProblem());
           case ENDED -> refuse(watcher, response.getEnded().getProblem());
           default -> {
-            // Progress marks.
+            // Progress notifications.
           }
         }
       }

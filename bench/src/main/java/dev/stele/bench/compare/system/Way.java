@@ -19,9 +19,9 @@ public enum Way {
   /** The etcd listener, like a program that was written for etcd. */
   ETCD_PROTOCOL(
       Names.STELE_ETCD, "the same client and requests as for etcd, at the leader's etcd listener"),
-  /** Like {@link #CLIENT}, with TLS between all. */
+  /** Like {@link #CLIENT}, with TLS on all connections. */
   TLS(Names.STELE_TLS, CLIENT.client),
-  /** Like {@link #TLS}, and nobody may do anything without a permission. */
+  /** Like {@link #TLS}, with permissions enforced. */
   PERMISSIONS(Names.STELE_PERMISSIONS, CLIENT.client);
 
   final String title;

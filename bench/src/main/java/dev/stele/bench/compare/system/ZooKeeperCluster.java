@@ -30,8 +30,8 @@ import org.apache.zookeeper.data.Stat;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Three QuorumPeerMain processes: server i has its clients at base + 10·i, its quorum and its
- * elections at the next two ports.
+ * Three QuorumPeerMain processes: server i listens for clients at base + 10·i, and for quorum and
+ * election traffic at the next two ports.
  */
 public final class ZooKeeperCluster implements Cluster {
   private static final int SERVERS = 3;

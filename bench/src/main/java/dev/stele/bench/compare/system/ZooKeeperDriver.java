@@ -314,7 +314,7 @@ final class ZooKeeperDriver implements Driver {
       boolean wholeRound;
       synchronized (this) {
         index = turn++ % servers.size();
-        // Like the library's own provider: a pause after each round without a connection.
+        // Like the library's own provider: pause after each round that fails to connect.
         wholeRound = index == connected && spinDelay > 0;
         if (connected < 0) {
           connected = 0;
