@@ -35,7 +35,7 @@ final class MachineDefaultsTest {
               "[\\w\\]]\\s*\\.formatted\\("));
 
   @Test
-  void noModuleTakesTheMachinesDefaults() throws IOException {
+  void noModuleUsesPlatformDefaults() throws IOException {
     List<String> found = new ArrayList<>();
     for (Path source : SourceSizeTest.productionSources()) {
       Matcher taken = TAKEN.matcher(Files.readString(source));
@@ -58,7 +58,7 @@ final class MachineDefaultsTest {
         "Locale.getDefault()",
         "ZoneId.systemDefault()"
       })
-  void eachWayToTakeThemIsFound(String code) {
+  void detectsEveryUseOfPlatformDefaults(String code) {
     assertThat(TAKEN.matcher(code).find()).isTrue();
   }
 
@@ -69,7 +69,7 @@ final class MachineDefaultsTest {
         "String.format(Locale.ROOT, pattern, n)",
         "\"%s\".formatted(name)"
       })
-  void whatNamesThemOrNeedsNoneIsNot(String code) {
+  void ignoresCallsThatNeedNoPlatformDefault(String code) {
     assertThat(TAKEN.matcher(code).find()).isFalse();
   }
 }

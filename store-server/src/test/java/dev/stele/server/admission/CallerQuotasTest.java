@@ -54,7 +54,7 @@ final class CallerQuotasTest {
   }
 
   @Test
-  void aBudgetIsFullAtFirstAndRefilledBySeconds() {
+  void budgetStartsFullAndRefillsOverTime() {
     permit("grant/g", "name *\nlimit writes 10");
     for (int i = 0; i < 10; i++) {
       assertThat(take(ALICE, WRITE)).isEmpty();
@@ -71,7 +71,7 @@ final class CallerQuotasTest {
   }
 
   @Test
-  void anotherLimitCountsAtOnceAndNoneLetsEverythingThrough() {
+  void limitChangesApplyImmediately() {
     permit("grant/g", "name alice\nlimit writes 1");
     assertThat(take(ALICE, WRITE)).isEmpty();
     assertThat(take(ALICE, WRITE)).isPresent();
@@ -85,7 +85,7 @@ final class CallerQuotasTest {
   }
 
   @Test
-  void aLeaseThatTheCallerHasAlreadyIsNoneMore() {
+  void leaseLimitIgnoresLeaseTheCallerAlreadyHolds() {
     permit("grant/g", "name alice\nlimit leases 3");
     held = 3;
     assertThat(take(ALICE, new AcquireLease("own", "h", 1_000, Bytes.EMPTY))).isEmpty();

@@ -20,7 +20,7 @@ final class CompiledSchemasTest {
   }
 
   @Test
-  void thoseThatWereUsedLastAreKept() throws BadJsonException {
+  void keepsMostRecentlyUsedSchemas() throws BadJsonException {
     for (int i = 0; i < KEPT; i++) {
       schemas.get(text(i));
     }
@@ -35,7 +35,7 @@ final class CompiledSchemasTest {
   }
 
   @Test
-  void oneThatIsLargerThanAllTheRoomIsKeptAlone() throws BadJsonException {
+  void schemaLargerThanCacheIsCachedAlone() throws BadJsonException {
     schemas.get(text(0));
     String large = "{\"title\":\"%s\"}".formatted("x".repeat(1_000));
     assertThat(schemas.get(large)).isSameAs(schemas.get(large));
@@ -45,7 +45,7 @@ final class CompiledSchemasTest {
   }
 
   @Test
-  void whatIsNoSchemaIsNotKept() {
+  void invalidSchemaIsNotCached() {
     assertThatThrownBy(() -> schemas.get("{\"type\":1}")).isInstanceOf(BadJsonException.class);
     assertThat(schemas.count()).isZero();
   }

@@ -56,7 +56,7 @@ final class DiskSpaceMonitorTest {
   }
 
   @Test
-  void theAlarmIsRaisedBelowTheReserveAndClearsByItselfWithAQuarterMore() {
+  void alarmRaisesBelowReserveAndClearsAQuarterAbove() {
     assertThat(lowAt(100)).isFalse();
     assertThat(lowAt(99)).isTrue();
     assertThat(alarms.raised().get(Alarm.DISK_LOW))
@@ -69,7 +69,7 @@ final class DiskSpaceMonitorTest {
   }
 
   @Test
-  void anUnreadableDiskIsWhatItWasForAWhileAndLowThen() {
+  void unreadableDiskCountsAsLowAfterGracePeriod() {
     assertThat(lowAt(200)).isFalse();
     assertThat(lowAt(-1)).isFalse();
     nanos.addAndGet(DiskSpaceMonitor.UNREADABLE_GRACE.toNanos() - 1);
@@ -82,7 +82,7 @@ final class DiskSpaceMonitorTest {
   }
 
   @Test
-  void aDiskThatIsReadAgainHasItsWholeGraceTheNextTime() {
+  void successfulReadResetsGracePeriod() {
     assertThat(lowAt(-1)).isFalse();
     nanos.addAndGet(DiskSpaceMonitor.UNREADABLE_GRACE.toNanos() / 2);
     assertThat(lowAt(200)).isFalse();
@@ -92,7 +92,7 @@ final class DiskSpaceMonitorTest {
   }
 
   @Test
-  void ofSeveralPlacesTheOneWithTheLeastRoomCounts(@TempDir Path directory) throws IOException {
+  void usesDirectoryWithLeastFreeSpace(@TempDir Path directory) throws IOException {
     FreeSpace disk = FreeSpace.of(List.of(directory, Path.of("/proc")));
     assertThat(disk.least()).isEqualTo(new FreeSpace.Least(Path.of("/proc"), 0));
     assertThat(FreeSpace.of(List.of(directory)).least().bytes()).isPositive();

@@ -56,7 +56,7 @@ final class JsonBodiesTest {
         "// no\n1",
         "\ufeff{}"
       })
-  void whatIsLessOrMoreThanOneValueIsNot(String text) {
+  void rejectsAnythingButExactlyOneJsonValue(String text) {
     assertNoJson(Bytes.utf8(text));
   }
 
@@ -67,7 +67,7 @@ final class JsonBodiesTest {
   }
 
   @Test
-  void valuesStandInsideEachOtherUpToABound() throws BadJsonException {
+  void nestingDepthIsLimited() throws BadJsonException {
     JsonText.check(nested(JSON_DEPTH));
     JsonText.read(nested(JSON_DEPTH));
     assertNoJson(nested(JSON_DEPTH + 1));
@@ -83,8 +83,7 @@ final class JsonBodiesTest {
   }
 
   @Property(tries = 300)
-  void whatIsWrittenAsJsonIsTakenWholeAndNotWithItsEndCutOff(@ForAll("objects") Object value)
-      throws Exception {
+  void acceptsValidJsonAndRejectsTruncatedJson(@ForAll("objects") Object value) throws Exception {
     byte[] text = new ObjectMapper().writeValueAsBytes(value);
     JsonText.check(Bytes.wrap(text));
     byte[] cut = Arrays.copyOf(text, text.length - 1);
@@ -125,7 +124,7 @@ final class JsonBodiesTest {
         "{\"$schema\":\"http://example.com\"} | unknown dialect",
         "{\"a\":1,\"a\":2}                    | is not valid JSON"
       })
-  void aSchemaThatCantBeUsedIsRefusedBeforeAnyBodyComes(String schema, String why) {
+  void unusableSchemaIsRejectedUpFront(String schema, String why) {
     assertThat(
             catchThrowableOfType(BadJsonException.class, () -> JsonSchemaValidator.compile(schema)))
         .as(schema)
@@ -133,7 +132,7 @@ final class JsonBodiesTest {
   }
 
   @Test
-  void aBrokenSchemaIsToldWithThePlace() throws Exception {
+  void schemaErrorReportsItsLocation() throws Exception {
     JsonSchemaValidator schema =
         JsonSchemaValidator.compile(
             "{\"required\":[\"a\"],\"properties\":{\"a\":{\"items\":{\"maximum\":3}}}}");
@@ -143,7 +142,7 @@ final class JsonBodiesTest {
   }
 
   @Test
-  void olderDialectsMeanWhatTheySay() throws Exception {
+  void honorsOlderSchemaDialects() throws Exception {
     JsonSchemaValidator seven =
         JsonSchemaValidator.compile(
             "{\"$schema\":\"http://json-schema.org/draft-07/schema#\",\"items\":[{\"type\":\"null\"}]}");
@@ -152,7 +151,7 @@ final class JsonBodiesTest {
   }
 
   @Test
-  void aSchemaMayLeadBackToItselfAsDeepAsABodyGoes() throws Exception {
+  void recursiveSchemaValidatesToFullBodyDepth() throws Exception {
     JsonSchemaValidator tree =
         JsonSchemaValidator.compile(
             "{\"type\":\"object\",\"additionalProperties\":{\"$ref\":\"#\"}}");
@@ -162,7 +161,7 @@ final class JsonBodiesTest {
   }
 
   @Test
-  void aSchemaThatAsksForMoreWorkThanABodyIsWorthIsStopped() throws Exception {
+  void validationStopsWhenWorkBudgetIsExceeded() throws Exception {
     // Twice the work at each level: 2^40 steps.
     JsonSchemaValidator twice =
         JsonSchemaValidator.compile(
@@ -176,14 +175,14 @@ final class JsonBodiesTest {
   }
 
   @Test
-  void aPatternThatTakesOtherMatchersForeverIsMatchedInLinearTime() throws Exception {
+  void pathologicalRegexMatchesInLinearTime() throws Exception {
     JsonSchemaValidator schema = JsonSchemaValidator.compile("{\"pattern\":\"^(a+)+$\"}");
     assertThat(violation(schema, "\"" + "a".repeat(10_000) + "b\"")).isPresent();
     assertThat(violation(schema, "\"" + "a".repeat(10_000) + "\"")).isEmpty();
   }
 
   @Test
-  void theLargestBodyOfSmallValuesStaysWithinItsSteps() throws Exception {
+  void largestBodyOfSmallValuesFitsWorkBudget() throws Exception {
     JsonSchemaValidator schema =
         JsonSchemaValidator.compile("{\"items\":{\"type\":\"integer\",\"minimum\":0}}");
     List<String> ones = new ArrayList<>(IntStream.range(0, 131_000).mapToObj(i -> "1").toList());

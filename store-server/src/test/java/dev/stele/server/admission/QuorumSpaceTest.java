@@ -29,13 +29,13 @@ final class QuorumSpaceTest {
   }
 
   @Test
-  void oneLowFollowerStopsNobody() {
+  void oneLowDiskFollowerDoesNotBlockWrites() {
     assertThat(obstacle(FINE, LOW, FINE)).isEmpty();
     assertThat(obstacle(FINE, LOW, LOW, FINE, FINE)).isEmpty();
   }
 
   @Test
-  void aMajorityWithoutRoomDoes() {
+  void writesAreBlockedUnlessQuorumHasFreeSpace() {
     assertThat(obstacle(FINE, LOW, LOW))
         .hasValue("the disk of n1 and of n2 is low on space, and only 1 of 3 nodes have enough");
     assertThat(obstacle(FINE, LOW, LOW, LOW, FINE)).isPresent();
@@ -53,7 +53,7 @@ final class QuorumSpaceTest {
   }
 
   @Test
-  void aLowLeaderHasHeirsWhileAMajorityHasRoom() {
+  void lowDiskLeaderHasSuccessorsWhileQuorumHasSpace() {
     assertThat(heirs(FINE, FINE)).containsExactly("n1", "n2");
     assertThat(heirs(LOW, FINE, SILENT, FINE, FINE, FINE)).containsExactly("n2", "n4", "n5", "n6");
     assertThat(heirs(FINE, LOW)).as("the last reserve is kept").isEmpty();
@@ -63,7 +63,7 @@ final class QuorumSpaceTest {
   }
 
   @Test
-  void aNodeThatIsAwayHasNoRoomForTheOthers() {
+  void unreachableNodeDoesNotCountAsHavingSpace() {
     assertThat(obstacle(FINE, LOW, SILENT)).isPresent();
     assertThat(obstacle(FINE, SILENT, SILENT)).as("that is for the quorum to say").isEmpty();
     assertThat(obstacle(FINE, SILENT, FINE)).isEmpty();

@@ -22,7 +22,7 @@ final class ReportBudgetTest {
   }
 
   @Test
-  void aMemberWritesOnceAnInterval() {
+  void memberWritesOncePerInterval() {
     ReportBudget budget = budget(Duration.ofSeconds(1), 1_000);
     assertThat(budget.take("m", false)).isZero();
     assertThat(budget.take("m", false)).isEqualTo(Duration.ofSeconds(1));
@@ -45,7 +45,7 @@ final class ReportBudgetTest {
   }
 
   @Test
-  void allTogetherWriteASecondsWorthAtOnceLessWhatIsForHealth() {
+  void burstIsOneSecondOfBudgetMinusHealthReserve() {
     ReportBudget budget = budget(Duration.ofSeconds(1), 100);
     assertThat(taken(budget, "c", 200, false)).isEqualTo(75);
     assertThat(budget.take("c", false)).isGreaterThanOrEqualTo(RetryDelay.EDGE);
@@ -54,7 +54,7 @@ final class ReportBudgetTest {
   }
 
   @Test
-  void whatIsForHealthTakesNothingOffTheRateOfTheOthers() {
+  void healthReserveDoesNotReduceSustainedRate() {
     ReportBudget budget = budget(Duration.ofSeconds(1), 100);
     assertThat(taken(budget, "first", 200, false)).isEqualTo(75);
     int written = 0;
@@ -66,7 +66,7 @@ final class ReportBudgetTest {
   }
 
   @Test
-  void aBudgetOfOneASecondServesEverybody() {
+  void budgetOfOnePerSecondServesAllReports() {
     ReportBudget budget = budget(Duration.ofSeconds(1), 1);
     assertThat(budget.take("a", false)).isZero();
     assertThat(budget.take("b", true)).isEqualTo(Duration.ofSeconds(1));
@@ -75,7 +75,7 @@ final class ReportBudgetTest {
   }
 
   @Test
-  void whatWasNotWrittenIsGivenBack() {
+  void unwrittenReportIsRefunded() {
     ReportBudget budget = budget(Duration.ofSeconds(1), 1);
     assertThat(budget.take("a", false)).isZero();
     budget.giveBack("a");
@@ -84,7 +84,7 @@ final class ReportBudgetTest {
   }
 
   @Test
-  void whoWroteLongerAgoThanTheIntervalIsForgotten() {
+  void memberIsForgottenAfterItsInterval() {
     ReportBudget budget = budget(Duration.ofSeconds(10), 1_000);
     for (int second = 0; second < 100; second++) {
       taken(budget, "s" + second + "-", 2_000, true);

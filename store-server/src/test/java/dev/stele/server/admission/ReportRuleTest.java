@@ -65,7 +65,7 @@ final class ReportRuleTest {
     "9223372036854775807, 8301034833169298226, CAPACITY",
     "1, 9223372036854775807, CAPACITY"
   })
-  void aCapacityIsWorthAWriteBeyondTheThreshold(
+  void capacityChangeBeyondThresholdTriggersWrite(
       long written, long reported, ReportRule.Weight weight) {
     assertThat(ofSlots(RULE, written, reported)).isEqualTo(weight);
   }
@@ -87,7 +87,7 @@ final class ReportRuleTest {
   }
 
   @Test
-  void aCapacityThatComesOrGoesIsAlwaysWorthAWrite() {
+  void addedOrRemovedCapacityAlwaysTriggersWrite() {
     MemberRecord written = written(Map.of("slots", 5L));
     assertThat(RULE.weight(written, capacity(Map.of("slots", 5L, "cpu", 0L)))).isEqualTo(CAPACITY);
     assertThat(RULE.weight(written, capacity(Map.of("cpu", 5L)))).isEqualTo(CAPACITY);
@@ -104,7 +104,7 @@ final class ReportRuleTest {
   }
 
   @Test
-  void anotherHealthOutweighsAnythingElse() {
+  void healthChangeHasHighestPriority() {
     MemberRecord written = written(Map.of("slots", 5L));
     for (Health health : Health.values()) {
       UpdateMember report =
@@ -115,7 +115,7 @@ final class ReportRuleTest {
   }
 
   @Test
-  void otherLabelsAreWorthAWriteAndEqualOnesAreNot() {
+  void onlyChangedLabelsTriggerWrite() {
     MemberRecord written = written(Map.of());
     assertThat(RULE.weight(written, labels(Map.of("zone", "a")))).isEqualTo(NONE);
     assertThat(RULE.weight(written, labels(Map.of("zone", "b")))).isEqualTo(CAPACITY);
@@ -128,7 +128,7 @@ final class ReportRuleTest {
   }
 
   @Test
-  void whatIsNotReportedIsAsItIs() {
+  void omittedFieldsCountAsUnchanged() {
     UpdateMember nothing = report(Optional.empty(), Optional.empty(), Optional.empty());
     assertThat(RULE.weight(written(Map.of("slots", 5L)), nothing)).isEqualTo(NONE);
   }

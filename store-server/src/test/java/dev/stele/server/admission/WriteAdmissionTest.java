@@ -56,7 +56,7 @@ final class WriteAdmissionTest {
           kinds.store, nanos::get, new DiskSpaceGuard("n0", alarms, nanos::get), SCHEMA_BYTES);
 
   @Test
-  void aKindIsKnownFromItsPolicysRevisionOnAndUnknownAgainOnceThatIsDeleted() {
+  void kindIsKnownOnlyWhileItsPolicyExists() {
     assertRefused(put("deploys/web", "{}"), Reason.UNKNOWN_KIND, "key");
     kinds.set("deploys", json(""));
     assertAdmitted(put("deploys/web", "{}"));
@@ -65,7 +65,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void builtInKindsAreKnownWithoutAPolicyAndFollowTheirOneWhenThereIs() {
+  void builtInKindsNeedNoPolicyButHonorOne() {
     assertAdmitted(put("config/a", "x".repeat(16 * 1024)));
     assertRefused(put("config/a", "x".repeat(16 * 1024 + 1)), Reason.BODY_TOO_LARGE, "body");
     kinds.set(
@@ -76,7 +76,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void permissionsAreKnownFromTheirLevelOnAndAreAKindOfUsersBefore() {
+  void permissionKindIsUserKindBelowItsFeatureLevel() {
     Put mode = put("stele-auth/mode", "enforce");
     kinds.form(2);
     assertRefused(mode, Reason.UNKNOWN_KIND, "key");
@@ -92,7 +92,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void aLowDiskTakesPermissionsSoThatWhoeverFillsItCanBeStopped() {
+  void lowDiskStillAdmitsPermissionWrites() {
     kinds.form(3);
     alarms.raise(Alarm.DISK_LOW, "");
     assertRefused(put("desired/a", ""), Reason.STORE_FULL, "");
@@ -100,7 +100,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void everyStepOfATransactionIsLookedAtAndNamed() {
+  void checksEveryTxnOperationAndNamesTheFailingOne() {
     kinds.set("deploys", json(SCHEMA));
     assertRefused(
         txn(List.of(), putStep("desired/a", ""), putStep("deploys/a", "{")),
@@ -124,7 +124,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void itIsToldBeforeHowLongTheVerdictMayTake() {
+  void estimatesValidationEffortUpFront() {
     kinds.set("deploys", json(SCHEMA));
     kinds.set("notes", json(""));
     assertThat(effort(put("desired/a", "x".repeat(10_000)))).isEqualTo(Effort.LITTLE);
@@ -152,7 +152,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void aCheckThatNobodyWaitsForIsGivenUp() {
+  void abandonedValidationIsCancelled() {
     String schema = "{\"items\":{\"type\":\"integer\"}}";
     kinds.set(
         "deploys",
@@ -170,7 +170,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void aSchemaIsCompiledAnewWhenItsPolicyChanges() {
+  void schemaIsRecompiledWhenPolicyChanges() {
     kinds.set("deploys", json(SCHEMA));
     assertRefused(put("deploys/a", "{\"a\":\"x\"}"), Reason.INVALID_FIELD, "body");
     kinds.set("deploys", json(""));
@@ -181,7 +181,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void bytesAreAnything() {
+  void bytesKindAcceptsAnyBody() {
     kinds.set(
         "blobs", new KindPolicy(BodyType.BYTES, 3, 9, Optional.empty(), "", Optional.empty()));
     Put noText =
@@ -206,7 +206,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void aBudgetLetsItsBurstThroughAndNoMoreUntilItIsRefilled() {
+  void budgetAdmitsBurstThenRejectsUntilRefilled() {
     kinds.set("deploys", budget(2, 5));
     for (int i = 0; i < 5; i++) {
       assertAdmitted(put("deploys/" + i, "1"));
@@ -227,13 +227,13 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void theLargestBudgetThatAPolicyMayHaveIsKept() {
+  void maximumBudgetAdmitsWrite() {
     kinds.set("deploys", budget(Limits.BUDGET_MAX_WRITES, Limits.BUDGET_MAX_WRITES));
     assertAdmitted(put("deploys/a", "1"));
   }
 
   @Test
-  void aTransactionPaysForEachWriteOfItsDearerBranch() {
+  void txnIsChargedForItsMoreExpensiveBranch() {
     kinds.set("deploys", budget(1, 4));
     Operation[] three = {
       putStep("deploys/a", "1"), putStep("deploys/b", "1"), putStep("deploys/c", "1")
@@ -246,7 +246,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void whatTakesMoreThanABurstIsToldThatNoWaitingHelps() {
+  void writeLargerThanBurstIsRejectedAsNotRetryable() {
     kinds.set("deploys", budget(1, 2));
     Verdict.OverBudget over =
         overBudget(
@@ -261,7 +261,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void aWriteThatOneBudgetRefusesTakesNothingFromAnother() {
+  void writeRejectedByOneBudgetIsNotChargedToOthers() {
     kinds.set("able", budget(1, 1));
     kinds.set("zero", budget(1, 1));
     assertAdmitted(put("zero/a", "1"));
@@ -271,7 +271,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void whatIsRefusedPaysNothing() {
+  void rejectedWriteIsNotCharged() {
     kinds.set(
         "deploys",
         new KindPolicy(
@@ -281,7 +281,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void whatWasSpentStaysSpentWhenSomethingElseOfThePolicyChanges() {
+  void unrelatedPolicyChangeDoesNotRefillBudget() {
     kinds.set("deploys", budget(1, 1));
     assertAdmitted(put("deploys/a", "1"));
     kinds.set(
@@ -295,7 +295,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void aRegistrationPaysForItsMemberAndForEachEndpoint() {
+  void registrationIsChargedForMemberAndEachEndpoint() {
     kinds.set("endpoint", builtIn(100, new WriteBudget(1, 3)));
     assertAdmitted(registration("a", 2, ""));
     assertThat(overBudget(registration("b", 2, "")).field()).isEqualTo("endpoints[0].key");
@@ -306,7 +306,7 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void aRegistrationIsHeldAgainstTheLimitsOfBodies() {
+  void registrationIsCheckedAgainstBodyLimits() {
     kinds.set("member", builtIn(100, new WriteBudget(10, 10)));
     assertRefused(registration("a", 0, "z".repeat(100)), Reason.BODY_TOO_LARGE, "member.body");
     assertAdmitted(registration("a", 0, ""));
@@ -336,17 +336,17 @@ final class WriteAdmissionTest {
   }
 
   @Test
-  void commandsOfTheStoreItselfAreLetThrough() {
+  void internalCommandsAreAlwaysAdmitted() {
     assertAdmitted(new ExpireSessions(List.of()));
   }
 
   @Test
-  void aTaggedWriteIsHeldAgainstPoliciesToo() {
+  void sessionWriteIsCheckedAgainstPolicies() {
     assertRefused(once(1, 1, put("nokind/a", "1")), Reason.UNKNOWN_KIND, "key");
   }
 
   @Test
-  void aTaggedWriteWasDecidedBeforeOnceItsSessionAnswersItOrForgotItsAnswer() {
+  void detectsSessionWriteThatWasAlreadyApplied() {
     Command first = once(1, 1, put("desired/a", ""));
     assertThat(WriteAdmission.decidedBefore(first, kinds.store.latest())).isFalse();
     kinds.decide(first);

@@ -131,7 +131,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void isAYesOnceAllAtAllNodesHaveAppliedIt() {
+  void succeedsOnceAllWatchersOnAllNodesApplied() {
     seat(leader, "a", 1).report(5, "");
     seat(second, "b", 1).report(6, "");
     seat(third, "c", 4).report(5, "");
@@ -154,7 +154,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void returnsWhenTheLastOfThemHasReportedAtAnotherNode() {
+  void returnsWhenLastWatcherReportsAtFollower() {
     Seat here = seat(leader, "a", 1);
     Seat there = seat(third, "b", 1);
     CompletableFuture<AwaitAppliedResponse> answer =
@@ -169,7 +169,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void returnsWhenTheLastOfThemHasReportedAtTheLeader() {
+  void returnsWhenLastWatcherReportsAtLeader() {
     Seat here = seat(leader, "a", 1);
     CompletableFuture<AwaitAppliedResponse> answer = asking(leader, LONG_MILLIS, question(5, "a"));
     for (int revision = 1; revision < 5; revision++) {
@@ -182,7 +182,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void namesTheOneThatLagsWhenTheTimeIsOver() {
+  void namesLaggingWatcherOnTimeout() {
     seat(leader, "a", 1).report(5, "");
     seat(second, "b", 1).report(4, "");
     AwaitAppliedResponse response = askBriefly(leader, question(5, "a", "b", "x"));
@@ -195,7 +195,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void aRefusalByOneThatIsNeededEndsTheWait() {
+  void refusalByRequiredWatcherEndsWait() {
     seat(leader, "a", 1);
     seat(second, "b", 1).report(5, "no such image");
     AwaitAppliedResponse response = ask(leader, LONG_MILLIS, question(5, "a", "b"));
@@ -206,7 +206,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void aWatcherThatIsAwayIsNoYesWhateverItSaid() {
+  void disconnectedWatcherDoesNotCountAsApplied() {
     Seat gone = seat(second, "a", 1);
     gone.report(5, "");
     gone.close();
@@ -217,7 +217,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void theNewestStreamOfANameCountsWhereverItHangs() {
+  void newestStreamOfWatcherCountsOnAnyNode() {
     seat(second, "a", 1).report(9, "");
     Seat young = seat(third, "a", 2);
     AwaitAppliedResponse lagging = askBriefly(leader, question(5, "a"));
@@ -228,7 +228,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void isIncompleteWhileANodeCantBeAsked() {
+  void isIncompleteWhileNodeIsUnreachable() {
     seat(leader, "a", 1).report(5, "");
     lose(third);
     AwaitAppliedResponse response = askBriefly(leader, question(5, "a"));
@@ -280,7 +280,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void countsAndPartsOfThoseThatAreKnownAreEnough() {
+  void countOrPercentOfKnownWatchersSuffices() {
     seat(leader, "a", 1).report(5, "");
     seat(second, "b", 1).report(5, "");
     seat(third, "c", 1).report(1, "");
@@ -295,7 +295,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void onlyWatchersWithTheSelectorThatIsAskedForCount() {
+  void onlyWatchersWithRequestedSelectorCount() {
     Selector desired =
         Selector.range(dev.stele.server.core.model.KeyRange.prefix(Bytes.utf8("desired/")));
     Seat match = (Seat) second.named.open(new WatcherName("a", 1), desired);
@@ -337,7 +337,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void withoutALeaderItIsRefusedInTime() throws IOException {
+  void failsWithinDeadlineWithoutLeader() throws IOException {
     TestNode follower = started(TestNode.formed("n4"));
     follower.standing = TestNode.following(Optional.empty());
     follower.onLook =
@@ -347,7 +347,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void isNotPassedOnTwice() throws IOException {
+  void isNotForwardedTwice() throws IOException {
     TestNode follower = started(TestNode.formed("n4", leader.address()));
     follower.standing = TestNode.following(Optional.of("n1"));
     Metadata forwarded = RawCall.peerHeaders("n3", TestNode.SECRET);
@@ -363,7 +363,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void theRevisionIsComparedWithAConfirmedOne() {
+  void revisionIsValidatedByLinearizableRead() {
     seat(second, "a", 1).report(9, "");
     assertThat(ask(leader, LONG_MILLIS, question(9, "a")).getOutcome()).isEqualTo(Outcome.APPLIED);
     Refused beyond = Refused.by(() -> ask(leader, LONG_MILLIS, question(10, "a")));
@@ -425,7 +425,7 @@ final class AwaitAppliedTest {
 
   @ParameterizedTest
   @MethodSource("wrong")
-  void aQuestionThatIsWrongIsRefusedWithItsField(
+  void invalidRequestIsRejectedWithItsField(
       String field, UnaryOperator<AwaitAppliedRequest.Builder> change) {
     Refused refused = Refused.by(() -> ask(leader, LONG_MILLIS, change.apply(question(5))));
     assertThat(refused.reason()).isEqualTo(Reason.INVALID_FIELD);
@@ -433,7 +433,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void atTheirLimitsAllFieldsAreRight() {
+  void acceptsAllFieldsAtTheirLimits() {
     String[] many =
         IntStream.range(0, AppliedQuestion.EXPECTED_MAX)
             .mapToObj(i -> "w" + i)
@@ -463,7 +463,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void callersWhoWaitForTheSameWatchersShareTheQuestions() {
+  void callersAwaitingSameWatchersSharePeerRequests() {
     Seat late = seat(leader, "a", 1);
     seat(leader, "b", 1).report(9, "");
     AtomicInteger admitted = new AtomicInteger();
@@ -515,7 +515,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void noMoreCallsWaitThanMay() {
+  void limitsNumberOfWaitingCalls() {
     WatchGrpc.WatchFutureStub stub =
         WatchGrpc.newFutureStub(leader.channel())
             .withDeadlineAfter(LONG_MILLIS, TimeUnit.MILLISECONDS);

@@ -100,7 +100,7 @@ final class CallerLimitsTest {
   }
 
   @Test
-  void oneConnectionTooManyIsOfNoUseUntilAnotherIsClosed() throws Exception {
+  void connectionOverLimitIsRejectedUntilAnotherCloses() throws Exception {
     limit("connections 1");
     ManagedChannel first = connect("alice");
     write(first);
@@ -142,7 +142,7 @@ final class CallerLimitsTest {
   }
 
   @Test
-  void whoHasItsLeasesAcquiresNoMore() throws Exception {
+  void callerAtLeaseLimitCannotAcquireMore() throws Exception {
     limit("leases 2");
     var leases = LeasesGrpc.newBlockingStub(connect("alice"));
     node.leases.held.put(ALICE, 1);
@@ -154,7 +154,7 @@ final class CallerLimitsTest {
   }
 
   @Test
-  void whoWritesTooOftenIsToldWhenToComeBackInModeEnforceOnly() throws Exception {
+  void writeRateLimitReturnsRetryDelayOnlyInEnforceMode() throws Exception {
     limit("writes 1");
     ManagedChannel alice = connect("alice");
     permit("mode", "observe");

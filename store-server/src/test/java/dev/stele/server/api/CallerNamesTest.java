@@ -79,7 +79,7 @@ final class CallerNamesTest {
 
   /** Their bytes are those of an earlier release. */
   @Test
-  void nobodyIsNamedBeforeTheStoreKnowsCallers() {
+  void noCallerIsRecordedBelowItsFeatureLevel() {
     assertThat(node.store.meta().hasPermissions()).isFalse();
     assertThat(put(as("alice"))).isEmpty();
     GetRequest get = GetRequest.newBuilder().setKey(KEY).build();

@@ -73,7 +73,7 @@ final class CallsTest {
   }
 
   @Test
-  void aCompressedRequestCountsAsWhatItUnfoldsTo() {
+  void compressedRequestCountsAtUncompressedSize() {
     Refused refused = Refused.by(() -> node.facts().withCompression("gzip").put(request(64 << 20)));
     assertThat(refused.reason()).isEqualTo(Reason.BODY_TOO_LARGE);
     assertThat(refused.field()).isEqualTo("request");
@@ -91,7 +91,7 @@ final class CallsTest {
   }
 
   @Test
-  void textThatIsNotUtf8IsNamed() {
+  void invalidUtf8IsReportedAsSuch() {
     // header (field 1) with a cluster_id (field 1) of two wrong bytes.
     byte[] request = {0x0a, 4, 0x0a, 2, (byte) 0xc3, 0x28};
     RawCall.End end =
@@ -114,7 +114,7 @@ final class CallsTest {
   }
 
   @Test
-  void aShorterDeadlineStands() {
+  void shorterDeadlineIsKept() {
     node.facts().withDeadlineAfter(3, TimeUnit.SECONDS).put(put("desired/a").build());
     assertThat(node.proposalDeadlines.get(0))
         .isPositive()
@@ -143,7 +143,7 @@ final class CallsTest {
   }
 
   @Test
-  void anOverloadedProposerSaysWhenToComeBack() {
+  void overloadedProposerReturnsRetryDelay() {
     node.log =
         (command, deadline) ->
             done(new Proposal.NotProposed(Reason.OVERLOADED, "full", Duration.ofSeconds(2)));
@@ -157,7 +157,7 @@ final class CallsTest {
   }
 
   @Test
-  void aReadThatComesToItsReaderPastItsDeadlineIsNotServed() {
+  void readDequeuedAfterItsDeadlineIsNotServed() {
     node.gate =
         new TestNode.OpenGate() {
           @Override
@@ -171,7 +171,7 @@ final class CallsTest {
   }
 
   @Test
-  void theStoresFaultEndsTheNode() {
+  void storeFaultStopsNode() {
     StoreFault fault = new StoreFault("bad sector");
     node.log =
         (command, deadline) -> {
@@ -184,14 +184,14 @@ final class CallsTest {
   }
 
   @Test
-  void aBugUnderACallIsAnUnknownOutcome() {
+  void unexpectedExceptionYieldsUnknownOutcome() {
     node.log = (command, deadline) -> CompletableFuture.failedFuture(new RuntimeException("bug"));
     assertThat(Refused.by(() -> node.facts().put(put("desired/a").build())).reason())
         .isEqualTo(Reason.OUTCOME_UNKNOWN);
   }
 
   @Test
-  void aRoundOutlivesTheCallThatBeganIt() {
+  void readIndexRoundSurvivesCallerCancellation() {
     AtomicBoolean cancelledWithCaller = new AtomicBoolean();
     CompletableFuture<ReadIndex.Admission> round = new CompletableFuture<>();
     CompletableFuture<io.grpc.Context> contexts = new CompletableFuture<>();

@@ -103,7 +103,7 @@ final class CheckpointServiceTest {
   }
 
   @Test
-  void aCheckpointThatTakesLongIsReportedAsInProgressAndMadeOnce() {
+  void slowCheckpointReportsInProgressAndIsCreatedOnce() {
     node.checkpoints =
         new Checkpoints() {
           @Override
@@ -137,7 +137,7 @@ final class CheckpointServiceTest {
   }
 
   @Test
-  void aStateIsReadFromAnyByteOn() {
+  void checkpointIsReadableFromAnyOffset() {
     OpenCheckpointResponse offer = peer.openCheckpoint(open(0));
     assertThat(offer.getFilesList())
         .singleElement()
@@ -150,7 +150,7 @@ final class CheckpointServiceTest {
   }
 
   @Test
-  void allWhoAskShareOneCopyUntilALaterOneIsNeeded() {
+  void callersShareCheckpointUntilNewerIsNeeded() {
     long first = peer.openCheckpoint(open(0)).getIndex();
     assertThat(peer.openCheckpoint(open(first)).getId()).isEqualTo("copy-1");
     node.decide(new FormCluster(TestNode.CLUSTER, 1, Collections.emptySortedMap()));
@@ -162,7 +162,7 @@ final class CheckpointServiceTest {
   }
 
   @Test
-  void whatIsNotThereIsRefusedWithTheReason() {
+  void requestForMissingDataIsRejectedWithReason() {
     long applied = node.context.store().applied().index();
     Refused tooFar = Refused.by(() -> peer.openCheckpoint(open(applied + 1)));
     assertThat(tooFar.reason()).isEqualTo(Reason.NOT_FOUND);
@@ -178,7 +178,7 @@ final class CheckpointServiceTest {
   }
 
   @Test
-  void aCorruptNodeGivesNoStateNorTheRestOfOne() {
+  void corruptNodeNeitherStartsNorContinuesTransfer() {
     String id = peer.openCheckpoint(open(0)).getId();
     node.alarms.raise(Alarm.CORRUPT, "a test says so");
     assertThat(Refused.by(() -> peer.openCheckpoint(open(0))).reason()).isEqualTo(Reason.CORRUPT);
@@ -186,7 +186,7 @@ final class CheckpointServiceTest {
   }
 
   @Test
-  void inADisputeOnlyTheLeaderGivesItsState() {
+  void onlyLeaderServesCheckpointDuringHashDispute() {
     node.alarms.raise(Alarm.DISPUTED, "a test says so");
     assertThat(peer.openCheckpoint(open(0)).getId()).isEqualTo("copy-1");
     node.standing = TestNode.following(Optional.of("n2"));
@@ -194,7 +194,7 @@ final class CheckpointServiceTest {
   }
 
   @Test
-  void aNodeThatCopiesSaysSo() {
+  void statusShowsSnapshotInstallProgress() {
     node.copying = Optional.of("installing a snapshot from n2: 43%");
     assertThat(
             peer.node(NodeRequest.newBuilder().setGroupId(TestNode.GROUP).build())

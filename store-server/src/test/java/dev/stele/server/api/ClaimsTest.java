@@ -111,7 +111,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void theFirstIdleClaimBecomesTheLeasesHolders() throws Exception {
+  void firstIdleClaimGoesToLeaseHolder() throws Exception {
     listed("2", "1");
     NextClaimResponse response = claims().next(next(a));
     assertThat(response.getClaim())
@@ -131,7 +131,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aPoolWithNothingLeftSaysSoAndWhenToComeBack() {
+  void exhaustedPoolFailsWithRetryDelay() {
     pool(PORTS);
     assertThat(claims().next(next(a)).getClaim().getKey()).isEqualTo("claim/p/8000");
     assertThat(claims().next(next(a)).getClaim().getKey()).isEqualTo("claim/p/8001");
@@ -144,7 +144,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void networksAreHandedOutLikeAnythingElse() {
+  void networksAreAllocatedLikeOtherClaims() {
     pool(
         Pool.newBuilder()
             .setSubnets(SubnetRange.newBuilder().setNetwork("10.0.0.0/23").setPrefixLength(24))
@@ -154,7 +154,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatIsNotThereIsNotFound() {
+  void missingResourceReturnsNotFound() {
     Refused pool = Refused.by(() -> claims().next(next(a)));
     assertThat(pool.reason()).isEqualTo(Reason.NOT_FOUND);
     assertThat(pool.field()).isEqualTo("pool");
@@ -171,7 +171,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void onlyWhoHoldsTheLeaseTakesOrGivesBack() {
+  void onlyLeaseHolderAcquiresOrReleasesClaims() {
     listed("1");
     LeaseRef old = lease("member/a", a.getToken() + 100);
     assertThat(Refused.by(() -> claims().next(next(old))).reason()).isEqualTo(Reason.FENCED);
@@ -182,7 +182,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aTakeoverOfTheLivingIsRefusedWithWhoHasIt() {
+  void takeoverFromLiveOwnerIsRejectedAndNamesOwner() {
     listed("1");
     var unused = claims().next(next(a));
     long before = node.revision();
@@ -194,7 +194,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aTakeoverNeedsTheEpochThatTheClaimStandsAt() {
+  void takeoverRequiresCurrentClaimEpoch() {
     listed("1");
     var unused = claims().next(next(a));
     var released = claims().release(release("1", 1, a).build());
@@ -209,7 +209,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aDrainAsksTheOwnerAndTellsHowLongItMayTake() throws Exception {
+  void drainMarksClaimDrainingWithItsTimeout() throws Exception {
     listed("1");
     var unused = claims().next(next(a));
     DrainClaimResponse drained = claims().drain(drain("1").setEpoch(1).build());
@@ -231,7 +231,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aMemberThatSaidThatItDrainsGetsNothingMore() {
+  void drainingMemberGetsNoMoreClaims() {
     listed("1");
     var written =
         members(node)
@@ -263,7 +263,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void anotherNodePassesEverythingOnToTheLeader() throws Exception {
+  void followerForwardsAllCallsToLeader() throws Exception {
     pool(PORTS);
     try (TestNode other = TestNode.formed("n2", node.address())) {
       other.standing = TestNode.following(Optional.of("n1"));
@@ -281,7 +281,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatAPoolOwnsIsNeitherPutNorDeletedOverTheWire() {
+  void poolOwnedClaimCannotBePutOrDeleted() {
     listed("1");
     var unused = claims().next(next(a));
     long before = node.revision();

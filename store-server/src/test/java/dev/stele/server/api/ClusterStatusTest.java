@@ -36,7 +36,7 @@ final class ClusterStatusTest {
   }
 
   @Test
-  void anyNodeTellsOfAllAndWhoDoesNotAnswer() throws IOException {
+  void anyNodeReportsAllNodesIncludingUnreachable() throws IOException {
     try (TestNode leader = TestNode.formed("n1");
         ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       leader.facts().put(put("desired/a").build());
@@ -62,7 +62,7 @@ final class ClusterStatusTest {
 
   /** Found with a leader that was paused for longer than an election takes. */
   @Test
-  void aNodeWhoseTermIsOverTellsTheTermAndTheLeaderThatTheOthersKnow() throws IOException {
+  void nodeWithStaleTermReportsPeersTermAndLeader() throws IOException {
     try (TestNode leader = TestNode.formed("n1")) {
       leader.standing =
           new Leadership.Standing(Leadership.Role.LEADER, 8, Optional.of("n1"), true, 0, 10);
@@ -96,7 +96,7 @@ final class ClusterStatusTest {
    * Found after a restart: the channel's pause after a refused connection looked like a dead node.
    */
   @Test
-  void aNodeThatCameBackAMomentAgoIsHealthyAtTheNextLook() throws IOException {
+  void restartedNodeIsHealthyInNextStatus() throws IOException {
     int port = FreePorts.find();
     NodeAddress away = new NodeAddress("n1", "127.0.0.1:" + port, "127.0.0.1:9");
     try (TestNode asked = TestNode.formed("n2", away)) {
@@ -109,7 +109,7 @@ final class ClusterStatusTest {
   }
 
   @Test
-  void aClusterThatIsNotFormedYetCanBeLookedAt() throws IOException {
+  void statusWorksBeforeClusterIsFormed() throws IOException {
     try (TestNode fresh = new TestNode("n1")) {
       fresh.standing =
           new Leadership.Standing(Leadership.Role.NONE, 0, Optional.empty(), false, 0, -1);
@@ -121,7 +121,7 @@ final class ClusterStatusTest {
   }
 
   @Test
-  void aCallerOfAnotherClusterIsToldSo() throws IOException {
+  void callerOfAnotherClusterIsRejected() throws IOException {
     try (TestNode node = TestNode.formed("n1")) {
       StatusRequest request =
           StatusRequest.newBuilder()

@@ -41,7 +41,7 @@ final class CompactTest {
   }
 
   @Test
-  void theFloorRisesAndNeverGoesBack() {
+  void compactionRevisionNeverDecreases() {
     assertThat(compact(node, 3).getFloor()).isEqualTo(3);
     assertThat(compact(node, 2).getFloor()).isEqualTo(3);
     CompactResponse last = compact(node, 5);
@@ -52,7 +52,7 @@ final class CompactTest {
   }
 
   @Test
-  void whatIsOutOfRangeIsRefusedWithItsFieldAndChangesNothing() {
+  void outOfRangeRequestIsRejectedAndChangesNothing() {
     for (long wrong : new long[] {0, 6, -1, Long.MAX_VALUE}) {
       StoreMeta before = node.store.meta();
       Refused refused = Refused.by(() -> compact(node, wrong));
@@ -63,7 +63,7 @@ final class CompactTest {
   }
 
   @Test
-  void aRetryIsAnsweredAsTheFirstTryWas() {
+  void retryReturnsOriginalResponse() {
     RequestHeader header =
         RequestHeader.newBuilder()
             .setSession(
@@ -84,7 +84,7 @@ final class CompactTest {
   }
 
   @Test
-  void anotherNodePassesItOnToTheLeader() throws IOException {
+  void followerForwardsCompactionToLeader() throws IOException {
     try (TestNode follower = TestNode.formed("n2", node.address())) {
       follower.standing = TestNode.following(Optional.of("n1"));
       assertThat(compact(follower, 3).getHeader().getMember()).isEqualTo("n1");
@@ -93,7 +93,7 @@ final class CompactTest {
   }
 
   @Test
-  void readsAreTheSameReclaimedOrNot() {
+  void reclaimingSpaceDoesNotChangeReads() {
     node.facts().put(put("desired/b").build());
     node.facts().delete(delete("desired/b").build());
     node.facts().put(put("desired/a").build());

@@ -67,7 +67,7 @@ final class CoreBodiesTest {
   }
 
   @Test
-  void everyFieldOfAMemberAndAClaimIsReadBackWhicheverWay() throws Exception {
+  void memberAndClaimFieldsRoundTrip() throws Exception {
     assertReadsBack("member/m", MEMBER);
     assertReadsBack("claim/c", CLAIM);
     assertReadsBack("member/empty", Member.getDefaultInstance());
@@ -107,7 +107,7 @@ final class CoreBodiesTest {
   }
 
   @Test
-  void aCompareMatchesWhatWasReadWhateverTheOrderOfItsMaps() {
+  void compareIgnoresMapOrder() {
     node.facts().put(put("member/m", MEMBER));
     node.facts().put(put("claim/c", CLAIM));
     Member otherOrder =
@@ -151,14 +151,14 @@ final class CoreBodiesTest {
 
   @ParameterizedTest
   @MethodSource("pools")
-  void everyPoolIsReadBackWhicheverWayAndMatchesWhatWasRead(Pool pool) throws Exception {
+  void poolsRoundTripAndMatchInCompare(Pool pool) throws Exception {
     assertReadsBack("pool/p", pool);
     assertThat(matches("pool/p", fact("pool/p").getBody())).isTrue();
     assertThat(matches("pool/p", pool.toBuilder().setMaxOwned(7).build().toByteString())).isFalse();
   }
 
   @Test
-  void howLongADrainMayTakeIsReadBack() throws Exception {
+  void drainTimeoutRoundTrips() throws Exception {
     assertReadsBack("claim/c", CLAIM.toBuilder().setDrainMillis(1).build());
     assertReadsBack("claim/c", CLAIM.toBuilder().setDrainMillis(86_400_000).build());
   }
@@ -173,7 +173,7 @@ final class CoreBodiesTest {
   }
 
   @Test
-  void aLeaseIsReadAndComparedAsAMessageAndWrittenByNobody() throws Exception {
+  void leaseIsReadableAndComparableButNotWritable() throws Exception {
     node.decide(new AcquireLease("a", "h", 10_000, Bytes.utf8("m")));
     LeaseHolding holding =
         LeaseHolding.newBuilder()
@@ -192,7 +192,7 @@ final class CoreBodiesTest {
   }
 
   @Test
-  void whatTheEndOfALeaseLeavesIsSeenInTheMessages() throws Exception {
+  void messagesShowEffectsOfLeaseEnd() throws Exception {
     node.decide(new AcquireLease("a", "h", 10_000, Bytes.EMPTY));
     LeaseRef lease = new LeaseRef("a", node.revision());
     var bound = Requests.lease(lease.name(), lease.token());
@@ -218,7 +218,7 @@ final class CoreBodiesTest {
     "desired,LEASE_LOSS_UNSPECIFIED,DELETE",
     "desired,DELETE,DELETE"
   })
-  void whatAKindDoesWhenALeaseEndsIsReadBackAndCompared(
+  void leaseLossPolicyRoundTripsAndCompares(
       String kind, KindPolicy.LeaseLoss set, KindPolicy.LeaseLoss read) throws Exception {
     String key = "kind/" + kind;
     node.facts().put(put(key, policy(set)));
@@ -230,7 +230,7 @@ final class CoreBodiesTest {
 
   @ParameterizedTest
   @CsvSource({"claim,MARK_LOST", "member,RETIRE", "member,IDLE", "config,MARK_LOST", "config,IDLE"})
-  void whatAKindCannotDoIsRefusedWithItsField(String kind, KindPolicy.LeaseLoss loss) {
+  void unsupportedLeaseLossPolicyIsRejectedWithItsField(String kind, KindPolicy.LeaseLoss loss) {
     Refused refused = Refused.by(() -> node.facts().put(put("kind/" + kind, policy(loss))));
     assertThat(refused.reason()).isEqualTo(Reason.INVALID_FIELD);
     assertThat(refused.field()).isEqualTo("body.on_lease_loss");

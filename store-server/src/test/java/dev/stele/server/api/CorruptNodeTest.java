@@ -35,7 +35,7 @@ final class CorruptNodeTest {
   }
 
   @Test
-  void everyCallIsRefusedClientsAndThoseThatNodesPassOn() {
+  void rejectsAllClientAndForwardedCalls() {
     node.facts().put(put("desired/a").build());
     node.alarms.raise(Alarm.CORRUPT, "a test says so");
     Refused refused = Refused.by(() -> node.facts().put(put("desired/a").build()));
@@ -56,7 +56,7 @@ final class CorruptNodeTest {
   }
 
   @Test
-  void streamsThatWereOpenEnd() {
+  void openStreamsAreClosed() {
     try (WatchCall watch = WatchCall.open(node.channel());
         KeepAliveCall renewals = KeepAliveCall.open(node.channel());
         ExchangeCall calls = ExchangeCall.open(node.channel())) {
@@ -70,7 +70,7 @@ final class CorruptNodeTest {
   }
 
   @Test
-  void operatorsAndNodesAreAnsweredAndToldWhy() {
+  void statusAndHashStillRespondAndReportCorruption() {
     node.alarms.raise(Alarm.CORRUPT, "a test says so");
     NodeStatus status =
         ClusterGrpc.newBlockingStub(node.channel())

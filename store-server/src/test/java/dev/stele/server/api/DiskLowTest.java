@@ -73,7 +73,7 @@ final class DiskLowTest {
   }
 
   @Test
-  void whatAddsDataIsRefusedAndTakenAgainOnceThereIsRoom() {
+  void growingWritesAreRejectedUntilSpaceIsFreed() {
     Pool ports =
         Pool.newBuilder().setNumbers(NumberRange.newBuilder().setFirst(1).setLast(9)).build();
     node.facts().put(put("pool/p").setBody(ports.toByteString()).build());
@@ -92,7 +92,7 @@ final class DiskLowTest {
   }
 
   @Test
-  void whatMakesRoomOrKeepsControllersAliveGoesOn() {
+  void writesThatFreeSpaceOrKeepControllersAliveSucceed() {
     Pool ports =
         Pool.newBuilder().setNumbers(NumberRange.newBuilder().setFirst(1).setLast(9)).build();
     node.facts().put(put("pool/p").setBody(ports.toByteString()).build());
@@ -146,7 +146,7 @@ final class DiskLowTest {
   }
 
   @Test
-  void aWriteThatWasDecidedBeforeGetsItsAnswer() {
+  void retryOfAppliedWriteGetsItsResponse() {
     var write = put("desired/a").setHeader(LeasesTest.tagged(1)).build();
     PutResponse first = node.facts().put(write);
     low(node);
@@ -157,7 +157,7 @@ final class DiskLowTest {
   }
 
   @Test
-  void aLeaderWhoseOwnDiskIsLowHasAnotherOneLead() throws IOException {
+  void lowDiskLeaderTransfersLeadership() throws IOException {
     try (TestNode a = TestNode.formed("a");
         TestNode b = TestNode.formed("b");
         TestNode leader = TestNode.formed("n0", a.address(), b.address())) {
@@ -171,7 +171,7 @@ final class DiskLowTest {
   }
 
   @Test
-  void aLeaderHearsOfTheOthersDisksAndOneOfThemIsNoObstacle() throws IOException {
+  void leaderTracksPeerDisksAndToleratesOneLow() throws IOException {
     try (TestNode a = TestNode.formed("a");
         TestNode b = TestNode.formed("b");
         TestNode leader = TestNode.formed("n0", a.address(), b.address())) {

@@ -28,7 +28,7 @@ final class ErrorTableTest {
   private static final Path DOCS = Path.of("../docs/reference/errors.md");
 
   @Test
-  void theReasonsOfTheCoreTheWireAndTheTableAreTheSame() {
+  void coreWireAndTableHaveSameReasons() {
     List<String> core = Arrays.stream(Reason.values()).map(Enum::name).toList();
     List<String> wire =
         Arrays.stream(ErrorReason.values())
@@ -42,7 +42,7 @@ final class ErrorTableTest {
   }
 
   @Test
-  void theDocsHoldTheTable() throws IOException {
+  void docsContainErrorTable() throws IOException {
     String table =
         Arrays.stream(ErrorTable.values()).map(ErrorTableTest::row).collect(Collectors.joining());
     assertThat(Files.readString(DOCS)).contains(table);
@@ -82,7 +82,7 @@ final class ErrorTableTest {
   }
 
   @Test
-  void aDelayThatTheRefuserKnowsStandsBeforeTheTables() {
+  void explicitRetryDelayOverridesTableDefault() {
     Failure failure = Failure.of(Reason.OVERLOADED, "full").retryAfter(Duration.ofMillis(1_700));
     Refused refused =
         Refused.of(StatusMapping.status(failure), StatusMapping.trailers(failure)).orElseThrow();
@@ -92,7 +92,7 @@ final class ErrorTableTest {
   }
 
   @Test
-  void theLongestMessageFitsIntoWhatAClientTakes() {
+  void longestMessageFitsClientLimit() {
     Failure failure =
         Failure.of(Reason.INVALID_FIELD, "compares[127].lease_token", "語".repeat(100_000))
             .with(Failure.LEADER, "n".repeat(64))

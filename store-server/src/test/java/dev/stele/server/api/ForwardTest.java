@@ -58,7 +58,7 @@ final class ForwardTest {
   }
 
   @Test
-  void isRefusedByTheLeaderWithTheSameWords() {
+  void leadersErrorIsReturnedVerbatim() {
     leader.facts().put(put("desired/a").build());
     Refused there =
         Refused.by(() -> leader.facts().put(put("desired/a").setIfAbsent(true).build()));
@@ -71,7 +71,7 @@ final class ForwardTest {
   }
 
   @Test
-  void isNotPassedOnTwice() {
+  void isNotForwardedTwice() {
     Metadata forwarded = RawCall.peerHeaders("n3", TestNode.SECRET);
     forwarded.merge(RawCall.headers("stele-forwarded", "n3"));
     FactsGrpc.FactsBlockingStub stub =
@@ -96,7 +96,7 @@ final class ForwardTest {
   }
 
   @Test
-  void goesOnWhenThisNodeJustStoppedLeading() {
+  void isForwardedWhenNodeJustLostLeadership() {
     AtomicInteger proposals = new AtomicInteger();
     follower.standing = TestNode.leading("n2");
     follower.log =
@@ -112,7 +112,7 @@ final class ForwardTest {
   }
 
   @Test
-  void withoutALeaderEndsWithinItsDeadlineAndHasNotHappened() {
+  void withoutLeaderFailsDefinitelyWithinDeadline() {
     follower.standing = TestNode.following(Optional.empty());
     CompletableFuture<Refused> refused =
         CompletableFuture.supplyAsync(
@@ -124,7 +124,7 @@ final class ForwardTest {
   }
 
   @Test
-  void isNotKeptByANodeThatStopsAndWillHearOfNoLeader() {
+  void stoppingNodeDoesNotWaitForLeader() {
     follower.standing = TestNode.following(Optional.empty());
     CompletableFuture<Refused> refused =
         CompletableFuture.supplyAsync(
@@ -139,7 +139,7 @@ final class ForwardTest {
 
   /** The leader may be behind a cut link, and this node would wait for it as long as it may. */
   @Test
-  void thatWaitsForTheLeaderWhenThisNodeStopsHasAnUnknownOutcome() throws Exception {
+  void shutdownWhileAwaitingLeaderYieldsUnknownOutcome() throws Exception {
     CountDownLatch proposed = new CountDownLatch(1);
     leader.log =
         (command, deadline) -> {
@@ -161,7 +161,7 @@ final class ForwardTest {
   }
 
   @Test
-  void thatCouldNotBeSentIsTriedAgainAndHasNotHappened() throws IOException {
+  void unsentWriteIsRetriedAndFailsDefinitely() throws IOException {
     NodeAddress nobody = new NodeAddress("n3", "127.0.0.1:" + FreePorts.find(), "127.0.0.1:2");
     try (TestNode lost = TestNode.formed("n4", nobody)) {
       lost.standing = TestNode.following(Optional.of("n3"));
@@ -175,7 +175,7 @@ final class ForwardTest {
   }
 
   @Test
-  void thatBreaksOnItsWayBackHasAnUnknownOutcome() {
+  void lostResponseYieldsUnknownOutcome() {
     leader.log =
         (command, deadline) -> {
           leader.decide(command);
@@ -189,7 +189,7 @@ final class ForwardTest {
   }
 
   @Test
-  void thatIsNotAnsweredInTimeHasAnUnknownOutcome() {
+  void responseTimeoutYieldsUnknownOutcome() {
     leader.log = (command, deadline) -> new CompletableFuture<>();
     follower.onNextLook(() -> follower.nanos.addAndGet(ALMOST_FIVE_SECONDS));
     Refused refused = Refused.by(() -> follower.facts().put(put("desired/a").build()));
@@ -198,7 +198,7 @@ final class ForwardTest {
   }
 
   @Test
-  void toALeaderThatAcceptsConnectionsAndSaysNothingHasNotHappened() throws IOException {
+  void leaderThatAcceptsButStaysSilentFailsDefinitely() throws IOException {
     try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       NodeAddress mute = new NodeAddress("n3", "127.0.0.1:" + silent.getLocalPort(), "127.0.0.1:2");
       try (TestNode asking = TestNode.formed("n4", mute)) {

@@ -90,7 +90,7 @@ final class HttpEndpointTest {
   }
 
   @Test
-  void eachAnswerTellsTheTime() throws Exception {
+  void everyResponseIncludesCurrentTime() throws Exception {
     String date = send("GET", "/livez").headers().firstValue("Date").orElseThrow();
     assertThat(ZonedDateTime.parse(date, DateTimeFormatter.RFC_1123_DATE_TIME).toInstant())
         .isCloseTo(Instant.now(), within(1, ChronoUnit.MINUTES));
@@ -122,7 +122,7 @@ final class HttpEndpointTest {
   }
 
   @Test
-  void aNodeThatStopsIsNotReadyWhileItsCallsEnd() throws Exception {
+  void stoppingNodeIsNotReadyWhileDrainingCalls() throws Exception {
     readiness.stop();
     HttpResponse<String> response = send("GET", "/readyz");
     assertThat(response.statusCode()).isEqualTo(503);
@@ -130,7 +130,7 @@ final class HttpEndpointTest {
   }
 
   @Test
-  void aFollowerAtTheEdgeIsReady() throws Exception {
+  void followerAtLagThresholdIsReady() throws Exception {
     node.standing = follower(2_000, 500);
     assertThat(send("GET", "/readyz").statusCode()).isEqualTo(200);
     node.nanos.addAndGet(Readiness.MAX_UNAPPLIED.toNanos());
@@ -156,7 +156,7 @@ final class HttpEndpointTest {
   }
 
   @Test
-  void aNodeIsReadyOnceItHasAppliedWhatWasAcknowledgedBeforeItCame() throws Exception {
+  void nodeIsReadyOnceItAppliesWritesFromBeforeItsStart() throws Exception {
     var admission = new CompletableFuture<ReadIndex.Admission>();
     node.gate =
         new TestNode.OpenGate() {
@@ -189,7 +189,7 @@ final class HttpEndpointTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"/", "/metrics/", "/metricsx", "/livez/a", "/readyz%2f", "/../version"})
-  void whatIsNotThereIsNotFound(String path) throws Exception {
+  void unknownPathReturnsNotFound(String path) throws Exception {
     assertThat(send("GET", path).statusCode()).isEqualTo(404);
   }
 
@@ -202,7 +202,7 @@ final class HttpEndpointTest {
   }
 
   @Test
-  void headTellsTheLengthOnly() throws Exception {
+  void headReturnsLengthWithoutBody() throws Exception {
     HttpResponse<String> response = send("HEAD", "/livez");
     assertThat(response.statusCode()).isEqualTo(200);
     assertThat(response.body()).isEmpty();
@@ -210,7 +210,7 @@ final class HttpEndpointTest {
   }
 
   @Test
-  void halfSentRequestsDelayNobody() throws Exception {
+  void partialRequestsDoNotBlockOthers() throws Exception {
     List<Socket> halves = new ArrayList<>();
     try {
       for (int i = 0; i < 100; i++) {
@@ -260,7 +260,7 @@ final class HttpEndpointTest {
   }
 
   @Test
-  void whatIsNoHttpIsRefused() throws Exception {
+  void nonHttpInputIsRejected() throws Exception {
     try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), endpoint.port())) {
       socket.getOutputStream().write("hello\r\n\r\n".getBytes(StandardCharsets.UTF_8));
       assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
@@ -269,7 +269,7 @@ final class HttpEndpointTest {
   }
 
   @Test
-  void aPortThatIsTakenIsNamedAndLeavesNothingOpen() {
+  void portInUseIsReportedAndLeaksNothing() {
     assertThatThrownBy(
             () ->
                 HttpListener.start(

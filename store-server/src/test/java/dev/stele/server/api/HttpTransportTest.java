@@ -379,7 +379,7 @@ final class HttpTransportTest {
   }
 
   @Test
-  void aReaderThatTakesNothingCostsOnePieceAndIsResetAfterTenSeconds() throws IOException {
+  void stalledReaderHoldsOneChunkAndIsResetAfterTenSeconds() throws IOException {
     servePieces(4_000, -1);
     try (FrameClient client = new FrameClient(port)) {
       client.write(call(1, GET));

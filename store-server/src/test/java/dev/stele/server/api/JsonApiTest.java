@@ -146,7 +146,7 @@ final class JsonApiTest {
   }
 
   @Test
-  void theBodiesOfOwnKindsFollowTheirPolicy() throws IOException {
+  void customKindBodiesFollowTheirPolicy() throws IOException {
     served(post("facts/put", "{'key':'kind/doc','body':{'bodyType':'JSON'}}"));
     served(post("facts/put", "{'key':'kind/blob','body':{'bodyType':'BYTES'}}"));
     served(post("facts/put", "{'key':'doc/a','body':{'n':\n1.10}}"));
@@ -156,7 +156,7 @@ final class JsonApiTest {
   }
 
   @Test
-  void aListOfKeysHasNoBodiesAndItsPagesTurnByQuery() throws IOException {
+  void keysOnlyListOmitsBodiesAndPaginatesByQuery() throws IOException {
     served(post("facts/put", "{'key':'desired/a;b','body':{}}"));
     served(post("facts/put", "{'key':'desired/é','body':{}}"));
     JsonNode first = served(get("facts/list?prefix=desired/&limit=1&keysOnly=true"));
@@ -178,7 +178,7 @@ final class JsonApiTest {
   }
 
   @Test
-  void aWatchOutlivesItsRequestAndADeleteHasNoBody() throws IOException {
+  void watchOutlivesRequestBodyAndDeleteEventHasNoBody() throws IOException {
     try (RawHttp http = RawHttp.connect(node.webPort())) {
       http.begin("/v1/watch/watch", JSON);
       http.sendChunk("{\n \"create\": {\"watchId\": 1, \"progressIntervalMillis\": 3600000}\n}");
@@ -271,7 +271,7 @@ final class JsonApiTest {
     "Content-Type, application/x-www-form-urlencoded, 415",
     "Content-Type, '', 415"
   })
-  void aWebPageCannotUseItsVisitorsAccess(String header, String value, int status)
+  void crossSiteBrowserRequestsAreRejected(String header, String value, int status)
       throws IOException {
     Map<String, String> headers = new HashMap<>(JSON);
     headers.put(header, value.replace("OWN", "127.0.0.1:" + node.webPort()));

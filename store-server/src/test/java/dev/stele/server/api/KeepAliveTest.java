@@ -77,7 +77,7 @@ final class KeepAliveTest {
   }
 
   @Test
-  void eachRenewalIsAnsweredInItsBatchWithWhatBecameOfIt() {
+  void eachRenewalGetsItsResultInItsBatch() {
     node.leases.renewals =
         asked ->
             CompletableFuture.completedFuture(
@@ -108,7 +108,7 @@ final class KeepAliveTest {
   }
 
   @Test
-  void oneThatWaitsHoldsNeitherItsBatchNorTheNextUp() {
+  void pendingRenewalBlocksNeitherItsBatchNorTheNext() {
     node.leases.renewals =
         asked ->
             asked.name().equals("closing")
@@ -123,7 +123,7 @@ final class KeepAliveTest {
   }
 
   @Test
-  void answersOfAWhileGoTogether() {
+  void renewalResponsesAreBatched() {
     call.send(full(1, 10));
     int answered = 0;
     int responses = 0;
@@ -154,7 +154,7 @@ final class KeepAliveTest {
   }
 
   @Test
-  void aCallerWhoTakesNoAnswersGetsNoMoreRenewals() {
+  void clientThatStopsReadingGetsBackpressure() {
     try (KeepAliveCall unread = KeepAliveCall.openUnread(node.channel())) {
       int batches = 60;
       for (int batch = 1; batch <= batches; batch++) {
@@ -207,7 +207,7 @@ final class KeepAliveTest {
   }
 
   @Test
-  void theStreamEndsWhenTheDeskDoesNotCountAnyMoreAndStaysWhereItDoesNotCountYet() {
+  void streamEndsOnLostLeadershipButNotOnUnreadyLeader() {
     CompletableFuture<Renewal> renewal = new CompletableFuture<>();
     node.leases.renewals = asked -> renewal;
     call.send(1, lease("a", 1));
@@ -237,7 +237,7 @@ final class KeepAliveTest {
   }
 
   @Test
-  void whatIsUnderWayIsAnsweredBeforeAFinishedStreamEnds() {
+  void halfClosedStreamAnswersInFlightRenewalsFirst() {
     node.leases.renewals = asked -> hold();
     call.send(1, lease("a", 1));
     await().until(() -> held.size() == 1);
@@ -258,7 +258,7 @@ final class KeepAliveTest {
   }
 
   @Test
-  void noLeasesAndTooManyAreRefused() {
+  void emptyAndOversizedBatchesAreRejected() {
     call.send(1);
     assertThat(refused().field()).isEqualTo("leases");
     try (KeepAliveCall other = KeepAliveCall.open(node.channel())) {

@@ -110,7 +110,7 @@ final class KindsTest {
   }
 
   @Test
-  void aPolicyReadsBackAsAMessageWithNothingLeftToDefaults() throws Exception {
+  void policyReadsBackWithDefaultsFilledIn() throws Exception {
     KindPolicy whole =
         JSON.toBuilder()
             .setMaxBodyBytes(16 * 1024)
@@ -305,7 +305,7 @@ final class KindsTest {
   }
 
   @Test
-  void anUnknownKindIsToldHowItIsDeclared() {
+  void unknownKindErrorExplainsHowToDeclareIt() {
     assertThat(Refused.by(() -> node.facts().put(fact("nokind/a", "1").build())).status())
         .extracting(status -> status.getDescription())
         .asString()
@@ -319,7 +319,7 @@ final class KindsTest {
   }
 
   @Test
-  void whatAKindHeldCanBeReadAfterItIsGone() {
+  void historyOfDeletedKindStaysReadable() {
     node.facts().delete(DeleteRequest.newBuilder().setPrefix(utf8("deploys/")).build());
     long before = node.revision() - 1;
     node.facts().delete(delete("kind/deploys").build());
@@ -331,7 +331,7 @@ final class KindsTest {
   }
 
   @Test
-  void aWriteBeyondTheBudgetIsToldWhenToComeBack() {
+  void writeOverBudgetReturnsRetryDelay() {
     set("empty", JSON.toBuilder().setWritesPerSecond(4).setWriteBurst(2));
     node.facts().put(fact("empty/a", "1").build());
     node.facts().put(fact("empty/b", "1").build());
@@ -348,7 +348,7 @@ final class KindsTest {
   }
 
   @Test
-  void aNodeThatPassesWritesOnLeavesKindsAndBudgetsToTheLeader() throws IOException {
+  void followerLeavesKindAndBudgetChecksToLeader() throws IOException {
     try (TestNode follower = TestNode.formed("n2", node.address())) {
       follower.standing = TestNode.following(Optional.of("n1"));
       assertThat(follower.store.meta().kindsRevision()).as("it lags behind").isZero();
@@ -362,7 +362,7 @@ final class KindsTest {
   }
 
   @Test
-  void aRefusalIsToldOnlyOnceTheStoreIsKnownToBeFresh() {
+  void rejectionIsReturnedOnlyAfterReadIndex() {
     node.gate =
         new TestNode.OpenGate() {
           @Override
@@ -382,7 +382,7 @@ final class KindsTest {
   }
 
   @Test
-  void aRefusalThatCantBeConfirmedIsNotTold() {
+  void rejectionIsWithheldWhenReadIndexFails() {
     node.gate =
         new TestNode.OpenGate() {
           @Override
@@ -396,7 +396,7 @@ final class KindsTest {
   }
 
   @Test
-  void aRetryOfWhatWasDecidedIsAnsweredWhateverThePolicySaysNow() {
+  void retryOfAppliedWriteIgnoresCurrentPolicy() {
     PutRequest tagged =
         fact("deploys/a", "{\"a\":9}")
             .setHeader(

@@ -89,7 +89,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void nothingIsProposedBeforeItsTurn() throws Exception {
+  void acquireIsNotProposedBeforeItsTurn() throws Exception {
     ListenableFuture<AcquireLeaseResponse> call = waiting(patient("a", "me"));
     ScriptedLeases.Waiting waiting = next();
     assertThat(waiting.name()).isEqualTo("a");
@@ -101,7 +101,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void theTurnIsOverOnlyWhenItIsKnownWhatBecameOfTheAcquisition() throws Exception {
+  void turnEndsOnlyWhenAcquireProposalCompletes() throws Exception {
     CompletableFuture<Proposal> proposal = new CompletableFuture<>();
     node.log = (command, deadlineNanos) -> proposal;
     ListenableFuture<AcquireLeaseResponse> call = waiting(patient("a", "me"));
@@ -113,14 +113,14 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void withoutAWaitNobodyStandsInLine() throws Exception {
+  void acquireWithoutWaitIsNotQueued() throws Exception {
     hold("a");
     assertThat(refused(waiting(acquire("a", "me"))).reason()).isEqualTo(Reason.LEASE_HELD);
     assertThat(node.leases.line).isEmpty();
   }
 
   @Test
-  void onceTheWaitIsOverTheLogSaysWhoHoldsIt() throws Exception {
+  void waitTimeoutReportsHolderThroughLog() throws Exception {
     hold("a");
     ListenableFuture<AcquireLeaseResponse> call = waiting(patient("a", "me").setHeader(tagged(1)));
     next().turn().complete(new Turn.Late());
@@ -137,7 +137,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void aWaitEndsShortlyBeforeItsCallDoes() throws Exception {
+  void waitEndsShortlyBeforeCallDeadline() throws Exception {
     ListenableFuture<AcquireLeaseResponse> shortWait = waiting(patient("a", "me"));
     assertThat(next().deadlineNanos()).isEqualTo(SECOND_NANOS);
     ListenableFuture<AcquireLeaseResponse> longWait =
@@ -149,7 +149,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void whatWasWaitedElsewhereCounts() throws Exception {
+  void timeWaitedAtAnotherNodeCounts() throws Exception {
     ListenableFuture<AcquireLeaseResponse> call =
         waiting(patient("a", "me").setWaitedMillis(7_000));
     assertThat(next().waitedNanos()).isEqualTo(7 * SECOND_NANOS);
@@ -157,7 +157,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void whoGoesAwayLeavesTheLine() throws Exception {
+  void cancelledCallerLeavesQueue() throws Exception {
     ListenableFuture<AcquireLeaseResponse> call = waiting(patient("a", "me"));
     ScriptedLeases.Waiting waiting = next();
     call.cancel(true);
@@ -166,7 +166,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void aLineThatIsFullTakesNobody() throws Exception {
+  void fullQueueRejectsWaiter() throws Exception {
     ListenableFuture<AcquireLeaseResponse> call = waiting(patient("a", "me"));
     next().turn().complete(new Turn.Full());
     Refused refused = refused(call);
@@ -176,7 +176,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void whoseTurnIsTakenByALaterTryMayStillBeServed() throws Exception {
+  void waiterReplacedByRetryGetsUnknownOutcome() throws Exception {
     ListenableFuture<AcquireLeaseResponse> call = waiting(patient("a", "me").setHeader(tagged(1)));
     next().turn().complete(new Turn.Replaced());
     Refused refused = refused(call);
@@ -185,7 +185,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void aRetryOfWhatWasDecidedDoesNotWait() throws Exception {
+  void retryOfAppliedAcquireDoesNotWait() throws Exception {
     AcquireLeaseRequest.Builder request = patient("a", "me").setHeader(tagged(1));
     ListenableFuture<AcquireLeaseResponse> first = waiting(request);
     ScriptedLeases.Waiting waiting = next();
@@ -199,7 +199,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void aRetryOfWhatIsBeingDecidedDoesNotWait() throws Exception {
+  void retryOfInFlightAcquireDoesNotWait() throws Exception {
     CompletableFuture<Proposal> proposal = new CompletableFuture<>();
     AcquireLeaseRequest.Builder request = patient("a", "me").setHeader(tagged(1));
     node.log = (command, deadlineNanos) -> proposal;
@@ -214,7 +214,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void whoWaitedIsToldWhoLeadsNext() throws Exception {
+  void waiterIsRedirectedToNewLeader() throws Exception {
     ListenableFuture<AcquireLeaseResponse> call = waiting(patient("a", "me"));
     ScriptedLeases.Waiting waiting = next();
     node.standing = TestNode.following(Optional.of("n2"));
@@ -226,7 +226,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void aLeaderThatIsNotReadyTakesItALittleLater() throws Exception {
+  void unreadyLeaderAcceptsWaitAfterShortDelay() throws Exception {
     ListenableFuture<AcquireLeaseResponse> call = waiting(patient("a", "me"));
     next().turn().complete(new Turn.Elsewhere());
     next().turn().complete(node.leases.yours());
@@ -234,7 +234,7 @@ final class LeaseWaitTest {
   }
 
   @Test
-  void aWaitAtAnotherNodeIsPassedOn() throws Exception {
+  void followerForwardsWaitToLeader() throws Exception {
     try (TestNode follower = TestNode.formed("n2", node.address())) {
       follower.standing = TestNode.following(Optional.of("n1"));
       ListenableFuture<AcquireLeaseResponse> call = waiting(follower, patient("a", "me"));

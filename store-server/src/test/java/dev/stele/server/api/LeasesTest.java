@@ -78,7 +78,7 @@ final class LeasesTest {
   }
 
   @Test
-  void anAcquisitionTellsTheTokenWhichIsItsRevision() {
+  void acquireReturnsItsRevisionAsFencingToken() {
     AcquireLeaseResponse response = leases().acquire(acquire("a/b", "me").build());
     assertThat(response.getToken()).isEqualTo(node.revision()).isEqualTo(1);
     assertThat(response.getName()).isEqualTo("a/b");
@@ -88,7 +88,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aHeldLeaseIsRefusedWithWhoHoldsItToItsOwnHolderToo() {
+  void acquiringHeldLeaseFailsAndNamesHolderEvenToHolder() {
     leases().acquire(acquire("a", "me").build());
     for (String holder : new String[] {"me", "you"}) {
       Refused refused = Refused.by(() -> leases().acquire(acquire("a", holder).build()));
@@ -133,7 +133,7 @@ final class LeasesTest {
   }
 
   @Test
-  void whoGivesALeaseUpNeedsItsToken() {
+  void releaseRequiresFencingToken() {
     leases().acquire(acquire("a", "me").build());
     Refused refused =
         Refused.by(
@@ -172,7 +172,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aHandOverToThePresentHolderIsNone() {
+  void handOverToCurrentHolderIsRejected() {
     leases().acquire(acquire("a", "me").build());
     Refused refused =
         Refused.by(
@@ -193,7 +193,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aRenewalIsAnsweredByTheDesk() {
+  void renewalIsAnsweredByLeaseManager() {
     node.leases.renewals =
         asked -> CompletableFuture.completedFuture(new Renewal.Renewed(asked.token()));
     assertThat(leases().renew(renewal("a", 77)).getTtlMillis()).isEqualTo(77);
@@ -211,7 +211,7 @@ final class LeasesTest {
   }
 
   @Test
-  void whatADeskThatDoesNotCountAnyMoreSaysIsAskedAgain() {
+  void renewalIsRetriedAfterLeaderStepsDown() {
     AtomicInteger tries = new AtomicInteger();
     node.leases.renewals =
         asked ->
@@ -224,7 +224,7 @@ final class LeasesTest {
   }
 
   @Test
-  void anotherNodePassesEverythingOnToTheLeader() throws IOException {
+  void followerForwardsAllCallsToLeader() throws IOException {
     try (TestNode other = TestNode.formed("n2", node.address())) {
       other.standing = TestNode.following(Optional.of("n1"));
       long token = leases(other).acquire(acquire("a", "me").build()).getToken();
@@ -243,7 +243,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aReadShowsWhatTheStoreAndTheDeskKnow() {
+  void readCombinesStoreAndLeaseManagerState() {
     ByteString metadata = utf8("pid 7");
     leases().acquire(acquire("a", "me").setMetadata(metadata).build());
     assertThat(shown("a").getRemainingMillis()).as("the desk does not know it").isEqualTo(10_000);
@@ -263,7 +263,7 @@ final class LeasesTest {
   }
 
   @Test
-  void whereTheDeskKnowsNothingWhatIsLeftIsTheCheckpoint() {
+  void remainingTtlFallsBackToCheckpoint() {
     leases().acquire(acquire("a", "me").build());
     node.decide(
         new dev.stele.server.core.command.LeaseCommands.CheckpointLease(
@@ -272,7 +272,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aReadShowsWhoWaits() {
+  void readShowsWaiters() {
     leases().acquire(acquire("a", "me").build());
     node.leases.holdsWaits = true;
     CompletableFuture<Refused> waiting =
@@ -295,7 +295,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aListIsInTheOrderOfNamesAndGoesOnBehindOne() {
+  void listIsSortedByNameAndResumesAfterName() {
     for (String name : new String[] {"b/2", "a", "b/1", "c", "b/3"}) {
       leases().acquire(acquire(name, "me").build());
     }

@@ -184,7 +184,7 @@ final class MemberReportsTest {
   }
 
   @Test
-  void changesOfHealthGoBeforeThoseOfCapacityWhenTheBudgetIsShort() {
+  void healthChangesPrecedeCapacityWhenBudgetIsLow() {
     register(STANDARD.writesPerSecond() + 40);
     ReportMembersRequest.Builder request = ReportMembersRequest.newBuilder();
     for (int i = 0; i < STANDARD.writesPerSecond(); i++) {
@@ -206,7 +206,7 @@ final class MemberReportsTest {
   }
 
   @Test
-  void aLifeThatIsOverIsLost() {
+  void reportOfEndedIncarnationReturnsLost() {
     register(2);
     node.decide(new ReleaseLease(new LeaseRef("member/1", tokens.get(1))));
     long revision = node.revision();
@@ -234,7 +234,7 @@ final class MemberReportsTest {
   }
 
   @Test
-  void whatWasOvertakenOnTheWayIsLostByTheLogsWord() {
+  void leaseReleasedWhileReportIsInFlightReturnsLost() {
     register(1);
     node.log =
         (command, deadlineNanos) -> {
@@ -246,7 +246,7 @@ final class MemberReportsTest {
   }
 
   @Test
-  void eachReportHasItsOwnOutcomeAndWhatWasNotProposedMayBeSaidAgainAtOnce() {
+  void reportsHaveOwnOutcomesAndUnproposedCanRetryAtOnce() {
     register(3);
     AtomicInteger proposals = new AtomicInteger();
     node.log =
@@ -273,7 +273,7 @@ final class MemberReportsTest {
   }
 
   @Test
-  void whoLeadsNextIsAskedWhenNothingWasProposed() {
+  void reportsAreRetriedAfterNotLeader() {
     register(2);
     AtomicInteger proposals = new AtomicInteger();
     node.log =
@@ -288,7 +288,7 @@ final class MemberReportsTest {
   }
 
   @Test
-  void aStoreThatMayLagBehindIsNotAskedWhoIsLost() {
+  void reportFailsWhenReadIndexFails() {
     node.gate =
         new TestNode.OpenGate() {
           @Override
@@ -302,7 +302,7 @@ final class MemberReportsTest {
   }
 
   @Test
-  void whatWasPassedOnAndNeverAnsweredIsInDoubt() throws IOException {
+  void unansweredForwardedReportHasUnknownOutcome() throws IOException {
     register(1);
     CompletableFuture<Proposal> never = new CompletableFuture<>();
     AtomicInteger proposals = new AtomicInteger();

@@ -131,7 +131,7 @@ final class MembersTest {
   }
 
   @Test
-  void theNextLifeTakesThePlaceOfOneThatIsStillHeldAndLeavesNothingOfIt() {
+  void newIncarnationFullyReplacesLiveOne() {
     var unused = members().register(registration("m").addEndpoints(endpoint("web", "")).build());
     RegisterMemberResponse next =
         members().register(registration("m").addEndpoints(endpoint("db", "")).build());
@@ -143,7 +143,7 @@ final class MembersTest {
   }
 
   @Test
-  void anIncarnationThatGoesBackIsFenced() {
+  void olderIncarnationIsFenced() {
     RegisterMemberRequest.Builder life = registration("m");
     life.getMemberBuilder().setIncarnation(7);
     assertThat(members().register(life.build()).getIncarnation()).isEqualTo(7);
@@ -157,7 +157,7 @@ final class MembersTest {
   }
 
   @Test
-  void anEndpointThatIsSomebodyElsesIsRefusedAndNothingIsWritten() {
+  void endpointOfAnotherMemberIsRejectedAndWritesNothing() {
     var unused = members().register(registration("m").addEndpoints(endpoint("web", "1")).build());
     Refused refused =
         Refused.by(
@@ -188,7 +188,7 @@ final class MembersTest {
   }
 
   @Test
-  void anOrderlyEndLeavesNothingAndNeedsTheToken() {
+  void deregistrationRequiresTokenAndRemovesEverything() {
     var unused = members().register(registration("m").addEndpoints(endpoint("web", "")).build());
     Refused refused =
         Refused.by(
@@ -208,7 +208,7 @@ final class MembersTest {
   }
 
   @Test
-  void anotherNodePassesOnWhatTheLeaderDecidesAndListsByItself() throws IOException {
+  void followerForwardsWritesAndServesListsItself() throws IOException {
     try (TestNode other = TestNode.formed("n2", node.address())) {
       other.standing = TestNode.following(Optional.of("n1"));
       RegisterMemberResponse registered = members(other).register(registration("m").build());
@@ -242,7 +242,7 @@ final class MembersTest {
   }
 
   @Test
-  void aListShowsMembersInTheOrderOfNamesWithWhatTheyLiveBy() {
+  void listShowsMembersByNameWithTheirLeases() {
     register("b/2", Member.Health.HEALTHY, Map.of());
     register("a", Member.Health.HEALTHY, Map.of("zone", "x"));
     var unused =
@@ -321,7 +321,7 @@ final class MembersTest {
   }
 
   @Test
-  void aPageEndsWhenAThousandWereLookedAtHoweverFewMatch() {
+  void pageEndsAfterScanningThousandMembers() {
     registerMany(2_500, Map.of("rare", "yes"), 0);
     ListMembersRequest.Builder rare =
         ListMembersRequest.newBuilder().addLabels(LabelMatch.newBuilder().setName("rare"));
@@ -358,7 +358,7 @@ final class MembersTest {
   }
 
   @Test
-  void aPageEndsAtOneMebibyteLookedAt() {
+  void pageEndsAfterScanningOneMebibyte() {
     registerMany(150, Map.of(), 10_000);
     ListMembersRequest.Builder lost = ListMembersRequest.newBuilder().addHealth(Member.Health.LOST);
     ListMembersResponse page = listed(lost);
@@ -370,7 +370,7 @@ final class MembersTest {
   }
 
   @Test
-  void aListOfARevisionShowsWhatStoodThen() {
+  void listAtRevisionShowsHistoricalState() {
     register("a", Member.Health.HEALTHY, Map.of());
     register("b", Member.Health.HEALTHY, Map.of());
     var unused =
@@ -388,7 +388,7 @@ final class MembersTest {
   }
 
   @Test
-  void aListIsLinearizableUnlessItIsSaidOtherwise() {
+  void listIsLinearizableByDefault() {
     node.gate =
         new TestNode.OpenGate() {
           @Override

@@ -73,19 +73,19 @@ final class NewRightsTest {
   }
 
   @Test
-  void aCallersFirstRoleLetsItIn() {
+  void newlyGrantedFirstRoleAdmitsCaller() {
     assertThat(ClusterGrpc.newBlockingStub(as("alice")).hello(HELLO).hasHeader()).isTrue();
   }
 
   @Test
-  void aRightToTheClusterCounts() {
+  void newlyGrantedClusterRightAllowsStatus() {
     var status =
         ClusterGrpc.newBlockingStub(as("alice")).status(StatusRequest.getDefaultInstance());
     assertThat(status.getNodesList()).isNotEmpty();
   }
 
   @Test
-  void aWatchFromThePastBegins() {
+  void newlyGrantedRightAllowsWatchFromPastRevision() {
     try (WatchCall call = WatchCall.open(as("alice"))) {
       call.send(WatchCall.create(1, "config/").setFromRevision(1)).next(1, ResponseCase.CREATED);
     }
@@ -101,12 +101,12 @@ final class NewRightsTest {
   }
 
   @Test
-  void whoGotNoRoleIsRefused() {
+  void callerWithoutRoleIsRejected() {
     assertThat(hello("bob").getCode()).isEqualTo(Code.PERMISSION_DENIED);
   }
 
   @Test
-  void aNodeWithoutAMajoritySaysThatItCannotKnow() {
+  void nodeWithoutQuorumReportsItCannotCheckRights() {
     ReadIndex.Admission alone = new ReadIndex.Denied(Reason.NO_QUORUM, "no leader is known");
     node.gate = gate(() -> CompletableFuture.completedFuture(alone));
     Status answer = hello("alice");
@@ -115,7 +115,7 @@ final class NewRightsTest {
   }
 
   @Test
-  void onlySoManyRefusalsWaitForAMajority() throws Exception {
+  void limitsRejectionsWaitingForQuorumCheck() throws Exception {
     AtomicInteger waiting = new AtomicInteger();
     CompletableFuture<ReadIndex.Admission> majority = new CompletableFuture<>();
     node.gate =

@@ -39,7 +39,7 @@ final class NodeChangesTest {
   }
 
   @Test
-  void theLeaderIsAskedForWhatTheRequestSays() {
+  void requestedChangeIsPassedToLeader() {
     ChangeResponse response = stub().addNode(GOOD);
     assertThat(response.getDone()).isTrue();
     assertThat(response.getNodesList()).hasSize(1);
@@ -48,7 +48,7 @@ final class NodeChangesTest {
   }
 
   @Test
-  void whatTakesLongerIsAnAnswerToo() {
+  void unfinishedChangeReportsProgress() {
     node.membership.outcome = new Membership.Waiting("n3 is catching up", 70);
     ChangeResponse response = stub().addNode(GOOD);
     assertThat(response.getDone()).isFalse();
@@ -67,7 +67,7 @@ final class NodeChangesTest {
   }
 
   @Test
-  void aRefusalDoesNotHideThatAnEarlierLeaderMayHaveDoneIt() throws IOException {
+  void rejectionDoesNotHideEarlierUnknownOutcome() throws IOException {
     node.membership.silent = true;
     try (TestNode next = TestNode.formed("n2", node.address())) {
       next.standing = TestNode.following(Optional.of("n1"));
@@ -83,7 +83,7 @@ final class NodeChangesTest {
   }
 
   @Test
-  void whatIsNoNodeNeverReachesTheCluster() {
+  void invalidNodeIsRejectedBeforeReachingCluster() {
     for (AddNodeRequest bad :
         new AddNodeRequest[] {
           GOOD.toBuilder().setId("N 3").build(),

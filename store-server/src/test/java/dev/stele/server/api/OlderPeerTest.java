@@ -104,7 +104,7 @@ final class OlderPeerTest {
   }
 
   @Test
-  void theStatusShowsWhatAnotherReleaseTells() throws IOException {
+  void statusShowsNodeOfAnotherRelease() throws IOException {
     startBeside(new OldPeer());
     StatusResponse status =
         ClusterGrpc.newBlockingStub(asked.channel()).status(StatusRequest.getDefaultInstance());
@@ -116,7 +116,7 @@ final class OlderPeerTest {
   }
 
   @Test
-  void aNodeThatCannotTellItsHashIsNoDifference() throws IOException {
+  void peerWithoutHashIsNotAMismatch() throws IOException {
     startBeside(new OldPeer());
     HashResponse hash =
         ClusterGrpc.newBlockingStub(asked.channel()).hash(HashRequest.getDefaultInstance());
@@ -129,7 +129,7 @@ final class OlderPeerTest {
   }
 
   @Test
-  void aNodeThatDoesNotKnowOfLevelsHoldsThemBack() throws IOException {
+  void peerWithoutFeatureLevelsBlocksLevelRaise() throws IOException {
     startBeside(new OldPeer());
     Refused refused = Refused.by(() -> raise(asked.store.meta().featureLevel() + 1));
     assertThat(refused.reason()).isEqualTo(Reason.COMPARE_FAILED);
@@ -137,7 +137,7 @@ final class OlderPeerTest {
   }
 
   @Test
-  void aMethodThatTheLeaderDoesNotKnowHasCertainlyNotHappened() throws IOException {
+  void methodUnknownToLeaderFailsDefinitely() throws IOException {
     startBeside(new OldPeer());
     asked.standing = TestNode.following(Optional.of("n1"));
     Refused refused = Refused.by(() -> raise(2));
@@ -148,7 +148,7 @@ final class OlderPeerTest {
 
   /** What a newer client says is passed on as it is, and what a newer leader answers too. */
   @Test
-  void whatIsPassedOnKeepsTheFieldsThatThisNodeDoesNotKnow() throws IOException {
+  void forwardingPreservesUnknownFields() throws IOException {
     AtomicReference<PutRequest> arrived = new AtomicReference<>();
     startBeside(
         new FactsGrpc.FactsImplBase() {

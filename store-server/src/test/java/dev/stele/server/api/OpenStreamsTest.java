@@ -91,7 +91,7 @@ final class OpenStreamsTest {
   }
 
   @Test
-  void aDeletedTokenEndsThemInEveryMode() throws Exception {
+  void deletedTokenClosesStreamsInEveryMode() throws Exception {
     Channel channel = withToken(TOKEN);
     for (String mode : MODES) {
       permit("mode", mode);
@@ -103,7 +103,7 @@ final class OpenStreamsTest {
   }
 
   @Test
-  void aTokenThatGetsAnEarlierEndEndsThemThen() throws Exception {
+  void shortenedTokenExpiryClosesStreamsAtNewTime() throws Exception {
     permit("token/ci", "sha256 " + HASH);
     Streams streams = new Streams(withToken(TOKEN));
     long soon = System.currentTimeMillis() + 500;
@@ -113,7 +113,7 @@ final class OpenStreamsTest {
   }
 
   @Test
-  void aJwtEndsThemWhenItsIssuerNoLongerVouchesForIt() throws Exception {
+  void jwtStreamsCloseWhenIssuerNoLongerValidatesIt() throws Exception {
     ECKey key = new ECKeyGenerator(Curve.P_256).generate();
     String own = key.toPublicJWK().toJSONString();
     String next = new ECKeyGenerator(Curve.P_256).generate().toPublicJWK().toJSONString();
@@ -138,7 +138,7 @@ final class OpenStreamsTest {
   }
 
   @Test
-  void aJwtMeansNothingUntilThereIsAnIssuerOrRulesAreEnforced() throws Exception {
+  void jwtIsIgnoredWithoutIssuerOrEnforceMode() throws Exception {
     ECKey key = new ECKeyGenerator(Curve.P_256).generate();
     Channel channel = withToken(jwt(key));
     Streams streams = new Streams(channel);
@@ -148,7 +148,7 @@ final class OpenStreamsTest {
   }
 
   @Test
-  void aDenialEndsThemAndTheirConnectionInEveryMode() throws Exception {
+  void denialClosesStreamsAndConnectionInEveryMode() throws Exception {
     Peer own = TlsContext.ofClient(alice).own().orElseThrow();
     List<String> subjects =
         List.of(
@@ -182,7 +182,7 @@ final class OpenStreamsTest {
   }
 
   @Test
-  void anExpiredCertificateEndsThem() throws Exception {
+  void expiredCertificateClosesStreams() throws Exception {
     assertThat(put(connect(alice)).isOk()).as("warms up TLS").isTrue();
     new Streams(connect(authority.client("brief", Duration.ofSeconds(5)))).awaitEnd();
   }

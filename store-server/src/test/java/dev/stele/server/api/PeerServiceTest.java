@@ -71,21 +71,21 @@ final class PeerServiceTest {
   }
 
   @Test
-  void aQuestionForAnotherGroupIsRefused() {
+  void requestForAnotherGroupIsRejected() {
     Refused refused = Refused.by(() -> peer.confirmTerm(question().setGroupId("other").build()));
     assertThat(refused.reason()).isEqualTo(Reason.INVALID_FIELD);
     assertThat(refused.field()).isEqualTo("group_id");
   }
 
   @Test
-  void aQuestionForAnotherNodeIsRefused() {
+  void requestForAnotherNodeIsRejected() {
     Refused refused = Refused.by(() -> peer.confirmTerm(question().setTo("n3").build()));
     assertThat(refused.reason()).isEqualTo(Reason.INVALID_FIELD);
     assertThat(refused.field()).isEqualTo("to");
   }
 
   @Test
-  void anIndexIsConfirmedOrTheReasonTold() {
+  void readIndexReturnsIndexOrFailureReason() {
     ConfirmedIndexRequest request =
         ConfirmedIndexRequest.newBuilder().setGroupId(TestNode.GROUP).setFrom("n2").build();
     ConfirmedIndexResponse answer = peer.confirmedIndex(request);
@@ -97,7 +97,7 @@ final class PeerServiceTest {
   }
 
   @Test
-  void aNodeTellsItsStatus() {
+  void nodeReportsItsStatus() {
     NodeResponse answer = peer.node(NodeRequest.newBuilder().setGroupId(TestNode.GROUP).build());
     NodeStatus status = answer.getStatus();
     assertThat(status.getId()).isEqualTo("n1");
@@ -120,7 +120,7 @@ final class PeerServiceTest {
   }
 
   @Test
-  void namedWatchersAreToldAtOnceToWhoKnowsNothing() {
+  void firstWatchersPollReturnsImmediately() {
     seat("a").report(4, "");
     WatchersResponse answer = peer.watchers(watchers().build());
     assertThat(answer.getWatchersList())
@@ -139,7 +139,7 @@ final class PeerServiceTest {
   }
 
   @Test
-  void whoKnowsEverythingIsAnsweredWhenThereIsNews() throws Exception {
+  void upToDateWatchersPollReturnsOnChange() throws Exception {
     Seat seat = seat("a");
     WatchersResponse seen = peer.watchers(watchers().build());
     ListenableFuture<WatchersResponse> news = future(20).watchers(news(seen));
@@ -152,7 +152,7 @@ final class PeerServiceTest {
   }
 
   @Test
-  void whoKnowsEverythingIsToldSoInTime() {
+  void upToDateWatchersPollReturnsBeforeDeadline() {
     seat("a");
     WatchersResponse seen = peer.watchers(watchers().build());
     // The node answers after half of the time; the other half is for a busy machine.
@@ -162,7 +162,7 @@ final class PeerServiceTest {
   }
 
   @Test
-  void whoDoesNotWaitAnyMoreIsForgotten() {
+  void abandonedWatchersPollIsRemoved() {
     WatchersResponse seen = peer.watchers(watchers().build());
     ListenableFuture<WatchersResponse> news = future(20).watchers(news(seen));
     await().until(() -> node.named.waiting() == 1);
@@ -171,7 +171,7 @@ final class PeerServiceTest {
   }
 
   @Test
-  void noMoreQuestionsForWatchersWaitThanMay() {
+  void limitsPendingWatchersPolls() {
     Seat seat = seat("a");
     WatchersResponse seen = peer.watchers(watchers().build());
     List<ListenableFuture<WatchersResponse>> held = new ArrayList<>();
@@ -187,7 +187,7 @@ final class PeerServiceTest {
   }
 
   @Test
-  void watchersWithAnotherSelectorAreToldByNameOnly() {
+  void watchersWithOtherSelectorAreListedByNameOnly() {
     seat("a").report(4, "");
     WatchersResponse answer =
         peer.watchers(
@@ -199,7 +199,7 @@ final class PeerServiceTest {
   }
 
   @Test
-  void tenThousandWatchersThatRefuseAtLengthFitIntoOneMessage() {
+  void tenThousandLongRefusalsFitInOneMessage() {
     String name = "x".repeat(WatcherName.MAX_CHARS - 5);
     for (int i = 0; i < WatcherRegistry.NAMES_MAX; i++) {
       seat(name + i).report(Long.MAX_VALUE - 1, "é".repeat(1_024));

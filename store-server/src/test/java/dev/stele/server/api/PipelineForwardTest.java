@@ -55,7 +55,7 @@ final class PipelineForwardTest {
   }
 
   @Test
-  void aWriteIsAnsweredByTheLeaderInItsOwnWords() {
+  void forwardedWriteReturnsLeadersResponse() {
     ResponseHeader alone = leader.facts().put(Requests.put("desired/a").build()).getHeader();
     stream.send(put(1, Requests.put("desired/b")));
     ExchangeCall.Told told = stream.next();
@@ -68,7 +68,7 @@ final class PipelineForwardTest {
   }
 
   @Test
-  void aReadBesideItKeepsThisNodesHeader() {
+  void readInSameBatchKeepsLocalHeader() {
     stream.send(
         put(1, Requests.put("desired/a")),
         get(2, Requests.get("lease/a").setRead(Requests.local())));
@@ -82,7 +82,7 @@ final class PipelineForwardTest {
   }
 
   @Test
-  void whatIsPassedOnHasTheMergedHeader() {
+  void forwardedCallCarriesMergedHeader() {
     stream.send(
         CallBatch.newBuilder()
             .setHeader(CLUSTER)
@@ -99,7 +99,7 @@ final class PipelineForwardTest {
   }
 
   @Test
-  void aRefusalIsTheLeadersToTheLetter() {
+  void leadersErrorIsReturnedVerbatim() {
     leader.facts().put(Requests.put("desired/a").build());
     Refused there =
         Refused.by(() -> leader.facts().put(Requests.put("desired/a").setIfAbsent(true).build()));

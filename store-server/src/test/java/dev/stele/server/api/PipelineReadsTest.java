@@ -51,7 +51,7 @@ final class PipelineReadsTest {
   }
 
   @Test
-  void linearizableReadsOfABatchAskTheGateOnceAndReadOneSnapshot() {
+  void batchedLinearizableReadsShareReadIndexAndSnapshot() {
     put("desired/a");
     stream.send(get(1, read()), get(2, read()), get(3, Requests.get("desired/b")));
     awaitQuestions(1);
@@ -67,7 +67,7 @@ final class PipelineReadsTest {
   }
 
   @Test
-  void readsOfALaterBatchAskAgain() {
+  void laterBatchNeedsNewReadIndex() {
     stream.send(get(1, read()));
     awaitQuestions(1);
     stream.send(get(2, read()));
@@ -75,7 +75,7 @@ final class PipelineReadsTest {
   }
 
   @Test
-  void localReadsWaitForNobody() {
+  void localReadsDoNotWaitForReadIndex() {
     put("desired/a");
     stream.send(get(1, read()), get(2, read().setRead(Requests.local())));
     assertThat(stream.next().id()).isEqualTo(2);
@@ -96,7 +96,7 @@ final class PipelineReadsTest {
   }
 
   @Test
-  void whoHasMoreTimeWaitsOnWhenTheOthersAreLate() {
+  void readsWithLaterDeadlineRetryAfterOthersTimeOut() {
     put("desired/a");
     stream.send(timed(1, 2_000), timed(2, 1_000), timed(3, 2_000));
     awaitQuestions(1);
@@ -121,7 +121,7 @@ final class PipelineReadsTest {
   }
 
   @Test
-  void aNodeThatIsDeposedRefusesAllOfThem() {
+  void deposedNodeRejectsAllBatchedReads() {
     stream.send(timed(1, 2_000), timed(2, 1_000));
     awaitQuestions(1);
     gate.questions.get(0).deny(Reason.NOT_LEADER);
@@ -131,7 +131,7 @@ final class PipelineReadsTest {
   }
 
   @Test
-  void aReadOfAnUnknownKindIsRefusedAndThoseBesideItAreAnswered() {
+  void unknownKindFailsOnlyItsOwnRead() {
     put("desired/a");
     stream.send(get(1, Requests.get("nothing/a")), get(2, read()));
     awaitQuestions(1);
@@ -141,7 +141,7 @@ final class PipelineReadsTest {
   }
 
   @Test
-  void whatIsLateForAReaderIsRefused() {
+  void readDequeuedAfterItsDeadlineIsRejected() {
     stream.send(timed(1, 1_000));
     awaitQuestions(1);
     node.nanos.set(millis(900));

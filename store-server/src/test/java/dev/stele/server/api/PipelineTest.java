@@ -82,7 +82,7 @@ final class PipelineTest {
   }
 
   @Test
-  void everyKindOfCallIsAnsweredAsItsMethodAnswers() {
+  void everyCallTypeRespondsLikeItsUnaryMethod() {
     stream.send(put(1, Requests.put("desired/a")));
     PipelineAnswer put = stream.next().answer();
     assertThat(put.getPut().getRevision()).isEqualTo(1);
@@ -102,7 +102,7 @@ final class PipelineTest {
   }
 
   @Test
-  void anAnswersHeadersSayWhatTheOneOfACallOfItsOwnSays() {
+  void responseHeadersMatchUnaryCall() {
     stream.send(put(1, Requests.put("desired/a")));
     ResponseHeader written = stream.next().header();
     stream.send(get(2, Requests.get("desired/a")));
@@ -115,7 +115,7 @@ final class PipelineTest {
   }
 
   @Test
-  void whatIsAnsweredTogetherGoesTogetherUnderOneHeader() throws InterruptedException {
+  void simultaneousResponsesShareOneHeader() throws InterruptedException {
     holdWrites();
     int calls = 100;
     stream.send(batch(id -> put(id, Requests.put("desired/" + id)), calls));
@@ -144,7 +144,7 @@ final class PipelineTest {
   }
 
   @Test
-  void oneThatIsRefusedLeavesTheOthersAlone() {
+  void rejectedCallDoesNotAffectOthers() {
     stream.send(
         put(1, Requests.put("desired/a")),
         put(2, Requests.put("desired/a").setIfAbsent(true)),
@@ -172,7 +172,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aRefusalIsTheOneOfACallOfItsOwn() {
+  void errorMatchesUnaryCall() {
     node.facts().put(Requests.put("desired/a").build());
     Refused alone =
         Refused.by(() -> node.facts().put(Requests.put("desired/a").setIfAbsent(true).build()));
@@ -181,7 +181,7 @@ final class PipelineTest {
   }
 
   @Test
-  void anAnswerDoesNotWaitForThoseBeforeIt() {
+  void responseDoesNotWaitForEarlierCalls() {
     holdWrites();
     stream.send(put(1, Requests.put("desired/a")), get(2, Requests.get("desired/a")));
     assertThat(stream.next().id()).isEqualTo(2);
@@ -191,7 +191,7 @@ final class PipelineTest {
   }
 
   @Test
-  void theBatchsHeaderGoesForEachCallAndACallsOwnIsLaidOverIt() {
+  void callHeaderOverridesBatchHeader() {
     RequestHeader ours =
         RequestHeader.newBuilder()
             .setClusterId(TestNode.CLUSTER.clusterId())
@@ -215,7 +215,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aCallWithoutANameEndsTheStreamAndNothingOfItsBatchHappens() {
+  void callWithoutIdEndsStreamAndSkipsItsBatch() {
     stream.send(put(1, Requests.put("desired/a")), put(0, Requests.put("desired/b")));
     Refused refused = stream.end().refusal();
     assertThat(refused.reason()).isEqualTo(Reason.INVALID_FIELD);
@@ -225,7 +225,7 @@ final class PipelineTest {
   }
 
   @Test
-  void theNameOfACallUnderWayIsNotGivenTwice() {
+  void idOfInFlightCallCannotBeReused() {
     holdWrites();
     stream.send(put(7, Requests.put("desired/a")));
     awaitProposals(1);
@@ -236,7 +236,7 @@ final class PipelineTest {
   }
 
   @Test
-  void theNameOfAnAnsweredCallMayBeGivenAgain() {
+  void idOfCompletedCallCanBeReused() {
     stream.send(put(7, Requests.put("desired/a")));
     stream.next();
     stream.send(put(7, Requests.put("desired/b")));
@@ -244,7 +244,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aBatchHoldsSoManyCallsAndNotOneMore() {
+  void batchSizeIsLimited() {
     int most = PipelineStream.BATCH_MAX_CALLS;
     stream.send(batch(id -> get(id, Requests.get("desired/a").setRead(Requests.local())), most));
     answers(most);
@@ -256,7 +256,7 @@ final class PipelineTest {
   }
 
   @Test
-  void noMoreIsReadWhileSoManyCallsAreUnderWay() {
+  void streamPausesAtLimitOfInFlightCalls() {
     holdWrites();
     int most = PipelineStream.STREAM_MAX_CALLS;
     stream.send(batch(id -> put(id, Requests.put("desired/a")), most - 1));
@@ -276,7 +276,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aCancelledCallIsGivenUpAndAnsweredAsSuch() {
+  void cancelledCallIsAbortedAndReportedAsCancelled() {
     holdWrites();
     stream.send(put(1, Requests.put("desired/a")), put(2, Requests.put("desired/b")));
     awaitProposals(2);
@@ -290,7 +290,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aStreamThatBreaksCancelsWhatIsUnderWay() {
+  void brokenStreamCancelsInFlightCalls() {
     holdWrites();
     stream.send(put(1, Requests.put("desired/a")));
     awaitProposals(1);
@@ -303,7 +303,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aCallerWithNoMoreCallsStillGetsItsAnswers() {
+  void halfClosedStreamStillDeliversResponses() {
     holdWrites();
     stream.send(put(1, Requests.put("desired/a")));
     awaitProposals(1);
@@ -314,7 +314,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aCallHasTheTimeThatItTellsOrTheDefaultOrTheMost() {
+  void callUsesOwnOrDefaultTimeoutUpToMaximum() {
     holdWrites();
     stream.send(
         call(1).setTimeoutMillis(500).setPut(Requests.put("desired/a")).build(),
@@ -352,7 +352,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aReadThatIsDeniedIsRefusedWithTheGatesReason() {
+  void failedReadIndexRejectsReadWithItsReason() {
     node.gate =
         new TestNode.OpenGate() {
           @Override
@@ -366,7 +366,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aStoppingNodeAnswersWhatIsUnderWayAndEndsTheStream() {
+  void stoppingNodeFinishesInFlightCallsAndEndsStream() {
     holdWrites();
     stream.send(put(1, Requests.put("desired/a")));
     awaitProposals(1);

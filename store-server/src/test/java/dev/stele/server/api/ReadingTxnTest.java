@@ -79,7 +79,7 @@ final class ReadingTxnTest {
   }
 
   @Test
-  void needsNoEntryWhicheverBranchRuns() {
+  void readOnlyTxnNeedsNoLogEntryInEitherBranch() {
     isAnsweredWithoutAnEntry(then(getStep("desired/a"), getStep("desired/c")), true, 1);
     isAnsweredWithoutAnEntry(then(listStep("desired/"), getStep("desired/b")), true, 3);
     isAnsweredWithoutAnEntry(
@@ -89,7 +89,7 @@ final class ReadingTxnTest {
   }
 
   @Test
-  void goesThroughTheLogWhenABranchWritesThatDoesNotRun() {
+  void goesThroughLogWhenUntakenBranchWrites() {
     long applied = node.store.applied().index();
     node.facts()
         .txn(
@@ -101,7 +101,7 @@ final class ReadingTxnTest {
   }
 
   @Test
-  void isAnsweredByANodeThatDoesNotLeadOnceAMajorityWasAsked() {
+  void followerServesReadOnlyTxnAfterReadIndex() {
     node.standing = TestNode.following(Optional.empty());
     isAnsweredWithoutAnEntry(then(listStep("desired/")), true, 2);
     node.gate =
@@ -119,7 +119,7 @@ final class ReadingTxnTest {
   }
 
   @Test
-  void isRefusedAsTheLogRefusesIt() {
+  void failsWithSameErrorsAsLoggedTxn() {
     Refused unknown = Refused.by(() -> node.facts().txn(then(getStep("nothing/a")).build()));
     assertThat(unknown.reason()).isEqualTo(Reason.UNKNOWN_KIND);
     assertThat(unknown.field()).isEqualTo("then[0].get.key");
@@ -138,7 +138,7 @@ final class ReadingTxnTest {
   }
 
   @Test
-  void ofASessionIsAnsweredFromWhatThatRemembersAndLeavesNothingThere() {
+  void readOnlyTxnChecksSessionButIsNotRecordedInIt() {
     TxnRequest write = then(putStep("desired/a")).setHeader(tagged(1)).build();
     node.facts().txn(write);
     Refused reused =
@@ -159,7 +159,7 @@ final class ReadingTxnTest {
   }
 
   @Test
-  void onAStreamOfCallsIsAnsweredWithoutAnEntryToo() {
+  void pipelinedReadOnlyTxnNeedsNoLogEntry() {
     long applied = node.store.applied().index();
     try (ExchangeCall stream = ExchangeCall.open(node.channel())) {
       stream.send(

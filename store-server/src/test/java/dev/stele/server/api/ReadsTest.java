@@ -60,7 +60,7 @@ final class ReadsTest {
   }
 
   @Test
-  void aReadIsLinearizableUnlessItSaysOtherwise() {
+  void readIsLinearizableByDefault() {
     node.facts().get(get("desired/a").build());
     node.facts().list(list("desired/").build());
     node.facts().history(history("desired/a").build());
@@ -68,7 +68,7 @@ final class ReadsTest {
   }
 
   @Test
-  void aLocalReadAsksNobodyAndTellsItsAge() {
+  void localReadSkipsReadIndexAndReportsStaleness() {
     node.standing =
         new Leadership.Standing(Leadership.Role.FOLLOWER, 8, Optional.empty(), false, 12_345, 0);
     put5OnTheStore();
@@ -93,7 +93,7 @@ final class ReadsTest {
   }
 
   @Test
-  void aDeniedReadTellsWhy() {
+  void deniedReadReportsReason() {
     node.gate = new DeniedGate();
     Refused refused = Refused.by(() -> node.facts().get(get("desired/a").build()));
     assertThat(refused.reason()).isEqualTo(Reason.NO_QUORUM);
@@ -102,7 +102,7 @@ final class ReadsTest {
   }
 
   @Test
-  void theHeaderTellsWhereTheAnswerIsFrom() {
+  void headerIdentifiesSourceOfResponse() {
     put5();
     ResponseHeader header = node.facts().get(get("desired/a1").build()).getHeader();
     assertThat(header.getClusterId()).isEqualTo("cluster-1");
@@ -116,7 +116,7 @@ final class ReadsTest {
   }
 
   @Test
-  void historyThroughWhatIsAppliedNeedsNoMajority() {
+  void historyUpToAppliedRevisionNeedsNoQuorum() {
     put5();
     node.facts().delete(delete("desired/a2").build());
     node.gate = new DeniedGate();
@@ -131,7 +131,7 @@ final class ReadsTest {
   }
 
   @Test
-  void aCompactedRevisionTellsTheFloor() {
+  void compactedReadReportsCompactionRevision() {
     put5();
     node.compact(4);
     Refused refused = Refused.by(() -> node.facts().get(get("desired/a1").setRead(at(3)).build()));
@@ -160,7 +160,7 @@ final class ReadsTest {
   }
 
   @Test
-  void aPageTokenGoesWithItsTargetAndCallOnly() {
+  void pageTokenIsBoundToItsTargetAndMethod() {
     put5();
     ByteString token = node.facts().list(list("desired/").setLimit(2).build()).getNextPageToken();
     isWrongToken(() -> node.facts().list(list("desired/a").setPageToken(token).build()));
@@ -191,7 +191,7 @@ final class ReadsTest {
   }
 
   @Test
-  void aForgedPageTokenLeadsNowhere() {
+  void forgedPageTokenIsRejected() {
     put5();
     Key key = Key.of("desired/a1");
     KeyRange range = KeyRange.prefix(Bytes.utf8("desired/"));

@@ -47,7 +47,7 @@ final class SessionsTest {
   }
 
   @Test
-  void eachKindOfWriteSaysWhetherItsAnswerIsARepeatedOne() {
+  void everyWriteTypeReportsWhetherItIsDuplicate() {
     PutResponse put = node.facts().put(put("desired/a").setHeader(tagged(1)).build());
     PutResponse putAgain = node.facts().put(put("desired/a").setHeader(tagged(1)).build());
     assertThat(put.getDuplicate()).isFalse();
@@ -68,7 +68,7 @@ final class SessionsTest {
   }
 
   @Test
-  void theRulesOfSessionsHaveTheirReasons() {
+  void sessionViolationsReturnTheirReasons() {
     node.facts().put(put("desired/a").setHeader(tagged(1)).build());
     node.facts().put(put("desired/a").setHeader(header(tag(2).setAcknowledgedBelow(2))).build());
     long before = node.revision();
@@ -136,7 +136,7 @@ final class SessionsTest {
   }
 
   @Test
-  void helloTellsTheStoreTimeThatAFirstWriteNeeds() {
+  void helloReturnsStoreTimeForFirstWrite() {
     node.facts().put(put("desired/a").build());
     long told =
         ClusterGrpc.newBlockingStub(node.channel())
@@ -150,7 +150,7 @@ final class SessionsTest {
   }
 
   @Test
-  void aNodeByItselfIsEqualToItself() {
+  void singleNodeHashCheckReportsEqual() {
     node.facts().put(put("desired/a").build());
     HashResponse response =
         ClusterGrpc.newBlockingStub(node.channel()).hash(HashRequest.getDefaultInstance());

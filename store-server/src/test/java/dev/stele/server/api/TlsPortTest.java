@@ -82,7 +82,7 @@ final class TlsPortTest {
   }
 
   @Test
-  void bothAreServedWhereTlsIsAllowed() throws Exception {
+  void allowModeServesTlsAndPlaintext() throws Exception {
     TestNode node = node("n1", Mode.ALLOW);
     node.facts().put(put("desired/plain").build());
     FactsGrpc.newBlockingStub(channel(node, authority.client("alice")))
@@ -98,7 +98,7 @@ final class TlsPortTest {
 
   /** Whoever connects and says nothing must not keep others away. */
   @Test
-  void silentConnectionsHaveAQuarterOfThePlaces() throws Exception {
+  void silentConnectionsGetAQuarterOfConnectionLimit() throws Exception {
     TestNode node =
         TestNode.secured(
             "n1", TestNode.LIMITS.withConnections(8), authority.node("n1", Mode.REQUIRE));
@@ -125,7 +125,7 @@ final class TlsPortTest {
   }
 
   @Test
-  void withoutTlsOnlyTheHealthIsToldWhereItIsRequired() throws Exception {
+  void requireModeServesOnlyHealthOverPlaintext() throws Exception {
     TestNode node = node("n1", Mode.REQUIRE);
     Refused refused = Refused.by(() -> node.facts().put(put("desired/a").build()));
     assertThat(refused.status().getCode()).isEqualTo(Status.Code.UNAUTHENTICATED);
@@ -197,7 +197,7 @@ final class TlsPortTest {
 
   @Test
   @Tag("long")
-  void aClientsConnectionEndsWithItsCertificate() throws Exception {
+  void connectionClosesWhenClientCertificateExpires() throws Exception {
     TestNode node = node("n1", Mode.REQUIRE);
     TlsFiles soonOver = authority.client("alice", Duration.ofSeconds(10));
     FactsGrpc.newBlockingStub(channel(node, soonOver)).put(put("desired/a").build());

@@ -163,7 +163,7 @@ final class TokenTest {
   }
 
   @Test
-  void aTokenWinsOverTheCertificateAndIsNeverPassedOver() throws Exception {
+  void tokenOverridesCertificateWithoutFallback() throws Exception {
     ManagedChannel channel = encrypted();
     write("stele-auth/token/ci", "sha256 " + HASH);
     assertThat(write(channel, new Metadata()).status().isOk()).isTrue();
@@ -203,7 +203,7 @@ final class TokenTest {
   }
 
   @Test
-  void aNodeThatLagsLooksAgainBeforeItCallsATokenUnknown() throws Exception {
+  void laggingNodeCatchesUpBeforeRejectingUnknownToken() throws Exception {
     node.gate =
         new TestNode.OpenGate() {
           @Override
@@ -221,7 +221,7 @@ final class TokenTest {
   }
 
   @Test
-  void aNodeThatCannotKnowDoesNotCallATokenInvalid() throws Exception {
+  void nodeThatCannotVerifyTokenDoesNotReportItInvalid() throws Exception {
     node.gate =
         new TestNode.OpenGate() {
           @Override
@@ -277,7 +277,7 @@ final class TokenTest {
   }
 
   @Test
-  void theLeaderKnowsTheGroupsOfACallerThatAnotherNodeRecognised() throws Exception {
+  void forwardedCallCarriesCallersGroups() throws Exception {
     ECKey key = new ECKeyGenerator(Curve.P_256).generate();
     TestNode leader = node;
     write("stele-auth/grant/ops", "name jwt:corp/@ops\nrole admin");
@@ -329,7 +329,7 @@ final class TokenTest {
   }
 
   @Test
-  void pagesTakeTokensToo() throws Exception {
+  void metricsEndpointAcceptsTokens() throws Exception {
     write("stele-auth/token/ci", "sha256 " + HASH);
     PrometheusMeterRegistry metrics = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     SSLContext ssl = SSLContext.getInstance("TLS");

@@ -58,7 +58,7 @@ final class WatchRightsTest {
   }
 
   @Test
-  void aNodeThatMissesRevocationsEndsTheWatchesThatTheyMayConcern() {
+  void nodeThatMissesRevocationsEndsAffectedWatches() {
     try (WatchCall call = open("alice")) {
       call.send(WatchCall.create(1, "config/")).next(1, ResponseCase.CREATED);
       node.standing =
@@ -92,7 +92,7 @@ final class WatchRightsTest {
   }
 
   @Test
-  void whatMayNotBeReadCanNotBeWatchedFromAnyStart() {
+  void watchRequiresReadPermissionFromAnyRevision() {
     put("desired/a", "canary");
     try (WatchCall call = open("alice")) {
       for (CreateWatch.Builder create :
@@ -137,7 +137,7 @@ final class WatchRightsTest {
   }
 
   @Test
-  void whoWatchesEveryKeySeesNoPermissions() {
+  void watchOnAllKeysExcludesPermissions() {
     try (WatchCall call = open("bob")) {
       call.send(CreateWatch.newBuilder().setWatchId(1).setFromRevision(1))
           .next(1, ResponseCase.CREATED);

@@ -73,7 +73,7 @@ final class WatchTest {
   }
 
   @Test
-  void aWatchFromNowSeesWhatComesAndNothingOlder() {
+  void watchFromNowSeesOnlyNewEvents() {
     write("desired/a");
     call.send(WatchCall.create(1, "desired/"));
     assertThat(call.next(1, CREATED).getCreated().getNextRevision()).isEqualTo(2);
@@ -91,7 +91,7 @@ final class WatchTest {
   }
 
   @Test
-  void aWatchFromARevisionSeesItAndAllBehindIt() {
+  void watchFromRevisionSeesItAndAllLaterEvents() {
     for (int i = 1; i <= 300; i++) {
       write("desired/" + i % 7);
     }
@@ -126,7 +126,7 @@ final class WatchTest {
   }
 
   @Test
-  void watchesThatTakeSharedEventsGetOneMessageForAll() {
+  void watchesWithSharedEventsGetOneMessage() {
     for (int id = 1; id <= 200; id++) {
       call.send(WatchCall.create(id, "desired/").setSharedEvents(true));
       call.next(id, CREATED);
@@ -147,7 +147,7 @@ final class WatchTest {
   }
 
   @Test
-  void aStreamWhoseCallerHasNoMoreRequestsEnds() {
+  void halfClosedStreamEnds() {
     call.send(WatchCall.create(1, "desired/"));
     call.next(1, CREATED);
     call.finish();
@@ -273,7 +273,7 @@ final class WatchTest {
 
   @ParameterizedTest
   @MethodSource("wrongRequests")
-  void aWrongRequestIsToldItsFieldAndOtherWatchesGoOn(WatchRequest.Builder wrong, String field) {
+  void invalidRequestNamesFieldAndOtherWatchesContinue(WatchRequest.Builder wrong, String field) {
     write("desired/a");
     call.send(WatchCall.create(1, "desired/"));
     call.next(1, CREATED);
@@ -286,7 +286,7 @@ final class WatchTest {
   }
 
   @Test
-  void anUnknownKindAndACompactedStartAreTold() {
+  void unknownKindAndCompactedStartAreReported() {
     for (int i = 0; i < 5; i++) {
       write("desired/a");
     }
@@ -305,7 +305,7 @@ final class WatchTest {
   }
 
   @Test
-  void oneWatchMoreThanAStreamMayHaveIsRefused() {
+  void watchBeyondStreamLimitIsRejected() {
     for (int id = 1; id <= WatchSettings.STREAM_MAX + 1; id++) {
       call.send(WatchCall.create(id, "desired/" + id + "/"));
     }
@@ -319,7 +319,7 @@ final class WatchTest {
   }
 
   @Test
-  void aCallerOfAnotherEpochIsRefusedAsAWhole() {
+  void wrongClusterEpochFailsWholeStream() {
     call.send(
         create(kinds("desired"))
             .setHeader(
@@ -330,7 +330,7 @@ final class WatchTest {
   }
 
   @Test
-  void anInitialStateComesWholeAndThenWhatCameBehindIt() {
+  void completeInitialStatePrecedesLaterEvents() {
     for (int i = 0; i < 1_500; i++) {
       write("desired/" + i);
     }
@@ -350,7 +350,7 @@ final class WatchTest {
   }
 
   @Test
-  void aStreamLivesLongerThanACallAndHoldsNoBytesOfWhatWasDealtWith() {
+  void streamOutlivesCallTimeoutAndFreesRequestMemory() {
     call.send(WatchCall.create(1, "desired/"));
     call.next(1, CREATED);
     await().until(() -> node.meters.get("stele.api.request.bytes").gauge().value(), is(0.0));
@@ -366,7 +366,7 @@ final class WatchTest {
 
   @ParameterizedTest
   @EnumSource
-  void whoDoesNotReadLagsAndGetsEverythingLater(Protocol protocol) {
+  void slowReaderLagsButLosesNoEvents(Protocol protocol) {
     try (WatchCall slow = WatchCall.openUnread(node.channel(protocol))) {
       slow.send(WatchCall.create(1, "config/"));
       slow.read(1);
@@ -389,7 +389,7 @@ final class WatchTest {
   }
 
   @Test
-  void aNodeThatStopsTellsItsWatchersAndEndsTheirStreams() {
+  void stoppingNodeNotifiesWatchersAndEndsStreams() {
     call.send(WatchCall.create(1, "desired/"));
     call.next(1, CREATED);
     node.watches.stop();

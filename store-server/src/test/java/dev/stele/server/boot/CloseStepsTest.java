@@ -13,7 +13,7 @@ final class CloseStepsTest {
   private final List<String> done = new ArrayList<>();
 
   @Test
-  void whatWasOpenedLastIsClosedFirst() {
+  void closesInReverseOrderOfOpening() {
     CloseSteps closing = new CloseSteps();
     closing.first(() -> done.add("store"));
     closing.first(() -> done.add("listener"));
@@ -24,7 +24,7 @@ final class CloseStepsTest {
   }
 
   @Test
-  void aStepThatFailsKeepsNoOtherFromBeingTried() {
+  void failingStepDoesNotSkipOtherSteps() {
     IOException first = new IOException("first");
     IllegalStateException second = new IllegalStateException("second");
     CloseSteps closing =

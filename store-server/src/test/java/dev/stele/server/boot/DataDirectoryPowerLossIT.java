@@ -15,7 +15,7 @@ final class DataDirectoryPowerLossIT {
   @TempDir private Path directory;
 
   @Test
-  void aFolderStillKnowsWhoseItIsAndThatTheNodeHasRun() throws Exception {
+  void ownerAndHasRunMarkerSurvivePowerLoss() throws Exception {
     try (LoopDisk disk = LoopDisk.makeOrSkip(directory)) {
       Path data = disk.root().resolve("some/where");
       DataDirectory taken = DataDirectory.open(data, "stele", "n0");
@@ -33,7 +33,7 @@ final class DataDirectoryPowerLossIT {
   }
 
   @Test
-  void aFolderThatWasJustMadeStillHasAllItsParts() throws Exception {
+  void newDirectorySurvivesPowerLossIntact() throws Exception {
     try (LoopDisk disk = LoopDisk.makeOrSkip(directory)) {
       Path data = disk.root().resolve("some/where");
       DataDirectory taken = DataDirectory.open(data, "stele", "n0");

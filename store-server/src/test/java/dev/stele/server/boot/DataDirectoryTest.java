@@ -24,7 +24,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aNewFolderIsMadeAndRecognisedAgain() {
+  void newDirectoryIsCreatedAndReopened() {
     try (DataDirectory first = open()) {
       assertThat(first.raft()).isDirectory();
       assertThat(first.store()).isDirectory();
@@ -35,7 +35,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aFolderIsUsedByOneNodeAtATime() {
+  void directoryIsLockedToOneNode() {
     try (DataDirectory first = open()) {
       assertThat(first.raft()).isDirectory();
       refused().hasMessageContaining("is in use by process " + ProcessHandle.current().pid());
@@ -106,7 +106,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void emptyFoldersWithoutAMarkerAreWhatAnInterruptedStartLeaves() throws IOException {
+  void emptyDirectoriesWithoutMarkerMeanInterruptedStart() throws IOException {
     Files.createDirectories(data.resolve("raft"));
     Files.createDirectories(data.resolve("store"));
     open().close();
@@ -115,7 +115,7 @@ final class DataDirectoryTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"raft/group/current/raft-meta", "store/live", "store/db-1/CURRENT"})
-  void aWipedPartIsRefusedOnceTheNodeHasRun(String essential) throws IOException {
+  void wipedSubdirectoryIsRejectedOnceNodeHasRun(String essential) throws IOException {
     run(data, "n0");
     open().close();
     Files.delete(data.resolve(essential));
@@ -127,7 +127,7 @@ final class DataDirectoryTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"raft/group/current/raft-meta.conf", "store/LOG"})
-  void whatIsLeftInAWipedPartDoesNotMakeItWhole(String leftOver) throws IOException {
+  void leftoverFilesDoNotHideWipedSubdirectory(String leftOver) throws IOException {
     run(data, "n0");
     Files.writeString(data.resolve(leftOver), "x");
     Files.delete(data.resolve("raft/group/current/raft-meta"));
@@ -138,7 +138,7 @@ final class DataDirectoryTest {
   /** A node may vote shortly before it saves that it runs on these data. */
   @ParameterizedTest
   @ValueSource(strings = {"raft", "store"})
-  void aPartThatWasEmptiedBeforeTheNodeWasReadyIsRefused(String part) throws IOException {
+  void subdirectoryEmptiedBeforeNodeWasReadyIsRejected(String part) throws IOException {
     open().close();
     Files.delete(data.resolve(part).resolve("owner"));
     refused().hasMessageContaining(part + " was wiped");
@@ -148,7 +148,7 @@ final class DataDirectoryTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"raft", "store"})
-  void aPartOfAnotherNodesDataIsRefused(String part) throws IOException {
+  void subdirectoryOfAnotherNodeIsRejected(String part) throws IOException {
     run(data, "n0");
     Path other = temporary.resolve("other");
     run(other, "n1");
@@ -161,7 +161,7 @@ final class DataDirectoryTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"raft", "store"})
-  void aPartWhoseOwnerIsUnknownIsRefused(String part) throws IOException {
+  void subdirectoryWithUnknownOwnerIsRejected(String part) throws IOException {
     run(data, "n0");
     for (String owner : new String[] {"", "x".repeat(10_000)}) {
       Files.writeString(data.resolve(part).resolve("owner"), owner);
@@ -172,7 +172,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aStartThatWasInterruptedBeforeTheMarkerIsTakenUpAgain() throws IOException {
+  void startInterruptedBeforeMarkerIsResumed() throws IOException {
     open().close();
     Files.delete(marker());
     open().close();
@@ -198,7 +198,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aFolderThatCanNotBeMadeIsRefused() throws IOException {
+  void uncreatableDirectoryIsRejected() throws IOException {
     Path file = Files.writeString(temporary.resolve("file"), "x");
     assertThatThrownBy(() -> DataDirectory.open(file.resolve("data"), "stele", "n0"))
         .isInstanceOf(DataDirectoryException.class)

@@ -87,7 +87,7 @@ final class DataRestoreTest {
 
   @ParameterizedTest
   @EnumSource(Step.class)
-  void aCrashLeavesNoneOrAWholeOne(Step at) throws IOException {
+  void crashLeavesCompleteOrRepeatableRestore(Step at) throws IOException {
     assertThatThrownBy(
             () ->
                 restore(
@@ -110,7 +110,7 @@ final class DataRestoreTest {
   }
 
   @Test
-  void aNodeStartsOnItAndServes() throws IOException, InterruptedException {
+  void nodeStartsAndServesFromRestoredData() throws IOException, InterruptedException {
     EnumSet<Step> steps = EnumSet.noneOf(Step.class);
     Files.createDirectories(data());
     Restored restored = restore(snapshot, steps::add);
@@ -124,7 +124,7 @@ final class DataRestoreTest {
   }
 
   @Test
-  void aNodeThatKnowsNoOthersDoesNotBeginAClusterOfItsOwn() throws IOException {
+  void restoreOfJoiningNodeWithoutPeersIsRejected() throws IOException {
     config =
         StoreConfig.of(
             Map.of(
@@ -140,7 +140,7 @@ final class DataRestoreTest {
   }
 
   @Test
-  void aDirectoryWithSomethingInItIsLeftAlone() throws IOException {
+  void nonEmptyDirectoryIsLeftUntouched() throws IOException {
     Files.createDirectories(data());
     Files.writeString(data().resolve("mine"), "1");
     assertThatThrownBy(() -> restore(snapshot, step -> {}))
@@ -151,7 +151,7 @@ final class DataRestoreTest {
   }
 
   @Test
-  void twoRestoresDoNotWriteIntoOnePlace() throws IOException {
+  void concurrentRestoresCannotShareDirectory() throws IOException {
     restore(
         snapshot,
         step -> {
@@ -165,7 +165,7 @@ final class DataRestoreTest {
   }
 
   @Test
-  void everyDamageIsFoundAndLeavesNothing() throws IOException {
+  void everyCorruptionIsDetectedAndLeavesNoData() throws IOException {
     byte[] sound = Files.readAllBytes(snapshot);
     Random random = new Random(42);
     for (int i = 0; i < DAMAGES; i++) {
@@ -195,7 +195,7 @@ final class DataRestoreTest {
   }
 
   @Test
-  void filesThatAreNoSnapshotAreNamedForWhatTheyAre() throws IOException {
+  void errorIdentifiesTypeOfNonSnapshotFile() throws IOException {
     byte[] sound = Files.readAllBytes(snapshot);
     byte[] newer = sound.clone();
     newer[11] = 99;

@@ -22,7 +22,7 @@ final class DiskFaultTest {
   }
 
   @Test
-  void aFullDiskIsKnownByItsWordsOrByItsRoom() {
+  void fullDiskIsDetectedByMessageOrFreeSpace() {
     Throwable words = new IllegalStateException(new IOException("No space left on device"));
     assertThat(told(words, 900 * MIB).orElseThrow())
         .startsWith(
@@ -33,14 +33,14 @@ final class DiskFaultTest {
   }
 
   @Test
-  void aDiskWithRoomThatTakesNoWriteFails() {
+  void writeErrorWithFreeSpaceIsDiskFailure() {
     assertThat(told(new IOException("Input/output error"), 900 * MIB).orElseThrow())
         .startsWith("the disk failed: the log failed (Input/output error; ")
         .contains("replace the node");
   }
 
   @Test
-  void aDiskThatDoesNotTellItsRoomFailsToo() {
+  void unreadableFreeSpaceIsDiskFailure() {
     FreeSpace broken =
         () -> {
           throw new IOException("Input/output error");
@@ -54,7 +54,7 @@ final class DiskFaultTest {
   }
 
   @Test
-  void whatIsNotTheDisksIsNotBlamedOnIt() {
+  void otherErrorsAreNotBlamedOnDisk() {
     assertThat(told(new IllegalStateException("entry 7 could not be applied"), 0)).isEmpty();
     assertThat(told(new IllegalStateException(new BindException("in use")), 0)).isEmpty();
   }

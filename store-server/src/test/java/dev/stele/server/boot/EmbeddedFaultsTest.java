@@ -28,7 +28,7 @@ final class EmbeddedFaultsTest {
   }
 
   @Test
-  void aFaultDuringTheStartStopsTheNodeOnceThereIsOne() throws InterruptedException {
+  void faultDuringStartupStopsNodeOnceItExists() throws InterruptedException {
     faults.fatal("early", new IllegalStateException("disk"));
     assertThat(stops).hasValue(0);
     faults.armed(this::stop);

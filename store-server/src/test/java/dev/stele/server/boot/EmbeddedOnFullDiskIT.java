@@ -32,7 +32,7 @@ final class EmbeddedOnFullDiskIT {
   @TempDir private Path directory;
 
   @Test
-  void itStopsAndSaysSoAndComesBackWithAllThatItAcknowledged() throws Exception {
+  void nodeStopsOnFullDiskAndRecoversAcknowledgedWrites() throws Exception {
     SplittableRandom random = new SplittableRandom(SEED);
     try (LoopDisk disk = LoopDisk.makeOrSkip(directory, 160 << 20);
         DiskFleet fleet = new DiskFleet(disk.root().resolve("n0"))) {

@@ -20,8 +20,7 @@ final class FailingDiskIT {
 
   @ParameterizedTest
   @CsvSource({"/raft/, cannot write the Raft log", "/store/, the background flush failed"})
-  void theNodeEndsWithWhatFailedAndNothingAcknowledgedIsLost(String part, String what)
-      throws Exception {
+  void nodeExitsWithCauseAndLosesNoAcknowledgedWrite(String part, String what) throws Exception {
     FaultyDisk disk = FaultyDisk.buildOrSkip(directory);
     try (DiskFleet fleet = new DiskFleet(directory.resolve("n0"))) {
       TestProcess node = fleet.start(disk.environment(), 0, "storage.reserve=0B");

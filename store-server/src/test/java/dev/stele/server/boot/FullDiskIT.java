@@ -34,7 +34,7 @@ final class FullDiskIT {
   @TempDir private Path directory;
 
   @Test
-  void putsAreRefusedBeforeAnythingDiesAndDeletesMakeRoomForThemAgain() throws Exception {
+  void putsAreRejectedBeforeDiskFillsAndResumeAfterDeletes() throws Exception {
     try (LoopDisk disk = LoopDisk.makeOrSkip(directory, 256 * MIB);
         DiskFleet fleet = new DiskFleet(disk.root().resolve("n0"))) {
       TestProcess node = fleet.start(0, "storage.reserve=" + RESERVE_MIB + "MiB");
@@ -59,7 +59,7 @@ final class FullDiskIT {
 
   @Tag("long")
   @Test
-  void aFollowerWhoseDiskIsFullEndsAndComesBackWhenThereIsRoom() throws Exception {
+  void followerExitsOnFullDiskAndRecoversWithFreeSpace() throws Exception {
     try (LoopDisk disk = LoopDisk.makeOrSkip(directory, 96 * MIB);
         DiskFleet fleet =
             new DiskFleet(

@@ -34,7 +34,7 @@ final class LargeLogIT {
   @TempDir private Path directory;
 
   @Test
-  void nodesRestartOnLargeSegmentsThatTheyKeptForAPeerAndBringItUpToDate() throws Exception {
+  void nodesRestartOnLargeRetainedLogAndCatchUpPeer() throws Exception {
     String[] settings = {
       "raft.segment-size=32MiB",
       "raft.election-timeout-min=2s",

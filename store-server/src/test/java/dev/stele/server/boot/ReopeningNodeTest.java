@@ -85,7 +85,7 @@ final class ReopeningNodeTest {
   }
 
   @Test
-  void aNodeThatOpensAgainHasThePortsThatItHad() {
+  void reopenedNodeKeepsItsPorts() {
     awaitLeader();
     int api = node.last().api().port();
     int http = node.last().http().port();
@@ -103,7 +103,7 @@ final class ReopeningNodeTest {
 
   /** The node has that state only once it is open again, so it must not wait for the read. */
   @Test
-  void aReadThatWaitsForALaterStateDoesNotHoldUpANodeThatOpensAgain() {
+  void readAwaitingRevisionDoesNotBlockReopen() {
     awaitLeader();
     await().atMost(SOON).until(() -> node.last().store().meta().identity().isPresent());
     ManagedChannel channel =
@@ -141,7 +141,7 @@ final class ReopeningNodeTest {
   }
 
   @Test
-  void aNodeThatIsToldToStopWhileItOpensAgainStops() throws InterruptedException {
+  void stopDuringReopenStopsNode() throws InterruptedException {
     awaitLeader();
     Thread stopping = Thread.currentThread();
     CountDownLatch closed = new CountDownLatch(1);
@@ -166,7 +166,7 @@ final class ReopeningNodeTest {
   }
 
   @Test
-  void aNodeThatCannotOpenAgainSaysSoOnce() throws Exception {
+  void failedReopenIsReportedOnce() throws Exception {
     awaitLeader();
     int api = node.last().api().port();
     CompletableFuture<ServerSocket> thief = new CompletableFuture<>();

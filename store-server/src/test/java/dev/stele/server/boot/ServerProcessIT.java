@@ -69,7 +69,7 @@ final class ServerProcessIT {
   }
 
   @Test
-  void aProcessSaysWhenItServesAndStopsInOrderWhenTold() throws Exception {
+  void processReportsReadinessAndShutsDownGracefully() throws Exception {
     for (int start = 1; start <= 2; start++) {
       try (TestProcess server = server()) {
         assertThat(server.awaitLine("- listening")).contains("node=\"n0\"", "term=", "revision=");
@@ -87,7 +87,7 @@ final class ServerProcessIT {
   }
 
   @Test
-  void aThreadThatDiesEndsTheProcessAtOnce() throws Exception {
+  void dyingThreadExitsProcessImmediately() throws Exception {
     try (TestProcess server = server("doomed")) {
       server.awaitLine("- ready");
       server.endInput();
@@ -99,7 +99,7 @@ final class ServerProcessIT {
   }
 
   @Test
-  void aFolderThatAnotherProcessHasIsRefused() throws Exception {
+  void directoryLockedByAnotherProcessIsRejected() throws Exception {
     try (TestProcess other = new TestProcess(Holder.class, directory.toString())) {
       other.awaitLine("held");
       assertThatThrownBy(() -> DataDirectory.open(directory, "stele", "n0"))

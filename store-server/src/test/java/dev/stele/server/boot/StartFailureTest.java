@@ -39,7 +39,7 @@ final class StartFailureTest {
   }
 
   @Test
-  void anAddressThatCantBeUsedIsNamedWithItsKey() {
+  void unusableAddressIsReportedWithItsConfigKey() {
     says(
         listening(new BindException("Address already in use")),
         3,
@@ -73,7 +73,7 @@ final class StartFailureTest {
   }
 
   @Test
-  void whatTheDiskDoesIsToldFromWhatThisProcessMayNot() {
+  void distinguishesDiskFailuresFromPermissionErrors() {
     says(
         opening(new UncheckedIOException(new IOException("No space left on device"))),
         74,
@@ -94,7 +94,7 @@ final class StartFailureTest {
   }
 
   @Test
-  void anythingElseIsToldWithAllItsCausesOnce() {
+  void otherFailuresListEachCauseOnce() {
     IllegalStateException cause = new IllegalStateException("the marker\nis gone");
     says(
         opening(new IllegalStateException("not opened: " + cause.getMessage(), cause)),

@@ -21,7 +21,7 @@ final class StartSpaceTest {
   }
 
   @Test
-  void withoutACopyANodeIsRefusedBeforeItsStoreIsTouched() throws IOException {
+  void lowSpaceWithoutSnapshotFailsBeforeOpeningStore() throws IOException {
     assertThatThrownBy(() -> room(false).before())
         .isInstanceOf(StartException.class)
         .hasMessageContaining("raft.min-free-space");
@@ -30,7 +30,7 @@ final class StartSpaceTest {
   }
 
   @Test
-  void aWholeCopyMakesItsRoomWhenTheStoreIsOpened() throws IOException {
+  void completeSnapshotDefersSpaceCheckUntilStoreOpens() throws IOException {
     StartSpace room = room(true);
     room.before();
     free = WANTED;
@@ -39,7 +39,7 @@ final class StartSpaceTest {
   }
 
   @Test
-  void aCopyThatIsNotWholeGoesIfItTakesTheRoomToStartIn() throws IOException {
+  void partialSnapshotIsDeletedToFreeSpaceForStartup() throws IOException {
     StartSpace room = room(true);
     room.before();
     room.after(() -> free = WANTED);

@@ -52,7 +52,7 @@ final class AccessGuardTest {
   }
 
   @Test
-  void onlyWhatIsEnforcedIsRefused() {
+  void rejectsOnlyWhenEnforcing() {
     assertThat(accesses.refuses(Verdict.ALLOWED, "a", () -> "nobody asks")).isFalse();
     assertThat(accesses.refuses(Verdict.OBSERVED, "a", () -> "a may not")).isFalse();
     assertThat(accesses.refuses(Verdict.REFUSED, "a", () -> "a may not")).isTrue();
@@ -61,7 +61,7 @@ final class AccessGuardTest {
   }
 
   @Test
-  void whoRepeatsItselfDoesNotFillTheLog() {
+  void repeatedDenialsDoNotFloodLog() {
     for (int call = 0; call < 3; call++) {
       accesses.refuses(Verdict.REFUSED, "a", () -> "a may not");
     }
@@ -104,7 +104,7 @@ final class AccessGuardTest {
   }
 
   @Test
-  void whoMayHaveLostItsRightsIsNotServedForEver() {
+  void stalePermissionsStopBeingHonored() {
     Permissions permissions =
         Permissions.NONE
             .after(fact("role/operator", "write cluster"))

@@ -26,7 +26,7 @@ final class ChangeQueueTest {
   }
 
   @Test
-  void onlyChangesOfClaimsAreToldInTheirOrder() {
+  void deliversOnlyClaimChangesInOrder() {
     feed.open(() -> {});
     claims.owned(2, 1);
     claims.put(Key.of("config/a"), Bytes.utf8("x"));
@@ -38,7 +38,7 @@ final class ChangeQueueTest {
   }
 
   @Test
-  void atItsBoundNothingIsMissedAndBeyondItItSaysSo() {
+  void reportsOverflowBeyondBufferLimit() {
     feed.open(() -> {});
     for (int i = 0; i < feed.maxChanges(); i++) {
       claims.owned(1, i);
@@ -58,7 +58,7 @@ final class ChangeQueueTest {
   }
 
   @Test
-  void claimsWithLongBodiesAreKeptUpToTheirBytes() {
+  void largeClaimsAreBufferedUpToByteLimit() {
     feed.open(() -> {});
     Bytes long64 = Bytes.wrap(new byte[64 << 10]);
     int most = (int) (feed.maxBytes() / long64.length());
@@ -72,7 +72,7 @@ final class ChangeQueueTest {
   }
 
   @Test
-  void whatCameBeforeItWasClosedIsForgotten() {
+  void closeDiscardsBufferedChanges() {
     feed.open(() -> {});
     for (int i = 0; i <= feed.maxChanges(); i++) {
       claims.owned(1, i);

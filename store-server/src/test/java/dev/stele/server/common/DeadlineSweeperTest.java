@@ -23,7 +23,7 @@ final class DeadlineSweeperTest {
       };
 
   @Test
-  void itRestsWhileNothingWaitsAndComesBackWhenArmed() {
+  void sleepsWhileIdleAndWakesWhenArmed() {
     AtomicInteger rounds = new AtomicInteger();
     AtomicBoolean waits = new AtomicBoolean();
     try (DeadlineSweeper sweep = new DeadlineSweeper(Ticker.SYSTEM, FAULTS)) {
@@ -42,7 +42,7 @@ final class DeadlineSweeperTest {
   }
 
   @Test
-  void nobodyWhoArmsIsForgotten() {
+  void armingNeverLosesWakeUp() {
     ConcurrentLinkedQueue<CompletableFuture<Void>> waiting = new ConcurrentLinkedQueue<>();
     try (DeadlineSweeper sweep = new DeadlineSweeper(Ticker.SYSTEM, FAULTS)) {
       sweep.add(
@@ -63,7 +63,7 @@ final class DeadlineSweeperTest {
   }
 
   @Test
-  void closingEndsWhateverWaits() {
+  void closeEndsAllWaiters() {
     ManualTicker ticker = new ManualTicker();
     DeadlineSweeper sweep = new DeadlineSweeper(ticker, FAULTS);
     long deadline = ticker.in(60_000);
@@ -80,7 +80,7 @@ final class DeadlineSweeperTest {
   }
 
   @Test
-  void aFailureIsAFault() throws InterruptedException {
+  void sweepFailureIsReportedAsFault() throws InterruptedException {
     CountDownLatch fatal = new CountDownLatch(1);
     try (DeadlineSweeper sweep =
         new DeadlineSweeper(Ticker.SYSTEM, (what, cause) -> fatal.countDown())) {

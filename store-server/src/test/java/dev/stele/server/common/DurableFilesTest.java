@@ -17,14 +17,14 @@ final class DurableFilesTest {
 
   /** This once stopped a node: Ratis had decided the election while the vote was being synced. */
   @Test
-  void anInterruptNeitherCutsTheSyncShortNorGetsLost() throws IOException {
+  void interruptDoesNotAbortSyncAndIsPreserved() throws IOException {
     Thread.currentThread().interrupt();
     DurableFiles.REAL.sync(directory);
     assertThat(Thread.interrupted()).isTrue();
   }
 
   @Test
-  void interruptsThatComeMeanwhileAreNoFailureOfTheDisk() throws Exception {
+  void concurrentInterruptsDoNotFailSync() throws Exception {
     Thread syncing = Thread.currentThread();
     Thread interrupting =
         new Thread(
@@ -42,14 +42,14 @@ final class DurableFilesTest {
   }
 
   @Test
-  void aFolderThatIsNotThereIsAFailure() {
+  void missingDirectoryFails() {
     assertThatThrownBy(() -> DurableFiles.REAL.sync(directory.resolve("none")))
         .isInstanceOf(NoSuchFileException.class);
   }
 
   /** The thread that records an alarm is interrupted when the node stops. */
   @Test
-  void aFileIsReplacedWholeUnderAnInterrupt() throws IOException {
+  void fileIsReplacedAtomicallyDespiteInterrupt() throws IOException {
     Path file = directory.resolve("file");
     DurableFiles.REAL.replace(file, new byte[] {1});
     Thread.currentThread().interrupt();
@@ -60,7 +60,7 @@ final class DurableFilesTest {
   }
 
   @Test
-  void aNodeThatStopsBetweenTwoStepsKeepsTheOldFile() throws IOException {
+  void crashDuringReplaceKeepsOldFile() throws IOException {
     Path file = directory.resolve("file");
     DurableFiles.REAL.replace(file, new byte[] {1});
     DurableFiles ending =
@@ -78,7 +78,7 @@ final class DurableFilesTest {
   }
 
   @Test
-  void aFolderIsDeletedWithEverythingInIt() throws IOException {
+  void deletesDirectoryRecursively() throws IOException {
     Path folder = directory.resolve("folder");
     Files.createDirectories(folder.resolve("inner"));
     Files.writeString(folder.resolve("inner/file"), "x");

@@ -53,19 +53,19 @@ final class LowPriorityExecutorTest {
   }
 
   @Test
-  void aReadThatNeverWaitedForAProcessorIsFollowedAtOnce() {
+  void noPauseAfterReadWithoutCpuWait() {
     read(50, 50);
     assertThat(clocks.rests).isEmpty();
   }
 
   @Test
-  void aReadThatHadToWaitIsFollowedByALongerRest() {
+  void cpuWaitCausesLongerPause() {
     read(12, 10);
     assertThat(clocks.rests).containsExactly(2 * LowPriorityExecutor.RESTS_PER_WAIT * MILLI);
   }
 
   @Test
-  void theMoreReadsWaitTheLongerItRests() {
+  void pauseGrowsAsMoreReadsWait() {
     reader
         .getQueue()
         .addAll(
@@ -78,7 +78,7 @@ final class LowPriorityExecutorTest {
   }
 
   @Test
-  void noRestIsLongerThanTheBound() {
+  void pauseIsCapped() {
     read(5_000, 10);
     assertThat(clocks.rests).containsExactly(LowPriorityExecutor.MAX_REST_NANOS);
   }

@@ -29,12 +29,12 @@ final class RetryDelayTest {
   }
 
   @Test
-  void theFirstAtTheEdgeAreAskedToWaitFiftyMilliseconds() {
+  void initialDelayIsFiftyMilliseconds() {
     assertThat(aWhile(1_000, 0)).isEqualTo(Duration.ofMillis(50));
   }
 
   @Test
-  void itDoublesForEachWhileInWhichMoreAreRefusedThanServed() {
+  void delayDoublesEachIntervalWithMoreRejectedThanServed() {
     aWhile(3, 2);
     assertThat(aWhile(3, 2)).isEqualTo(Duration.ofMillis(100));
     assertThat(aWhile(3, 2)).isEqualTo(Duration.ofMillis(200));
@@ -42,7 +42,7 @@ final class RetryDelayTest {
   }
 
   @Test
-  void itHalvesForEachWhileInWhichAsManyAreServed() {
+  void delayHalvesEachIntervalWithAsManyServedAsRejected() {
     aWhile(3, 0);
     aWhile(3, 0);
     aWhile(3, 3);
@@ -51,7 +51,7 @@ final class RetryDelayTest {
   }
 
   @Test
-  void itNeverGrowsBeyondFiveSeconds() {
+  void delayIsCappedAtFiveSeconds() {
     for (int i = 0; i < 100; i++) {
       aWhile(2, 0);
     }
@@ -59,7 +59,7 @@ final class RetryDelayTest {
   }
 
   @Test
-  void quietBringsItBackToTheEdge() {
+  void idlePeriodResetsDelay() {
     for (int i = 0; i < 100; i++) {
       aWhile(2, 0);
     }
@@ -68,7 +68,7 @@ final class RetryDelayTest {
   }
 
   @Test
-  void itIsInProportionToHowFullTheQueueIs() {
+  void delayIsProportionalToQueueFill() {
     for (int i = 0; i < 5; i++) {
       aWhile(2, 0);
     }
@@ -86,7 +86,7 @@ final class RetryDelayTest {
   }
 
   @Property(tries = 200)
-  void itStaysBetweenItsBounds(
+  void delayStaysWithinBounds(
       @ForAll @IntRange(max = 20) int refused,
       @ForAll @IntRange(max = 20) int done,
       @ForAll @IntRange(min = 1, max = 40) int whiles) {

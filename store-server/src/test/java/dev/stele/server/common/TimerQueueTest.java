@@ -61,7 +61,7 @@ final class TimerQueueTest {
   }
 
   @Test
-  void hasteningMovesOnlyWhatIsScheduledForLater() {
+  void hastenMovesOnlyTimersScheduledLater() {
     queue.schedule(first, in(3));
     queue.schedule(second, in(1));
     queue.hasten(first, in(2));
@@ -73,7 +73,7 @@ final class TimerQueueTest {
   }
 
   @Test
-  void whatIsCancelledIsNeverDue() {
+  void cancelledTimerNeverFires() {
     queue.schedule(first, in(0));
     queue.cancel(first);
     queue.cancel(second);

@@ -50,7 +50,7 @@ final class WorkerThreadTest {
   }
 
   @Test
-  void aWakeUpDuringAStepBringsAboutAnother() throws InterruptedException {
+  void wakeUpDuringStepTriggersAnotherStep() throws InterruptedException {
     CountDownLatch inStep = new CountDownLatch(1);
     CountDownLatch goOn = new CountDownLatch(1);
     try (WorkerThread thread =
@@ -72,7 +72,7 @@ final class WorkerThreadTest {
   }
 
   @Test
-  void itSleepsNoLongerThanAStepSays() {
+  void sleepsNoLongerThanStepRequests() {
     try (WorkerThread thread =
         start(() -> steps.incrementAndGet() < 4 ? 1_000_000 : WorkerThread.UNTIL_WOKEN)) {
       await().until(() -> steps.get() == 4);
@@ -81,7 +81,7 @@ final class WorkerThreadTest {
   }
 
   @Test
-  void aRestIsCutShortByClosingAlone() throws InterruptedException {
+  void onlyCloseCutsPauseShort() throws InterruptedException {
     AtomicReference<WorkerThread> self = new AtomicReference<>();
     CountDownLatch resting = new CountDownLatch(1);
     AtomicReference<Boolean> goesOn = new AtomicReference<>();
@@ -106,7 +106,7 @@ final class WorkerThreadTest {
   }
 
   @Test
-  void anInterruptOfTheCallerNeitherCutsClosingShortNorGetsLost() throws InterruptedException {
+  void interruptDoesNotAbortCloseAndIsPreserved() throws InterruptedException {
     CountDownLatch inStep = new CountDownLatch(1);
     CountDownLatch goOn = new CountDownLatch(1);
     WorkerThread thread =
@@ -133,7 +133,7 @@ final class WorkerThreadTest {
   }
 
   @Test
-  void aStepThatFailsIsAFaultAndTheLast() {
+  void failingStepReportsFaultAndStopsWorker() {
     IllegalStateException broken = new IllegalStateException("broken");
     try (WorkerThread thread =
         start(
@@ -150,7 +150,7 @@ final class WorkerThreadTest {
 
   /** The fault policy of an embedded node closes its parts on the thread that failed. */
   @Test
-  void itMayBeClosedByItself() {
+  void workerCanCloseItself() {
     AtomicReference<WorkerThread> self = new AtomicReference<>();
     WorkerThread thread =
         new WorkerThread(
@@ -168,7 +168,7 @@ final class WorkerThreadTest {
   }
 
   @Test
-  void whatAnInterruptedStepThrowsIsNoFault() throws InterruptedException {
+  void exceptionFromInterruptedStepIsNotAFault() throws InterruptedException {
     CountDownLatch inStep = new CountDownLatch(1);
     WorkerThread thread =
         start(
@@ -184,7 +184,7 @@ final class WorkerThreadTest {
   }
 
   @Test
-  void aStepThatHangsIsWaitedForOnlySoLong() throws InterruptedException {
+  void waitForHungStepIsBounded() throws InterruptedException {
     CountDownLatch inStep = new CountDownLatch(1);
     CountDownLatch goOn = new CountDownLatch(1);
     WorkerThread thread =

@@ -119,7 +119,7 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
-  void aFollowerThatIsNotFarEnoughIsPassedOver() {
+  void laggingFollowerIsSkipped() {
     follower.index = 80;
     need(90);
     awaitCopy();
@@ -128,7 +128,7 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
-  void aNodeThatDoesNotAnswerHoldsNobodyUp() {
+  void unresponsiveNodeDoesNotBlockDownload() {
     follower.silent = true;
     follower.told.complete(null);
     CompletableFuture<Boolean> waitedForIt = new CompletableFuture<>();
@@ -140,7 +140,7 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
-  void aNodeThatAnswersLateIsCopiedFromWhenNoOtherOneAnswers() {
+  void slowNodeIsUsedWhenNoOtherResponds() {
     follower.silent = true;
     leader.close();
     need(90);
@@ -152,7 +152,7 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
-  void nothingIsTakenFromACorruptNode() {
+  void neverDownloadsFromCorruptNode() {
     follower.alarm = Optional.of("CORRUPT");
     need(90);
     awaitCopy();
@@ -161,7 +161,7 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
-  void inADisputeTheLeadersStateIsTaken() {
+  void downloadsFromLeaderDuringHashDispute() {
     follower.alarm = Optional.of("DISPUTED");
     leader.alarm = Optional.of("DISPUTED");
     leader.leads = true;
@@ -171,7 +171,7 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
-  void aCopyIsNotTakenIfItsNodeTurnedOutToBeCorruptMeanwhile() {
+  void downloadIsDiscardedIfSourceTurnsOutCorrupt() {
     follower.alarmAtEnd = Optional.of("CORRUPT");
     need(90);
     awaitCopy();
@@ -180,7 +180,7 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
-  void aCopyThatBrokeOffIsGoneOnWith() {
+  void interruptedDownloadResumes() {
     follower.breaksAt = 20_000;
     leader.index = 80;
     need(90);
@@ -190,7 +190,7 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
-  void aDamagedStateIsRefusedAndCopiedAgain() {
+  void corruptCheckpointIsRejectedAndDownloadedAgain() {
     intake.damaged = true;
     need(90);
     awaitCopy();
@@ -198,7 +198,7 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
-  void aStateThatIsRefusedIsNotCopied() {
+  void rejectedCheckpointIsNotDownloaded() {
     intake.refusal = "it is of another cluster";
     need(90);
     await().during(Duration.ofSeconds(1)).atMost(SOON).until(() -> copies.get() == 0);
@@ -207,7 +207,7 @@ final class CheckpointDownloaderTest {
   }
 
   @Test
-  void nothingIsCopiedOnceTheLogHasEverything() {
+  void skipsDownloadOnceLogHasCaughtUp() {
     follower.index = 0;
     leader.index = 0;
     need(90);

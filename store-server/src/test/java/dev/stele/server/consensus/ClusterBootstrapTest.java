@@ -94,7 +94,7 @@ final class ClusterBootstrapTest {
   }
 
   @Test
-  void whoSetsTheModeOfAClusterThatIsFormedIsToldOnceThatNothingChanges() {
+  void modeSettingOnFormedClusterWarnsOnceAndIsIgnored() {
     tend("observe");
     store.commit(
         new LogPosition(1, 1),

@@ -68,7 +68,7 @@ final class ConsensusMetricsTest {
   }
 
   @Test
-  void theNodeShowsWhereItStands() {
+  void metricsShowNodeState() {
     assertThat(value("stele.leader")).isEqualTo(1);
     assertThat(value("stele.term")).isEqualTo(4);
     assertThat(value("stele.revision")).isEqualTo(9);
@@ -81,7 +81,7 @@ final class ConsensusMetricsTest {
   }
 
   @Test
-  void kindsAndPeersComeAndGoAndTheirValuesAreThoseOfNow() {
+  void kindAndPeerSeriesTrackCurrentState() {
     assertThat(value("stele.facts", "kind", "config")).isEqualTo(3);
     assertThat(value("stele.raft.lag", "peer", "n2")).isEqualTo(30);
     meta = facts(Map.of("config", 5L, "claim", 2L));
@@ -99,7 +99,7 @@ final class ConsensusMetricsTest {
   }
 
   @Test
-  void theyCanBeReadWhileTheyAreRenewed() {
+  void scrapeDuringRefreshSeesAllMetrics() {
     // If there was only one row, replacing it would replace the whole metric.
     meta = facts(Map.of("config", 3L));
     commits = Map.of("n1", 100L);
@@ -123,7 +123,7 @@ final class ConsensusMetricsTest {
   }
 
   @Test
-  void nothingIsLeftOfANodeThatIsGone() {
+  void metricsAreRemovedOnClose() {
     metrics.unbind();
     assertThat(meters.scrape()).doesNotContain("stele_");
   }

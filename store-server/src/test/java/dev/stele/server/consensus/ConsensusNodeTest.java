@@ -87,7 +87,7 @@ final class ConsensusNodeTest {
   }
 
   @Test
-  void acknowledgedWritesOutliveAllNodes() throws Exception {
+  void acknowledgedWritesSurviveFullClusterRestart() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
       for (int i = 0; i < 20; i++) {
         cluster.write("config/k" + i, "v" + i);
@@ -225,7 +225,7 @@ final class ConsensusNodeTest {
   }
 
   @Test
-  void aNodeThatLosesItsLeaderTellsForHowLong() throws Exception {
+  void nodeReportsTimeWithoutLeader() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
       cluster.write(KEY, "blue");
       cluster.awaitEqualStates();
@@ -317,7 +317,7 @@ final class ConsensusNodeTest {
   }
 
   @Test
-  void theMetersTellWhereTheNodeStands() throws Exception {
+  void metricsShowNodeState() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
       cluster.write("config/a", "1");
       cluster.write("desired/b", "2");

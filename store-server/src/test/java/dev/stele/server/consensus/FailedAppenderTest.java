@@ -20,7 +20,7 @@ final class FailedAppenderTest {
   @TempDir Path directory;
 
   @Test
-  void aLeaderGoesOnSendingAndStillStepsDownForALaterTerm() throws Exception {
+  void leaderKeepsReplicatingAndStepsDownForHigherTerm() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).nodes(3).start()) {
       cluster.write("config/first", "1");
       TestNode leader = cluster.leader();
@@ -46,7 +46,7 @@ final class FailedAppenderTest {
 
   /** Ratis waits for the senders under its lock when a leader steps down. */
   @Test
-  void aSenderNeedsNoLockOfRatisToEnd() throws Exception {
+  void appenderEndsWithoutRatisServerLock() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
       TestNode leader = cluster.leader();
       long later = leader.standing().term() + 1;

@@ -60,7 +60,7 @@ final class MembershipPlanTest {
   }
 
   @Test
-  void aNodeThatIsToStayALearnerDoes() {
+  void permanentLearnerIsNotPromoted() {
     learners = nodes(3);
     assertThat(next(new Add(node(3), true))).isInstanceOf(Finished.class);
     assertThat(next(new Promote("n3"))).isInstanceOf(Configure.class);
@@ -83,7 +83,7 @@ final class MembershipPlanTest {
   }
 
   @Test
-  void noMoreNodesThanAreAllowed() {
+  void nodeCountIsLimited() {
     voters =
         IntStream.range(0, ConsensusSettings.MAX_NODES - 1)
             .mapToObj(MembershipPlanTest::node)
@@ -94,7 +94,7 @@ final class MembershipPlanTest {
   }
 
   @Test
-  void aNodeThatIsNoneIsNamedAndARemovedOneIsDone() {
+  void unknownNodeIsNotFoundAndRemovalIsIdempotent() {
     for (Change change : List.of(new Remove("n9"), new Promote("n9"), new Transfer("n9"))) {
       assertRefused(change, Reason.NOT_FOUND, "id");
     }
@@ -103,7 +103,7 @@ final class MembershipPlanTest {
   }
 
   @Test
-  void theLastVoterStays() {
+  void lastVoterCannotBeRemoved() {
     voters = nodes(0);
     learners = nodes(3);
     assertRefused(new Remove("n0"), Reason.UNSAFE_CHANGE, "id");
@@ -111,7 +111,7 @@ final class MembershipPlanTest {
   }
 
   @Test
-  void whoIsAliveMustStayAMajority() {
+  void changeMustKeepQuorumOfLiveVoters() {
     alive.remove("n1");
     // Only one of n0 and n1 would be left.
     assertRefused(new Remove("n2"), Reason.UNSAFE_CHANGE, "id");
@@ -119,7 +119,7 @@ final class MembershipPlanTest {
   }
 
   @Test
-  void aLeaderThatGoesHandsOverToTheFurthestFirst() {
+  void removedLeaderFirstTransfersToMostCurrentVoter() {
     assertThat(next(new Remove("n0"))).isEqualTo(new HandOver(List.of("n2", "n1")));
     assertThat(next(new Transfer("n1"))).isEqualTo(new HandOver(List.of("n1")));
     assertThat(next(new Transfer("n0"))).isInstanceOf(Finished.class);

@@ -47,7 +47,7 @@ final class NoOpProposerTest {
   }
 
   @Test
-  void aMemberBehindAnIdleLogGetsAnEntryThatChangesNothing() {
+  void laggingMemberOnIdleLogTriggersNoOp() {
     member = 0;
     pass(NoOpProposer.FIRST_PAUSE.plusMillis(200), true);
     assertThat(proposed)
@@ -55,7 +55,7 @@ final class NoOpProposerTest {
   }
 
   @Test
-  void whileOthersWriteNothingIsAdded() {
+  void noNoOpWhileOtherWritesFlow() {
     member = 0;
     for (int i = 0; i < 600; i++) {
       commit++;
@@ -65,14 +65,14 @@ final class NoOpProposerTest {
   }
 
   @Test
-  void aDeadMemberCostsAnEntryAMinuteInTheEnd() {
+  void noOpsForDeadMemberBackOffToOnePerMinute() {
     member = 0;
     pass(Duration.ofHours(1), false);
     assertThat(proposed).hasSizeBetween(60, 70);
   }
 
   @Test
-  void onlyAReadyLeaderNudges() {
+  void onlyReadyLeaderProposesNoOps() {
     member = 0;
     ready = false;
     pass(Duration.ofMinutes(10), false);

@@ -21,7 +21,7 @@ final class PowerLossIT {
   @TempDir private Path directory;
 
   @Test
-  void aVoteThatWasToldStandsAfterPowerLoss() throws Exception {
+  void grantedVoteSurvivesPowerLoss() throws Exception {
     assertThat(votesTwice(true)).isFalse();
   }
 

@@ -18,7 +18,7 @@ final class RaftListenerTest {
   @TempDir Path directory;
 
   @Test
-  void aTakenPortIsAnErrorAndNotTheEndOfTheProcess() throws Exception {
+  void portInUseThrowsInsteadOfExitingProcess() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).nodes(1).build();
         ServerSocket taken =
             new ServerSocket(raftPort(cluster.node("n1")), 1, InetAddress.getLoopbackAddress())) {

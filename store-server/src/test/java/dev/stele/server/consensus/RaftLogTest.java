@@ -27,7 +27,7 @@ final class RaftLogTest {
   @TempDir Path directory;
 
   @Test
-  void whatIsDurableIsPurgedInWholeFiles() throws Exception {
+  void durableEntriesArePurgedInWholeSegments() throws Exception {
     try (TestCluster cluster = smallFiles(3).start()) {
       fill(cluster);
       cluster.awaitEqualStates();
@@ -46,7 +46,7 @@ final class RaftLogTest {
   }
 
   @Test
-  void whatIsNotDurableIsKept() throws Exception {
+  void entriesNotYetDurableInStoreAreKept() throws Exception {
     try (TestCluster cluster = smallFiles(1).start()) {
       fill(cluster);
       TestNode node = cluster.leader();

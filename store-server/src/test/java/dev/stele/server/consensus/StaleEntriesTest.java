@@ -45,7 +45,7 @@ final class StaleEntriesTest {
    * the old leader's entry still stands in its place.
    */
   @Test
-  void whatTheNextLeaderReplacesIsNeverApplied() throws Exception {
+  void entriesOverwrittenByNextLeaderAreNeverApplied() throws Exception {
     TestCluster.Plan plan = new TestCluster.Plan(directory).wrapping((id, store) -> noting(store));
     try (TestCluster cluster = plan.build()) {
       cluster.node("n1").start();

@@ -37,7 +37,7 @@ final class StaleReadTest {
   @TempDir Path directory;
 
   @Test
-  void aDeposedLeaderThatDoesNotKnowItDoesNotAnswerALinearizableRead() throws Exception {
+  void deposedLeaderDoesNotServeLinearizableRead() throws Exception {
     try (TestCluster cluster = clusterThatBelievesLong()) {
       TestNode old = firstLeader(cluster);
       assertThat(now(old.write(KEY, "blue"))).isInstanceOf(Proposal.Decided.class);
@@ -57,7 +57,7 @@ final class StaleReadTest {
   }
 
   @Test
-  void onceItIsBackItReadsTheNewValue() throws Exception {
+  void deposedLeaderReadsNewValueAfterRejoining() throws Exception {
     try (TestCluster cluster = clusterThatBelievesLong()) {
       TestNode old = firstLeader(cluster);
       assertThat(now(old.write(KEY, "blue"))).isInstanceOf(Proposal.Decided.class);
@@ -73,7 +73,7 @@ final class StaleReadTest {
   }
 
   @Test
-  void theSameReadThroughRatisItselfAnswersWithTheOldValue() throws Exception {
+  void plainRatisReadReturnsStaleValue() throws Exception {
     try (TestCluster cluster = clusterThatBelievesLong()) {
       TestNode old = firstLeader(cluster);
       assertThat(now(old.write(KEY, "blue"))).isInstanceOf(Proposal.Decided.class);

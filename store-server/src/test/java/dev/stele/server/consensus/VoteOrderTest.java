@@ -148,7 +148,7 @@ final class VoteOrderTest {
 
   /** So Ratis leaves the file if the disk has no room for the next vote. */
   @Test
-  void aNodeWhoseFileOfVotesIsEmptyStartsWithTheVoteThatItGave() throws Exception {
+  void emptyVoteFileIsRecoveredWithLastVote() throws Exception {
     try (TestCluster cluster = three()) {
       TestNode node = cluster.node("n1");
       node.start();

@@ -64,7 +64,7 @@ final class CallersTest {
   }
 
   @Test
-  void theNameIsPartOfTheStateUntilSomebodyElseWrites() {
+  void callerNameIsPartOfStateUntilOverwritten() {
     decide(put());
     long unnamed = store.meta().contentHash() - store.latest().fact(KEY).orElseThrow().hash();
     decide(new CallerCommand(ALICE, put()));
@@ -76,7 +76,7 @@ final class CallersTest {
   }
 
   @Test
-  void aRetryGetsTheNamesThatTheFirstAnswerHad() {
+  void retryReturnsOriginalCallerNames() {
     List<Operation> operations =
         List.of(
             new Operation.PutFact(KEY, Bytes.EMPTY, Optional.empty()),
@@ -93,7 +93,7 @@ final class CallersTest {
   }
 
   @Test
-  void nobodyGetsTheReplyOfAnothersSession() {
+  void callerCannotGetReplyOfAnotherCallersSession() {
     Command write = new IdempotentWrite(new SessionTag(new SessionId(1, 2), 1, 1, 0), put());
     Principal bob = new Principal("bob", Principal.Kind.CLIENT, "");
     decide(new CallerCommand(ALICE, write));
@@ -114,7 +114,7 @@ final class CallersTest {
 
   /** So clients go on when the store begins to know callers. */
   @Test
-  void aSessionWithoutAnOwnerBelongsToTheNextCallerWithAName() {
+  void ownerlessSessionGoesToNextNamedCaller() {
     SessionId id = new SessionId(1, 2);
     decide(new IdempotentWrite(new SessionTag(id, 1, 1, 0), put()));
     Command next = new IdempotentWrite(new SessionTag(id, 2, 1, 0), put());

@@ -97,7 +97,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aClaimThatIsGivenBackIsTheNextOnesAtTheNextEpoch() {
+  void releasedClaimIsReassignedAtNextEpoch() {
     pool("shards", LISTED);
     idle("shards", "a", "b");
     LeaseRef lease = acquire("l", "x");
@@ -114,7 +114,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aRangeGivesWhatCameBackInItsOrderAndThenItsLowestItemThatHasNoClaim() {
+  void rangeReusesReleasedItemsBeforeLowestUnclaimed() {
     pool("ports", new NumberRange(9, 12));
     LeaseRef lease = acquire("l", "x");
     assertThat(nextKey("ports", lease)).isEqualTo("claim/ports/9");
@@ -129,7 +129,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatIsRetiredOrDeletedOfARangeLeavesNoHoleBehind() {
+  void retiredOrDeletedRangeItemsLeaveNoGaps() {
     pool("ports", new NumberRange(0, 3));
     put("claim/ports/0", new ClaimRecord("", 0, State.RETIRED));
     put("claim/ports/2", new ClaimRecord("", 5, State.RETIRED));
@@ -175,7 +175,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void noMoreClaimsAreOwnedThanThePoolsGateAllows() {
+  void poolLimitCapsOwnedClaims() {
     decide(poolPut("shards", new PoolRecord(Loss.IDLE, 2, 0, LISTED)));
     idle("shards", "a", "b", "c");
     LeaseRef lease = acquire("l", "x");
@@ -191,7 +191,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void noOwnerHasMoreClaimsThanItsGateAllows() {
+  void perOwnerLimitCapsClaims() {
     decide(poolPut("shards", new PoolRecord(Loss.IDLE, 0, 1, LISTED)));
     idle("shards", "a", "b", "c");
     LeaseRef lease = acquire("l", "x");
@@ -219,7 +219,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aMemberOfTheSameNameUnderAnotherLeaseStopsNobody() {
+  void drainingMemberOutsideLeaseDoesNotBlockNamesake() {
     pool("shards", LISTED);
     idle("shards", "a");
     LeaseRef lease = acquire("l", "m");
@@ -243,7 +243,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void nobodyTakesOverFromTheLiving() {
+  void takeoverFromLiveOwnerIsRejected() {
     pool("shards", LISTED);
     idle("shards", "a");
     LeaseRef lease = acquire("l", "x");
@@ -266,7 +266,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatIsRetiredIsTakenByNobody() {
+  void retiredClaimCannotBeTaken() {
     pool("shards", LISTED);
     put(SHARD, new ClaimRecord("", 3, State.RETIRED));
     LeaseRef lease = acquire("l", "x");
@@ -312,7 +312,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatWasOwnedBeforeThereWasAPoolCanBeTakenOver() {
+  void claimOwnedBeforePoolExistedCanBeTakenOver() {
     put("claim/shards/a", new ClaimRecord("ghost", 4, State.OWNED));
     decide(poolPut("shards", new PoolRecord(Loss.IDLE, 1, 0, LISTED)));
     LeaseRef lease = acquire("l", "x");
@@ -322,7 +322,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aDrainTellsItsDeadlineAndLeavesTheClaimWithItsOwner() {
+  void drainReportsDeadlineAndKeepsOwner() {
     pool("shards", LISTED);
     idle("shards", "a");
     LeaseRef lease = acquire("l", "x");
@@ -339,7 +339,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aDrainInThePastOrTooFarAheadOrOfNobodysClaimIsRefused() {
+  void drainWithBadDeadlineOrUnownedClaimIsRejected() {
     pool("shards", LISTED);
     idle("shards", "a");
     Key key = Key.of(SHARD);
@@ -363,7 +363,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aDrainThatTookTooLongEndsAsIfTheOwnerWereLost() {
+  void drainTimeoutActsLikeOwnerLoss() {
     for (Loss loss : Loss.values()) {
       String name = loss.toString();
       decide(poolPut(name, new PoolRecord(loss, 0, 0, LISTED)));
@@ -394,7 +394,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void onlyWhoOwnsAClaimGivesItBackAndAtItsEpochOnly() {
+  void releaseRequiresOwnerAndCurrentEpoch() {
     pool("shards", LISTED);
     idle("shards", "a");
     Key key = Key.of(SHARD);
@@ -410,7 +410,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void atTheEndOfALeaseClaimsGoByTheirPoolAndNotByTheirKind() {
+  void leaseEndAppliesPoolPolicyInsteadOfKindPolicy() {
     decide(kindPolicy(LeaseLoss.DELETE));
     decide(poolPut("idle", new PoolRecord(Loss.IDLE, 0, 0, LISTED)));
     decide(poolPut("retire", new PoolRecord(Loss.RETIRE, 0, 0, LISTED)));
@@ -437,7 +437,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatIsRetiredStaysSoAtTheEndOfItsLease() {
+  void retiredClaimStaysRetiredWhenLeaseEnds() {
     LeaseRef lease = acquire("l", "x");
     ClaimRecord retired = new ClaimRecord("x", 1, State.RETIRED);
     for (String key : List.of("claim/plain", SHARD)) {
@@ -489,7 +489,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aHandOverThatWouldGiveTheNextHolderTooMuchIsRefusedWhole() {
+  void handOverExceedingOwnerLimitIsRejectedAtomically() {
     decide(poolPut("shards", new PoolRecord(Loss.IDLE, 0, 2, LISTED)));
     idle("shards", "a", "b", "c");
     LeaseRef lease = acquire("l", "x");
@@ -528,7 +528,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whoseClaimWasRetiredMayStillBeSaidByAPut() {
+  void putOfRetiredClaimMayKeepButNotChangeOwner() {
     pool("shards", LISTED);
     idle("shards", "a");
     LeaseRef lease = acquire("l", "x");
@@ -593,7 +593,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aPoolThatIsWrongIsRefusedAndTheFieldNamed() {
+  void invalidPoolIsRejectedWithItsField() {
     assertPoolRefused(new PoolRecord(Loss.IDLE, -1, 0, LISTED), "body.max_owned");
     assertPoolRefused(new PoolRecord(Loss.IDLE, 0, -1, LISTED), "body.max_owned_per_owner");
     assertPoolRefused(new PoolRecord(Loss.IDLE, 0, 0, new NumberRange(2, 1)), "body.numbers.last");
@@ -618,7 +618,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void thePoolOfARangeHasANameThatItsItemsFitBehind() {
+  void rangePoolNameMustLeaveSpaceForItems() {
     int most = Limits.NAME_MAX_BYTES - 1 - Limits.RANGE_ITEM_MAX_BYTES;
     PoolRange greatest = new NumberRange(Long.MAX_VALUE, Long.MAX_VALUE);
     String name = "p".repeat(most);
@@ -657,7 +657,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aRangeThatChangesInATransactionCountsForWhatFollows() {
+  void rangeChangeInTxnAppliesToLaterOperations() {
     pool("ports", new NumberRange(1, 2));
     put("claim/ports/1", IDLE);
     Bytes other = PoolCodec.encode(new PoolRecord(Loss.IDLE, 0, 0, new NumberRange(7, 8)));
@@ -707,7 +707,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aFullKindOrStoreOrLeaseRefusesAClaimThatWouldCome() {
+  void fullKindStoreOrLeaseRejectsNewClaim() {
     pool("ports", new NumberRange(1, 9));
     LeaseRef lease = acquire("l", "x");
     decide(kindPolicy(LeaseLoss.IDLE));
@@ -726,7 +726,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void tenThousandClaimsAreOwnedUnderALeaseAndNotOneMore() {
+  void leaseOwnsAtMostTenThousandClaims() {
     pool("ports", new NumberRange(1, Limits.RANGE_MAX_ITEMS));
     LeaseRef lease = acquire("l", "x");
     int most = (int) Limits.LEASE_MAX_BOUND_FACTS;

@@ -233,7 +233,7 @@ final class CommandRightsTest {
   }
 
   @Test
-  void whatOnlyTheStoreProposesNeedsNoRights() {
+  void internalCommandsNeedNoRights() {
     enforce("read /");
     List<Command> own =
         List.of(
@@ -274,7 +274,7 @@ final class CommandRightsTest {
   }
 
   @Test
-  void aRetryLearnsWhatHappenedAlthoughItsCallerMayDoNothingAnyMore() {
+  void retryGetsOriginalResultAfterRightsAreRevoked() {
     enforce("write config/");
     Command first = sent(1);
     Result written = decide(first).get(0);
@@ -294,7 +294,7 @@ final class CommandRightsTest {
   }
 
   @Test
-  void onlyAdministratorsWriteThePermissionsWhileTheStoreIsOpenToo() {
+  void onlyAdminsWritePermissionsEvenInOpenMode() {
     form(3);
     Put open = put("stele-auth/mode", "open");
     assertThat(isForbidden(open)).isTrue();
@@ -329,7 +329,7 @@ final class CommandRightsTest {
   }
 
   @Test
-  void whoeverEnforcesRulesCanChangeThemAfterwards() {
+  void adminCannotLockItselfOutInEnforceMode() {
     form(3);
     Command enforce = new CallerCommand(ALICE, put("stele-auth/mode", "enforce"));
     decide(permission("grant/admins", "name alice\nname bob\nrole admin"));
@@ -361,14 +361,14 @@ final class CommandRightsTest {
   }
 
   @Test
-  void inOtherModesAnAdministratorMayStepBack() {
+  void adminMayDropOwnGrantOutsideEnforceMode() {
     form(3);
     decide(permission("grant/alice", "name alice\nrole admin"), permission("mode", "observe"));
     assertThat(isForbidden(new CallerCommand(ALICE, delete("stele-auth/grant/alice")))).isFalse();
   }
 
   @Test
-  void whoListsEveryKeySeesNoPermissions() {
+  void listOfAllKeysExcludesPermissions() {
     enforce("read /");
     decide(new CallerCommand(NODE, put("config/a", "")), new CallerCommand(NODE, put("zoo/b", "")));
     decide(new CallerCommand(NODE, put("rollout/b", "")));
@@ -418,7 +418,7 @@ final class CommandRightsTest {
   }
 
   @Test
-  void beforeItsLevelTheKindIsOneThatUsersMakeAndThenItHasToGo() {
+  void userKindWithAuthNameMustBeDeletedBeforeLevelRaise() {
     form(2);
     Command policy =
         new Put(

@@ -62,7 +62,7 @@ final class CoreAgainstModelTest {
    * entry, and another one never does.
    */
   @Property
-  void everySequenceOfCommandsDoesWhatTheModelDoes(
+  void commandSequencesMatchModel(
       @ForAll("entries") List<List<Command>> entries,
       @ForAll @IntRange(min = 1, max = 6) int chunk) {
     assertDoesWhatTheModelDoes(entries, chunk);
@@ -70,15 +70,13 @@ final class CoreAgainstModelTest {
 
   /** The same with mostly commands about claims. */
   @Property
-  void everySequenceOfCommandsOfClaimsDoesWhatTheModelDoes(
-      @ForAll("claimEntries") List<List<Command>> entries) {
+  void claimCommandSequencesMatchModel(@ForAll("claimEntries") List<List<Command>> entries) {
     assertDoesWhatTheModelDoes(entries, 3);
   }
 
   /** The same with mostly commands about a member, which sometimes owns claims. */
   @Property
-  void everySequenceOfLivesOfAMemberDoesWhatTheModelDoes(
-      @ForAll("lives") List<List<Command>> entries) {
+  void memberIncarnationSequencesMatchModel(@ForAll("lives") List<List<Command>> entries) {
     assertDoesWhatTheModelDoes(entries, 3);
   }
 
@@ -141,7 +139,7 @@ final class CoreAgainstModelTest {
 
   /** One entry with many commands must have the same result as many entries with one. */
   @Property
-  void howCommandsAreCutIntoEntriesDoesNotMatter(@ForAll("entries") List<List<Command>> entries) {
+  void batchingIntoEntriesDoesNotAffectResults(@ForAll("entries") List<List<Command>> entries) {
     List<Command> all = new ArrayList<>();
     try (MapStateStore store = new MapStateStore();
         MapStateStore other = new MapStateStore()) {

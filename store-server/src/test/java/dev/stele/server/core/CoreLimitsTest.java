@@ -54,7 +54,7 @@ final class CoreLimitsTest {
   }
 
   @Test
-  void aKindTakesItsLastFactAndNoMoreButRewritesAndOtherKindsGoOn() {
+  void fullKindRejectsNewFactsButAllowsUpdatesAndOtherKinds() {
     long most = Limits.KIND_DEFAULT_MAX_FACTS;
     Key fresh = Key.of("desired/fresh");
     assertThat(decide(new Synthetic(0, 0, Usage.NONE.plus("desired", most - 1, 0)), put(fresh, 1)))
@@ -67,7 +67,7 @@ final class CoreLimitsTest {
   }
 
   @Test
-  void aFullStoreTakesSmallerBodiesAndDeletesAndNothingThatGrowsIt() {
+  void fullStoreAcceptsOnlyWritesThatDoNotGrowIt() {
     long size = Synthetic.key(0).bytes().length() + 4L;
     View full = new Synthetic(1, 4, Usage.NONE.plus("desired", 1, Limits.STORE_MAX_BYTES));
     assertRefused(full, put(KEY, 0), Reason.STORE_FULL, "body");
@@ -97,7 +97,7 @@ final class CoreLimitsTest {
   }
 
   @Test
-  void aTransactionLooksAtNoMoreThanItMayAlsoWhereItReturnsOnlyKeys() {
+  void txnScanLimitAlsoAppliesToKeysOnlyReads() {
     int bodyBytes = (int) (Limits.TXN_MAX_LOADED_BYTES / 512) - Synthetic.key(0).bytes().length();
     View atLimit = new Synthetic(512, bodyBytes, Usage.NONE).atLevel(BOUNDED);
     assertThat(decide(atLimit, keys())).isInstanceOf(Txn.Ran.class);
@@ -107,7 +107,7 @@ final class CoreLimitsTest {
   }
 
   @Test
-  void whatFollowsInAnEntryThatLooksAtTooMuchIsPutOffAndChangesNothing() {
+  void commandsBeyondEntryWorkBudgetAreDeferred() {
     int bodyBytes = (int) (Limits.ENTRY_LOADED_BYTES / 1024);
     Synthetic large = new Synthetic(513, bodyBytes, Usage.NONE);
     Command small = put(Key.of("config/small"), 1);

@@ -90,7 +90,7 @@ final class EtcdKeysTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, -1, Long.MIN_VALUE, Long.MAX_VALUE, 0x694d77aa9e38260fL})
-  void leaseIdsSurviveTheirNames(long id) {
+  void leaseIdsRoundTripThroughNames(long id) {
     String name = EtcdKeys.leaseName(id);
     assertThat(EtcdKeys.leaseId(name)).isEqualTo(id);
     assertThat(EtcdKeys.leaseId(name + "0")).isEqualTo(EtcdKeys.NO_LEASE);

@@ -68,7 +68,7 @@ final class EtcdRulesTest {
   }
 
   @Test
-  void theLevelWaitsUntilUsersHaveGivenUpTheName() {
+  void levelRaiseWaitsUntilUserKindFreesReservedName() {
     form(3);
     assertThat(reason(txn(put("a", EMPTY)))).isEqualTo(Reason.UNKNOWN_KIND);
     assertThat(reason(EtcdTxn.ADVANCE)).isEqualTo(Reason.UNKNOWN_KIND);

@@ -59,7 +59,7 @@ final class FeatureLevelTest {
   }
 
   @Test
-  void itGoesUpOneStepAtATimeAndNeverDown() {
+  void levelRisesOneStepAtATimeAndNeverDrops() {
     form(1);
     assertThat(decide(new RaiseFeatureLevel(2))).containsExactly(new RaiseFeatureLevel.Raised(2));
     assertThat(store.meta().featureLevel()).isEqualTo(2);
@@ -86,7 +86,7 @@ final class FeatureLevelTest {
 
   /** A new level applies from the next command on, even within an entry. */
   @Test
-  void whoIsFencedLearnsByWhomFromLevelTwoOn() {
+  void fencedErrorNamesHolderFromLevelTwo() {
     form(1);
     List<Result> results =
         decide(
@@ -109,7 +109,7 @@ final class FeatureLevelTest {
    * states for ever.
    */
   @Test
-  void theAnswerThatASessionKeepsIsPartOfTheState() {
+  void cachedSessionReplyIsPartOfState() {
     form(1);
     decide(new AcquireLease("boss", "b", 10_000, Bytes.EMPTY));
     long contentBefore = store.meta().contentHash();

@@ -87,7 +87,7 @@ final class GuardsTest {
   }
 
   @Test
-  void nobodyPutsOrDeletesALease() {
+  void leaseCannotBePutOrDeleted() {
     Decision put =
         decide(new Put(CURRENT.key(), BODY, Expect.ANYTHING, Optional.empty(), List.of()));
     assertThat(((Refusal) put.result()).reason()).isEqualTo(Reason.UNKNOWN_KIND);

@@ -62,13 +62,13 @@ final class KeyTest {
   }
 
   @Test
-  void wrongUtf8IsNamedAsSuch() {
+  void invalidUtf8IsReportedAsSuch() {
     byte[] bytes = {'k', '/', 'n', (byte) 0xc3};
     assertThat(Key.violation(Bytes.wrap(bytes))).contains("is not UTF-8");
   }
 
   @Property
-  void whateverTheBytesTheCheckAnswersAndNeverThrows(@ForAll byte[] candidate) {
+  void validationNeverThrowsOnArbitraryBytes(@ForAll byte[] candidate) {
     boolean wrong = Key.violation(Bytes.wrap(candidate)).isPresent();
     if (!wrong) {
       assertThat(Key.of(Bytes.wrap(candidate)).bytes().unsafeArray()).isEqualTo(candidate);

@@ -54,7 +54,7 @@ final class KindRuleTest {
   private final MapStateStore store = new MapStateStore();
 
   @Test
-  void anOperatorsKindTakesPutsAndDeletesOnceItsPolicyStands() {
+  void customKindAcceptsWritesOncePolicyExists() {
     assertRefused(put("deploys/a", "1"), Reason.UNKNOWN_KIND, "key");
     set("deploys", JSON);
     assertThat(decide(put("deploys/a", "1"))).isInstanceOf(Put.Written.class);
@@ -63,7 +63,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void aPolicyAndTheFactsOfItsKindMayStandInOneTransaction() {
+  void policyAndItsFactsCanBeWrittenInOneTxn() {
     Operation policy =
         new Operation.PutFact(Kinds.key("deploys"), KindPolicyCodec.encode(JSON), Optional.empty());
     Operation fact = new Operation.PutFact(Key.of("deploys/a"), Bytes.utf8("1"), Optional.empty());
@@ -86,7 +86,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void theCountAndTheSizeThatAPolicyAllowsAreHeld() {
+  void policyCountAndSizeLimitsAreEnforced() {
     set("deploys", new KindPolicy(BodyType.JSON, 3, 2, Optional.empty(), "", Optional.empty()));
     decide(put("deploys/a", "123"));
     assertRefused(put("deploys/b", "1234"), Reason.BODY_TOO_LARGE, "body");
@@ -96,7 +96,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void aBuiltInKindsPolicyGivesWayToTheStandardWhenItIsDeleted() {
+  void deletingBuiltInKindsPolicyRestoresDefault() {
     set("config", new KindPolicy(BodyType.BUILT_IN, 5, 9, Optional.empty(), "", Optional.empty()));
     assertRefused(put("config/a", "123456"), Reason.BODY_TOO_LARGE, "body");
     decide(delete("kind/config"));
@@ -104,7 +104,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void aCountBelowTheFactsThatThereAreIsRefused() {
+  void countLimitBelowExistingFactsIsRejected() {
     set("deploys", JSON);
     decide(put("deploys/a", "1"));
     decide(put("deploys/b", "1"));
@@ -114,7 +114,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void theTypeOfAKindWithFactsStays() {
+  void typeOfNonEmptyKindCannotChange() {
     set("deploys", JSON);
     decide(put("deploys/a", "1"));
     assertRefused(setting("deploys", policy(BodyType.BYTES, 10)), "body.body_type");
@@ -124,7 +124,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void builtInIsTheTypeOfBuiltInKindsAndOfNoOther() {
+  void onlyBuiltInKindsHaveBuiltInType() {
     assertRefused(setting("config", policy(BodyType.JSON, 10)), "body.body_type");
     assertRefused(setting("deploys", policy(BodyType.BUILT_IN, 10)), "body.body_type");
   }
@@ -138,7 +138,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void aBodyThatIsNoPolicyIsRefused() {
+  void malformedPolicyBodyIsRejected() {
     assertRefused(put("kind/deploys", "what?"), Reason.INVALID_FIELD, "body");
     assertRefused(put("kind/deploys", ""), Reason.INVALID_FIELD, "body");
   }
@@ -194,7 +194,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void thereAre256PoliciesAndNotOneMore() {
+  void atMost256PoliciesAreAllowed() {
     for (int i = 0; i < Limits.KINDS_MAX; i++) {
       set("k" + i, JSON);
     }
@@ -202,7 +202,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void aPolicyWithFactsIsNotDeletedWhicheverWayTheDeleteNamesIt() {
+  void policyWithFactsCannotBeDeletedByAnyDelete() {
     set("deploys", JSON);
     set("empty", JSON);
     decide(put("deploys/a", "1"));
@@ -217,7 +217,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void factsAndThenTheirPolicyMayGoInOneTransactionAndNotTheOtherWayRound() {
+  void txnMustDeleteFactsBeforeTheirPolicy() {
     set("deploys", JSON);
     decide(put("deploys/a", "1"));
     Operation facts = new Operation.DeleteFacts(KeyRange.prefix(Bytes.utf8("deploys/")));
@@ -231,7 +231,7 @@ final class KindRuleTest {
   }
 
   @Test
-  void aDeleteThatLeavesABuiltInKindBeyondItsStandardIsRefused() {
+  void policyDeleteIsRejectedIfKindExceedsDefaultLimits() {
     long most = Limits.KIND_DEFAULT_MAX_FACTS;
     set(
         "config",
@@ -264,7 +264,7 @@ final class KindRuleTest {
   }
 
   @Property(tries = 300)
-  void whatIsEncodedIsDecodedAndNothingElseIs(@ForAll("policies") KindPolicy policy)
+  void policyRoundTripsAndOtherBytesAreRejected(@ForAll("policies") KindPolicy policy)
       throws MalformedException {
     Bytes body = KindPolicyCodec.encode(policy);
     assertThat(KindPolicyCodec.decode(body)).isEqualTo(policy);

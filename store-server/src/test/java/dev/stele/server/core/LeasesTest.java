@@ -98,7 +98,7 @@ final class LeasesTest {
   }
 
   @Test
-  void whoHoldsALeaseIsToldToEveryoneWhoWantsItEvenUnderTheSameName() {
+  void acquiringHeldLeaseNamesHolderEvenToSameHolder() {
     acquire();
     Refusal refusal = refused(new AcquireLease(NAME, "a", TTL, Bytes.EMPTY));
     assertThat(refusal.reason()).isEqualTo(Reason.LEASE_HELD);
@@ -109,7 +109,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aLeaseWithoutANameHolderOrLifeIsRefused() {
+  void leaseWithoutNameHolderOrTtlIsRejected() {
     String most = "h".repeat(Limits.LEASE_HOLDER_MAX_BYTES);
     Bytes words = Bytes.wrap(new byte[Limits.LEASE_METADATA_MAX_BYTES]);
     String longest = "n".repeat(Limits.NAME_MAX_BYTES);
@@ -157,7 +157,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aFullStoreStillHasLeases() {
+  void fullStoreStillGrantsLeases() {
     OverlayView view = new OverlayView(store.latest());
     view.setMeta(with(Usage.NONE.plus("desired", 1, Limits.STORE_MAX_BYTES)));
     AcquireLease acquire = new AcquireLease(NAME, "a", TTL, Bytes.EMPTY);
@@ -182,7 +182,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aLeaseIsHandedOverToSomebodyElseOnly() {
+  void handOverToCurrentHolderIsRejected() {
     LeaseRef lease = acquire();
     assertInvalid(new HandOverLease(lease, ""), "to");
     assertInvalid(new HandOverLease(lease, "é".repeat(128) + "a"), "to");
@@ -192,7 +192,7 @@ final class LeasesTest {
   }
 
   @Test
-  void whatIsBoundFollowsTheStandardPoliciesInTheRevisionThatEndsTheLease() throws Exception {
+  void boundFactsFollowDefaultPolicyInLeaseEndRevision() throws Exception {
     LeaseRef lease = acquire();
     bindAll(lease);
     decide(put("desired/free", Optional.empty()));
@@ -217,7 +217,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aPolicyOfAKindSaysOtherwise() throws Exception {
+  void kindPolicyOverridesDefaultLeaseLossAction() throws Exception {
     set("claim", LeaseLoss.RETIRE);
     set("member", LeaseLoss.DELETE);
     LeaseRef lease = acquire();
@@ -249,7 +249,7 @@ final class LeasesTest {
   }
 
   @Test
-  void theEndOfALeaseIsNotHeldUpByTheLimitsOfAKind() {
+  void kindLimitsDoNotBlockLeaseEnd() {
     LeaseRef lease = acquire();
     bindAll(lease);
     KindPolicy narrow =
@@ -305,7 +305,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aPolicyOfAKindIsBoundToNoLease() {
+  void kindPolicyCannotBeBoundToLease() {
     LeaseRef lease = acquire();
     Bytes policy = KindPolicyCodec.encode(KindPolicy.STANDARD);
     assertRefused(
@@ -327,7 +327,7 @@ final class LeasesTest {
   }
 
   @Test
-  void whatALeadersClockProposesCountsInItsOwnTermOnly() {
+  void expiryAndCheckpointApplyOnlyInProposersTerm() {
     LeaseRef lease = acquire();
     for (Command command :
         List.of(
@@ -364,7 +364,7 @@ final class LeasesTest {
   }
 
   @Test
-  void whatACallerDoesToALeaseUnderASessionIsDoneOnce() {
+  void leaseCommandsInSessionAreIdempotent() {
     Command acquire = once(1, new AcquireLease(NAME, "a", TTL, Bytes.EMPTY));
     assertThat(decide(acquire)).isEqualTo(answered(new AcquireLease.Acquired(1), false));
     assertThat(decide(acquire)).isEqualTo(answered(new AcquireLease.Acquired(1), true));
@@ -395,7 +395,7 @@ final class LeasesTest {
   }
 
   @Test
-  void aRefusedAcquisitionIsAnsweredAgainWithWhoHeldTheLease() {
+  void retryOfRejectedAcquireReturnsOriginalHolder() {
     LeaseRef lease = acquire();
     Command acquire = once(1, new AcquireLease(NAME, "b", TTL, Bytes.EMPTY));
     Result first = ((IdempotentWrite.Answered) decide(acquire)).result();

@@ -47,7 +47,7 @@ final class LocalesTest {
   private record Replica(List<Result> results, long hash) {}
 
   @Property(tries = 200)
-  void everyCommandComesToTheSame(@ForAll("commands") List<Command> commands) {
+  void commandResultsAreLocaleIndependent(@ForAll("commands") List<Command> commands) {
     Replica expected = replica(Locale.ROOT, commands);
     for (Locale locale : LOCALES) {
       assertThat(replica(locale, commands)).as("%s", locale).isEqualTo(expected);
@@ -55,7 +55,7 @@ final class LocalesTest {
   }
 
   @Example
-  void refusalsTellTheirNumbersInPlainDigits() {
+  void errorMessagesUseAsciiDigits() {
     Key key = Key.of("config/i");
     Bytes tooLarge = Bytes.wrap(new byte[Limits.BODY_DEFAULT_MAX_BYTES + 1]);
     List<Command> commands =

@@ -89,7 +89,7 @@ final class MembersTest {
   }
 
   @Test
-  void aNewLifeEndsTheFormerOneInTheSameRevisionThoughItsLeaseWasHeld() {
+  void newIncarnationReplacesLiveOneInSameRevision() {
     pool("p", PoolRecord.Loss.IDLE);
     pool("r", PoolRecord.Loss.RETIRE);
     LeaseRef former = new LeaseRef(LEASE, registered(register(1, endpoint("web/n1"))).token());
@@ -120,7 +120,7 @@ final class MembersTest {
   }
 
   @Test
-  void anIncarnationThatGoesBackIsFencedAndChangesNothing() {
+  void olderIncarnationIsFencedAndChangesNothing() {
     decide(register(5));
     assertRefused(register(4), Reason.FENCED, "member.incarnation");
     assertRefused(register(5), Reason.FENCED, "member.incarnation");
@@ -130,7 +130,7 @@ final class MembersTest {
   }
 
   @Test
-  void theSameLifeComesBackOnceItsLeaseIsGone() {
+  void sameIncarnationCanReregisterAfterLeaseEnds() {
     LeaseRef first = new LeaseRef(LEASE, registered(register(5)).token());
     decide(new ReleaseLease(first));
     assertThat(member().health()).isEqualTo(Health.LOST);
@@ -140,7 +140,7 @@ final class MembersTest {
   }
 
   @Test
-  void aStoreThatChoosesIncarnationsNeverChoosesOneTwice() {
+  void assignedIncarnationsAreNeverReused() {
     long first = registered(register(0)).incarnation();
     decide(new DeregisterMember(new LeaseRef(LEASE, first)));
     decide(put("desired/x", Bytes.utf8("b"), UNBOUND));
@@ -148,7 +148,7 @@ final class MembersTest {
   }
 
   @Test
-  void aLeaseOfThatNameInOtherHandsIsNoFormerLife() {
+  void registrationFailsIfAnotherHolderHasItsLease() {
     decide(new AcquireLease(LEASE, "somebody", TTL, Bytes.EMPTY));
     Refusal refusal = refused(register(0));
     assertThat(refusal.reason()).isEqualTo(Reason.LEASE_HELD);
@@ -156,7 +156,7 @@ final class MembersTest {
   }
 
   @Test
-  void anEndpointOfSomebodyElseRefusesTheWholeRegistration() {
+  void endpointOfAnotherMemberFailsWholeRegistration() {
     decide(put("endpoint/web/n1", Bytes.utf8("b"), UNBOUND));
     assertRefused(
         register(0, endpoint("api/n1"), endpoint("web/n1")), Reason.ALREADY_EXISTS, "endpoints[1]");
@@ -164,7 +164,7 @@ final class MembersTest {
   }
 
   @Test
-  void whatIsNoRegistrationIsNamed() {
+  void invalidRegistrationIsRejectedWithItsField() {
     MemberRecord nowhere =
         new MemberRecord("", 0, new TreeMap<>(), Health.HEALTHY, new TreeMap<>());
     assertInvalid(new RegisterMember("n1", nowhere, TTL, List.of()), "member.address");
@@ -185,7 +185,7 @@ final class MembersTest {
   }
 
   @Test
-  void sixtyFourEndpointsAreTheMost() {
+  void atMostSixtyFourEndpointsAreAllowed() {
     List<RegisterMember.Endpoint> endpoints = new ArrayList<>();
     for (int i = 0; i <= Limits.REGISTRATION_MAX_ENDPOINTS; i++) {
       endpoints.add(endpoint("s" + i + "/n1"));
@@ -196,7 +196,7 @@ final class MembersTest {
   }
 
   @Test
-  void aRegistrationNeedsRoomForALease() {
+  void registrationFailsAtLeaseLimit() {
     TreeMap<String, Long> usage = new TreeMap<>(Map.of("lease", Limits.LEASES_MAX));
     store.commit(
         new LogPosition(TERM, 1),
@@ -224,7 +224,7 @@ final class MembersTest {
   }
 
   @Test
-  void anUpdateUnderAnOldTokenOrOfNobodyIsRefused() {
+  void updateWithStaleTokenOrUnknownMemberIsRejected() {
     LeaseRef old = new LeaseRef(LEASE, registered(register(1)).token());
     decide(register(2));
     assertRefused(
@@ -239,7 +239,7 @@ final class MembersTest {
   }
 
   @Test
-  void whoLeavesInOrderLeavesNothingWhateverThePolicy() {
+  void deregistrationRemovesEverythingUnderAnyPolicy() {
     LeaseRef lease = new LeaseRef(LEASE, registered(register(1, endpoint("web/n1"))).token());
     assertThat(decide(new DeregisterMember(lease))).isEqualTo(new LeaseEnded(2));
     assertThat(store.meta().usage().byKind()).isEmpty();
@@ -251,7 +251,7 @@ final class MembersTest {
   }
 
   @Test
-  void aLostMemberIsMarkedOrGoesAsItsKindsPolicySays() {
+  void lostMemberIsMarkedOrDeletedPerKindPolicy() {
     LeaseRef lease = new LeaseRef(LEASE, registered(register(1)).token());
     decide(new ReleaseLease(lease));
     assertThat(member().health()).isEqualTo(Health.LOST);
@@ -263,7 +263,7 @@ final class MembersTest {
   }
 
   @Test
-  void aRetriedRegistrationIsAnsweredAsTheFirstTryWas() {
+  void retriedRegistrationReturnsOriginalResponse() {
     IdempotentWrite once =
         new IdempotentWrite(new SessionTag(new SessionId(1, 2), 1, 1, 0), register(0));
     assertThat(decide(once)).isEqualTo(new IdempotentWrite.Answered(new Registered(1, 1), false));

@@ -66,7 +66,7 @@ final class OnceTest {
   }
 
   @Test
-  void aRefusalIsAnAnswerAndIsRepeatedToo() {
+  void retryOfRejectedWriteReturnsSameRejection() {
     Command onlyIfAbsent = put("x", new Expect.Absent());
     decide(put("there"));
     IdempotentWrite.Answered first = (IdempotentWrite.Answered) decide(once(1, 1, onlyIfAbsent));
@@ -78,7 +78,7 @@ final class OnceTest {
   }
 
   @Test
-  void everyKindOfAnswerComesBackWhole() {
+  void everyReplyTypeIsReplayedIntact() {
     Txn txn =
         new Txn(
             List.of(new Compare(KEY, Compare.Relation.EQUAL, new Compare.Exists(false))),
@@ -99,7 +99,7 @@ final class OnceTest {
   }
 
   @Test
-  void theWindowEndsWhereItSays() {
+  void sequenceWindowLimitIsExact() {
     decide(once(1, 1, put("x")));
     assertRefused(once(1 + Limits.SESSION_WINDOW, 1, put("x")), Reason.WINDOW_FULL, ".sequence");
     assertTakesEffect(once(Limits.SESSION_WINDOW, 1, put("x")));
@@ -109,7 +109,7 @@ final class OnceTest {
   }
 
   @Test
-  void whatWasAcknowledgedIsForgottenAndNotDecidedAgain() {
+  void acknowledgedWriteIsForgottenAndNotReapplied() {
     decide(once(1, 1, put("x")));
     decide(once(2, 2, put("y")));
     assertRefused(once(1, 1, put("x")), Reason.SEQUENCE_TOO_OLD, ".sequence");
@@ -149,7 +149,7 @@ final class OnceTest {
   }
 
   @Test
-  void aForgottenSessionDoesNotDecideAgainWhatWasDecidedUnderIt() {
+  void writeOfExpiredSessionIsNotReapplied() {
     Command write = once(1, 1, put("x"));
     decide(write);
     pass(Limits.SESSION_TTL_MILLIS - 1);
@@ -168,7 +168,7 @@ final class OnceTest {
   }
 
   @Test
-  void anAnswerThatIsTooLargeToKeepRefusesTheWrite() {
+  void writeFailsIfReplyIsTooLargeToCache() {
     decide(put("b".repeat(3_000)));
     assertThat(((IdempotentWrite.Answered) decide(once(1, 1, reads(1)))).result())
         .isInstanceOf(Txn.Ran.class);

@@ -60,7 +60,7 @@ final class RevocationsTest {
           List.of("mode", "enforce", "enforce", "enforce", "open"));
 
   @Property(tries = 60)
-  void nobodyChangesWhatItMayNotWriteAtThatMoment(@ForAll long seed) {
+  void noCallerWritesWithoutCurrentPermission(@ForAll long seed) {
     Random random = new Random(seed);
     List<Command> commands = new ArrayList<>();
     for (int i = 0; i < 300; i++) {

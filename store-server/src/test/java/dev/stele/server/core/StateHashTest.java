@@ -33,7 +33,7 @@ final class StateHashTest {
   private static final StoredReply REPLY = StoredReply.of(3, 4, BODY);
 
   @Test
-  void eachFieldOfAFactCounts() {
+  void hashCoversEveryFactField() {
     List<Fact> facts =
         List.of(
             new Fact(A, BODY, 1, new Position(2, 3), 4, Optional.empty()),
@@ -50,7 +50,7 @@ final class StateHashTest {
   }
 
   @Test
-  void eachFieldOfASessionCounts() {
+  void hashCoversEverySessionField() {
     List<Session> sessions =
         List.of(
             new Session(ID, 3, 5, List.of(REPLY)),
@@ -67,7 +67,7 @@ final class StateHashTest {
   }
 
   @Test
-  void eachFieldOfWhatStandsBesideALeaseCounts() {
+  void hashCoversEveryLeaseMetadataField() {
     LeaseState leaseState = new LeaseState(1, OptionalLong.of(2));
     List<Long> hashes =
         List.of(
@@ -83,7 +83,7 @@ final class StateHashTest {
   }
 
   @Test
-  void eachReplicatedNumberCounts() {
+  void hashCoversEveryReplicatedNumber() {
     StoreMeta base = StoreMeta.EMPTY;
     Stream<StoreMeta> metas =
         Stream.of(

@@ -19,7 +19,7 @@ final class Xxh64Test {
   private static final long PRIME_32 = 0x9E3779B1L;
 
   @Test
-  void itHashesAsThePublishedVectorsDo() {
+  void matchesPublishedTestVectors() {
     assertThat(Xxh64.hash(sanity(0), 0)).isEqualTo(0xEF46DB3751D8E999L);
     assertThat(Xxh64.hash(sanity(0), PRIME_32)).isEqualTo(0xAC75FDA2929B17EFL);
     assertThat(Xxh64.hash(sanity(1), 0)).isEqualTo(0xE934A84ADB052768L);
@@ -32,20 +32,20 @@ final class Xxh64Test {
   }
 
   @Test
-  void itHashesTextAsOthersDo() {
+  void textHashesMatchOtherImplementations() {
     assertThat(hash("a")).isEqualTo(0xD24EC4F1A98C6E5BL);
     assertThat(hash("abc")).isEqualTo(0x44BC2CF5AD770999L);
   }
 
   @Property
-  void aNumberIsItsEightBytesLowestFirst(@ForAll long value, @ForAll long seed) {
+  void numberIsHashedAsEightLittleEndianBytes(@ForAll long value, @ForAll long seed) {
     byte[] bytes =
         ByteBuffer.allocate(Long.BYTES).order(ByteOrder.LITTLE_ENDIAN).putLong(value).array();
     assertThat(Xxh64.hash(value, seed)).isEqualTo(Xxh64.hash(bytes, seed));
   }
 
   @Test
-  void fieldsDoNotRunIntoEachOther() {
+  void fieldBoundariesAffectHash() {
     assertThat(Fingerprint.of(1).add("ab").add("c").value())
         .isNotEqualTo(Fingerprint.of(1).add("a").add("bc").value());
     assertThat(Fingerprint.of(1).add("").add("a").value())

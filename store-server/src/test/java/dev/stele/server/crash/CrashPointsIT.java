@@ -32,7 +32,7 @@ final class CrashPointsIT {
   @TempDir private Path directory;
 
   @Test
-  void whereverAProcessEndsItsSuccessorHasTheSameState() throws Exception {
+  void stateIsRecoveredAfterCrashAtAnyPoint() throws Exception {
     Campaign.Report report =
         new Campaign(seed(), POINTS, directory, lastingDisk(), Optional.empty()).run();
 
@@ -42,7 +42,7 @@ final class CrashPointsIT {
   }
 
   @Test
-  void whereverThePowerGoesItsSuccessorHasTheSameState() throws Exception {
+  void stateIsRecoveredAfterPowerLossAtAnyPoint() throws Exception {
     try (LoopDisk disk = LoopDisk.makeOrSkip(directory)) {
       Campaign.Report report =
           new Campaign(seed(), POWER_LOSSES, directory, losing(disk), Optional.empty()).run();
@@ -56,7 +56,7 @@ final class CrashPointsIT {
   @Tag("long")
   @ParameterizedTest
   @EnumSource(Mutant.class)
-  void whatWouldBreakAPromiseIsFound(Mutant mutant) throws Exception {
+  void eachMutantIsCaught(Mutant mutant) throws Exception {
     Campaign campaign =
         new Campaign(1, POINTS_OF_A_MUTANT, directory, lastingDisk(), Optional.of(mutant));
 

@@ -21,24 +21,24 @@ import org.junit.jupiter.params.provider.EnumSource;
 final class CrashRulesTest {
   @ParameterizedTest
   @EnumSource(Step.class)
-  void eachStepIsAPlaceInTheCode(Step step) {
+  void everyCrashPointMatchesCode(Step step) {
     assertThat(objections(step.rule())).isEmpty();
   }
 
   @ParameterizedTest
   @EnumSource(Mutant.class)
-  void eachPlantedBugFitsTheCode(Mutant mutant) {
+  void everyMutantMatchesCode(Mutant mutant) {
     assertThat(objections(mutant.rules())).isEmpty();
   }
 
   @Test
-  void theHarnessSeesWhatIsDecided() {
+  void harnessRulesMatchCode() {
     assertThat(objections(Rules.WATCH_DECISIONS)).isEmpty();
     assertThat(objections(Rules.SHORT_SLACK)).isEmpty();
   }
 
   @Test
-  void aRuleWhoseMethodIsGoneIsFound() {
+  void ruleForMissingMethodIsDetected() {
     String rule = Rules.rule("GONE", Step.At.entry("storage.RocksStateStore", "gone"), "reached()");
     assertThat(objections(rule)).isNotEmpty();
   }

@@ -38,7 +38,7 @@ final class RevisionTimelineTest {
   }
 
   @Test
-  void itKeepsADayAndNoMoreThanItsCapacity() {
+  void timelineKeepsOneDayWithinCapacity() {
     timeline.record(1, 0);
     timeline.record(1, DAY + 1);
     assertThat(revisions(0, 9, 9)).isEmpty();

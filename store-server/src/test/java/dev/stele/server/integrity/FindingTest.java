@@ -45,21 +45,21 @@ final class FindingTest {
   }
 
   @Test
-  void aMajorityDecidesWhoIsWrong() {
+  void majorityHashIdentifiesCorruptNode() {
     assertThat(judge("a", THREE, "a=1", "b=1", "c=2")).isEqualTo(Kind.AGREES);
     assertThat(judge("c", THREE, "a=1", "b=1", "c=2")).isEqualTo(Kind.DIFFERS);
     assertThat(judge("a", THREE, "a=1", "b=1", "c=?")).isEqualTo(Kind.AGREES);
   }
 
   @Test
-  void whoDoesNotAnswerProvesNothing() {
+  void unresponsiveNodeProvesNothing() {
     assertThat(judge("a", THREE, "a=1", "b=?", "c=?")).isEqualTo(Kind.UNPROVEN);
     assertThat(judge("a", THREE)).isEqualTo(Kind.UNPROVEN);
     assertThat(judge("a", THREE, "a=?", "b=1", "c=1")).isEqualTo(Kind.UNPROVEN);
   }
 
   @Test
-  void aMajorityOfThoseThatAnswerIsNone() {
+  void majorityOfRespondersIsNotAQuorum() {
     List<Set<String>> five = List.of(Set.of("a", "b", "c", "d", "e"));
     assertThat(judge("c", five, "a=1", "b=1", "c=2", "d=?", "e=?")).isEqualTo(Kind.DISPUTED);
     assertThat(judge("a", five, "a=1", "b=1", "c=2", "d=?", "e=?")).isEqualTo(Kind.DISPUTED);
@@ -68,14 +68,14 @@ final class FindingTest {
   }
 
   @Test
-  void aCondemnedNodeIsNoVoiceAndStillOneOfThoseWhoseMajorityCounts() {
+  void corruptNodeHasNoVoteButCountsTowardQuorumSize() {
     assertThat(judge("a", THREE, "a=1", "b=2!", "c=?")).isEqualTo(Kind.UNPROVEN);
     assertThat(judge("a", THREE, "a=1", "b=2!", "c=1")).isEqualTo(Kind.AGREES);
     assertThat(judge("a", THREE, "a=1", "b=2!", "c=2")).isEqualTo(Kind.DISPUTED);
   }
 
   @Test
-  void aLearnerIsJudgedAndJudgesNobody() {
+  void learnerIsCheckedButHasNoVote() {
     assertThat(judge("l", THREE, "a=1", "b=1", "c=?", "l=2")).isEqualTo(Kind.DIFFERS);
     assertThat(judge("l", THREE, "a=1", "b=1", "c=1", "l=1")).isEqualTo(Kind.AGREES);
     assertThat(judge("l", THREE, "a=1", "b=?", "c=?", "l=2")).isEqualTo(Kind.UNPROVEN);
@@ -91,7 +91,7 @@ final class FindingTest {
   }
 
   @Test
-  void theReasonNamesTheCamps() {
+  void reasonListsNodesGroupedByHash() {
     assertThat(Finding.of("c", nodeHashes("a=1", "b=1", "c=2"), THREE).why())
         .contains("0000000000000001 at a, b; 0000000000000002 at c");
   }
@@ -102,7 +102,7 @@ final class FindingTest {
    * suspected.
    */
   @Test
-  void findingsOfAllNodesGoTogether() {
+  void findingsOfAllNodesAreConsistent() {
     Random random = new Random(34);
     for (int round = 0; round < ROUNDS; round++) {
       int size = 1 + random.nextInt(9);

@@ -60,7 +60,7 @@ final class ScrubberTest {
   }
 
   @Test
-  void onePassAnIntervalAndTheFirstSoonAfterTheStart() throws Exception {
+  void scrubsSoonAfterStartThenOncePerInterval() throws Exception {
     end = HOUR.multipliedBy(2).plusMinutes(30);
     scrubber(HOUR, pace -> Optional.empty()).run();
     assertThat(began)
@@ -72,7 +72,7 @@ final class ScrubberTest {
   }
 
   @Test
-  void itReadsNoFasterThanItMay() throws Exception {
+  void scrubIsRateLimited() throws Exception {
     Scrubber scrubber =
         scrubber(
             HOUR,
@@ -90,7 +90,7 @@ final class ScrubberTest {
   }
 
   @Test
-  void damageMakesTheNodeCorruptAndIsLookedForNoMore() throws Exception {
+  void corruptionMarksNodeCorruptAndStopsScrubbing() throws Exception {
     scrubber(HOUR, pace -> Optional.of("the file x is damaged")).run();
     assertThat(began).hasSize(1);
     assertThat(alarms.raised()).containsEntry(Alarm.CORRUPT, "the file x is damaged");
@@ -99,7 +99,7 @@ final class ScrubberTest {
   }
 
   @Test
-  void aDiskThatCantBeReadSaysNothingOfWhatIsOnIt() throws Exception {
+  void readErrorIsNotReportedAsCorruption() throws Exception {
     end = HOUR.plusMinutes(30);
     scrubber(
             HOUR,
@@ -113,7 +113,7 @@ final class ScrubberTest {
   }
 
   @Test
-  void aPassThatIsCutShortFindsNothing() throws Exception {
+  void abortedScrubReportsNothing() throws Exception {
     end = Duration.ofSeconds(1);
     scrubber(
             HOUR,

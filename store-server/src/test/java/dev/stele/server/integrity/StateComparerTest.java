@@ -85,7 +85,7 @@ final class StateComparerTest {
   }
 
   @Test
-  void anIdleClusterIsAskedNothingOnceItAgreed() throws Exception {
+  void idleClusterIsNotQueriedAfterHashesAgree() throws Exception {
     say(1, 1, 0);
     comparer.round();
     comparer.round();
@@ -97,7 +97,7 @@ final class StateComparerTest {
   }
 
   @Test
-  void whoIsLeftAloneAsksOn() throws Exception {
+  void nodeKeepsQueryingWhileNoPeerResponds() throws Exception {
     say(1, 0, 0);
     comparer.round();
     comparer.round();
@@ -106,7 +106,7 @@ final class StateComparerTest {
   }
 
   @Test
-  void whoWasTooSlowIsAskedAgainForTheSameIndex() throws Exception {
+  void slowPeerIsQueriedAgainForSameIndex() throws Exception {
     say(2, 0, 0);
     comparer.round();
     entry();
@@ -118,7 +118,7 @@ final class StateComparerTest {
   }
 
   @Test
-  void aDifferenceIsLookedAtAgainAtTheSameIndexBeforeItCounts() throws Exception {
+  void mismatchIsRecheckedAtSameIndexBeforeAlarm() throws Exception {
     say(2, 1, 1);
     assertThat(comparer.round()).isEqualTo(StateComparer.SECOND_LOOK);
     assertThat(alarms.raised()).isEmpty();
@@ -130,7 +130,7 @@ final class StateComparerTest {
   }
 
   @Test
-  void oneOddAnswerIsNone() throws Exception {
+  void singleMismatchingResponseIsIgnored() throws Exception {
     for (int i = 0; i < 10; i++) {
       entry();
       say(2, 1, 1);
@@ -148,7 +148,7 @@ final class StateComparerTest {
   }
 
   @Test
-  void aCorruptNodeAsksNobodyGivesLeadershipAwayAndStaysCorruptOverARestart() throws Exception {
+  void corruptNodeStopsComparingStepsDownAndStaysCorrupt() throws Exception {
     say(2, 1, 1);
     comparer.round();
     comparer.round();
@@ -188,7 +188,7 @@ final class StateComparerTest {
   }
 
   @Test
-  void whoeverIsFoundWrongInADisputeIsCorruptAndNoMore() throws Exception {
+  void corruptAlarmReplacesDisputeForLosingNode() throws Exception {
     say(2, 1, 0);
     comparer.round();
     comparer.round();
@@ -202,7 +202,7 @@ final class StateComparerTest {
   }
 
   @Test
-  void whatCantBeNotedYetIsNotedLater() throws Exception {
+  void failedAlarmWriteIsRetried() throws Exception {
     Path blocked = Files.createDirectory(notes.resolve("CORRUPT"));
     Files.createFile(blocked.resolve("x"));
     say(2, 1, 1);

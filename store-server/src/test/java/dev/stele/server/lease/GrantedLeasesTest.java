@@ -17,7 +17,7 @@ final class GrantedLeasesTest {
   }
 
   @Test
-  void theyAreCountedByWhoHasThem() {
+  void leasesAreCountedPerCaller() {
     GrantedLease first = add("a", 1, "alice");
     add("b", 2, "alice");
     add("c", 3, "bob");

@@ -64,7 +64,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void theStoreIsNamedForWhatGoesWithAnExpiredLease() {
+  void expiryIsAttributedToStore() {
     node.decide(
         new FormCluster(
             new ClusterIdentity("c", 0), FeatureLevels.PERMISSIONS, Collections.emptySortedMap()));
@@ -107,7 +107,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void whatTheStoreHoldsIsCountedFromTheBeginningOfALeadership() {
+  void storedLeasesAreTimedFromStartOfLeadership() {
     node.leads = false;
     LeaseRef lease = node.acquire("a", 1_000);
     settle();
@@ -120,7 +120,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void whoWaitsGetsATurnWhenTheLeaseIsReleased() {
+  void waiterGetsTurnWhenLeaseIsReleased() {
     LeaseRef lease = node.acquire("a", 10_000);
     CompletableFuture<Turn> first = waitFor("a");
     CompletableFuture<Turn> second = waitFor("a");
@@ -141,7 +141,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void whoIsDoneHasTheChangeThatItKnowsOfTakenFirst() {
+  void pendingAcquireIsProcessedBeforeNextTurn() {
     CompletableFuture<Turn> first = waitFor("a");
     CompletableFuture<Turn> second = waitFor("a");
     settle();
@@ -153,7 +153,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void whoCancelsAWaitLeavesTheLine() {
+  void cancelledWaiterLeavesQueue() {
     node.acquire("a", 10_000);
     CompletableFuture<Turn> wait = waitFor("a");
     settle();
@@ -164,7 +164,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void beyondAHundredThousandRenewalsTheyAreTurnedAway() {
+  void rejectsRenewalsBeyondHundredThousand() {
     LeaseRef lease = node.acquire("a", 10_000);
     List<CompletableFuture<Renewal>> all = new ArrayList<>();
     for (int i = 0; i < LeaseManager.MAX_RENEWALS; i++) {
@@ -179,7 +179,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void beyondAHundredThousandWaitersTheyAreTurnedAway() {
+  void rejectsWaitersBeyondHundredThousand() {
     for (int i = 0; i < LeaseManager.MAX_WAITERS_ALL; i++) {
       assertThat(waitFor("a/" + i % 100)).isNotDone();
     }
@@ -187,7 +187,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void aWaitOfMoreThanADayCountsForADay() {
+  void waitIsCappedAtOneDay() {
     node.acquire("a", 10_000);
     CompletableFuture<Turn> first =
         manager.awaitTurn("a", Optional.empty(), TimeUnit.DAYS.toNanos(1), ticker.in(60_000));
@@ -200,7 +200,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void moreChangesThanAreKeptAreFoundInTheStore() {
+  void changeQueueOverflowResyncsFromStore() {
     manager.step();
     LeaseRef gone = node.acquire("gone", 60_000);
     settle();
@@ -224,7 +224,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void atTheEndAllAreToldAndWhoeverComesLater() {
+  void closeFailsPendingAndLaterRequests() {
     LeaseRef lease = node.acquire("a", 10_000);
     node.confirms = false;
     CompletableFuture<Renewal> renewal = renew(lease);
@@ -242,7 +242,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void itsThreadTakesAwayWhatNobodyRenewsAndTellsWhoWaits() {
+  void threadExpiresUnrenewedLeaseAndNotifiesWaiter() {
     OneNode running = new OneNode();
     LeaseManager started = LeaseManager.start(running.setup(Ticker.SYSTEM));
     try {
@@ -262,7 +262,7 @@ final class LeaseManagerTest {
   }
 
   @Test
-  void aKeeperThatCantReadTheStoreStopsTheNodeAndTellsWhoWaits() {
+  void storeReadFailureStopsNodeAndNotifiesWaiters() {
     OneNode broken = new OneNode();
     broken.store.close();
     LeaseManager started = LeaseManager.start(broken.setup(Ticker.SYSTEM));

@@ -24,7 +24,7 @@ final class LeaseSimulationTest {
   private static final Long SEED = Long.getLong("lease.seed");
 
   @Test
-  void nobodyHoldsALeaseWithAnotherAndNoneEndsEarlyOrLate() {
+  void leasesAreExclusiveAndExpireOnTime() {
     if (SEED != null) {
       assertThat(Simulation.run(SEED, Mutant.NONE).violation()).isEmpty();
       return;
@@ -56,7 +56,7 @@ final class LeaseSimulationTest {
   @Tag("long")
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-  void whatIsCountedWronglyIsFound(Mutant mutant) {
+  void eachMutantIsCaught(Mutant mutant) {
     for (int seed = 1; seed <= SCHEDULES_OF_A_MUTANT; seed++) {
       Optional<String> violation = Simulation.run(seed, mutant).violation();
       if (violation.isPresent()) {

@@ -43,7 +43,7 @@ final class LessorTest {
   }
 
   @Test
-  void whatIsFoundInTheStateHasItsWholeTtlFromThenHoweverLongThatTook() {
+  void loadedLeaseGetsFullTtlHoweverLongLoadingTook() {
     LeaseRef found = bench.stored("found", 11, TTL);
     bench.loadMillis = 40;
     bench.lessor.missed();
@@ -51,7 +51,7 @@ final class LessorTest {
   }
 
   @Test
-  void aRenewalIsAcknowledgedOnceARoundThatBeganLaterConfirmedTheLeader() {
+  void renewalIsAcknowledgedAfterLaterQuorumCheck() {
     PendingRenewal renewal = bench.renew(lease);
     assertThat(bench.asked).as("asked when all that came was taken").isEmpty();
     bench.tick();
@@ -61,7 +61,7 @@ final class LessorTest {
   }
 
   @Test
-  void whoComesWhileARoundIsUnderWaySharesTheNext() {
+  void renewalsDuringQuorumCheckShareTheNextOne() {
     PendingRenewal first = bench.renew(lease);
     bench.tick();
     PendingRenewal second = bench.renew(lease);
@@ -78,7 +78,7 @@ final class LessorTest {
   }
 
   @Test
-  void aRoundOfAnotherTermConfirmsNothing() {
+  void quorumCheckOfAnotherTermConfirmsNothing() {
     PendingRenewal renewal = bench.renew(lease);
     bench.tick();
     bench.confirm(Bench.TERM + 2);
@@ -89,7 +89,7 @@ final class LessorTest {
   }
 
   @Test
-  void aRoundThatFailedIsAskedForAgainAfterTheNextScanAndUntilTheDeadline() {
+  void failedQuorumCheckIsRetriedEachScanUntilDeadline() {
     PendingRenewal renewal = bench.renew(lease, 120);
     bench.tick();
     bench.refuse(Reason.NO_QUORUM);
@@ -104,7 +104,7 @@ final class LessorTest {
   }
 
   @Test
-  void whoIsLateInARoundThatIsUnderWayIsToldSo() {
+  void renewalTimingOutDuringQuorumCheckGetsNoQuorum() {
     PendingRenewal renewal = bench.renew(lease, 60);
     bench.tick();
     bench.pass(2 * Bench.SCAN_MILLIS);
@@ -114,14 +114,14 @@ final class LessorTest {
   }
 
   @Test
-  void aTokenThatIsNotThePresentOneIsLost() {
+  void renewalWithStaleTokenReturnsLost() {
     assertThat(bench.renewed(new LeaseRef("a", 8)).join()).isInstanceOf(Lost.class);
     assertThat(bench.renewed(new LeaseRef("a", 10)).join()).isInstanceOf(Lost.class);
     assertThat(bench.renewed(new LeaseRef("b", 9)).join()).isInstanceOf(Lost.class);
   }
 
   @Test
-  void onlyALeaderIsAskedForThatAndOnlyOneThatIsReady() {
+  void onlyReadyLeaderRenewsLeases() {
     bench.ready = false;
     assertThat(reason(bench.renew(lease))).isEqualTo(Reason.NOT_LEADER);
     bench.ready = true;
@@ -131,7 +131,7 @@ final class LessorTest {
   }
 
   @Test
-  void aRenewalCountsFromWhenItCame() {
+  void renewedTtlStartsAtArrival() {
     bench.pass(400);
     PendingRenewal renewal = bench.renew(lease);
     bench.tick();
@@ -142,7 +142,7 @@ final class LessorTest {
   }
 
   @Test
-  void aLeaseIsEndedPastItsDeadlineOnceTheLeaderWasConfirmed() {
+  void overdueLeaseExpiresAfterQuorumCheck() {
     bench.pass(TTL - 1);
     assertThat(bench.asked).isEmpty();
     bench.pass(1 + Bench.SCAN_MILLIS);
@@ -156,7 +156,7 @@ final class LessorTest {
   }
 
   @Test
-  void aLeaderThatIsNotConfirmedEndsNothing() {
+  void unconfirmedLeaderExpiresNothing() {
     bench.pass(TTL + Bench.SCAN_MILLIS);
     bench.refuse(Reason.NO_QUORUM);
     bench.pass(Bench.SCAN_MILLIS);
@@ -168,7 +168,7 @@ final class LessorTest {
   }
 
   @Test
-  void aRenewalThatCameBeforeTheRoundSavesTheLease() {
+  void renewalBeforeQuorumCheckPreventsExpiry() {
     bench.pass(TTL - 10);
     PendingRenewal renewal = bench.renew(lease);
     bench.pass(60);
@@ -181,7 +181,7 @@ final class LessorTest {
   }
 
   @Test
-  void aRenewalThatComesLateAllTheSameSavesTheLeaseUntilItsEndIsProposed() {
+  void lateRenewalSavesLeaseIfExpiryIsNotProposed() {
     bench.pass(TTL + Bench.SCAN_MILLIS);
     PendingRenewal renewal = bench.renew(lease);
     bench.confirm();
@@ -195,7 +195,7 @@ final class LessorTest {
   }
 
   @Test
-  void aRenewalOfAClosingLeaseIsLostWhenTheLeaseEnds() {
+  void renewalOfExpiringLeaseReturnsLostOnExpiry() {
     Bench.Proposed end = closes();
     PendingRenewal renewal = bench.renewed(lease);
     assertThat(renewal).isNotDone();
@@ -206,7 +206,7 @@ final class LessorTest {
   }
 
   @Test
-  void aRenewalOfAClosingLeaseGoesOnWhenItsEndWasNotProposed() {
+  void renewalOfExpiringLeaseResumesIfExpiryIsNotProposed() {
     Bench.Proposed end = closes();
     PendingRenewal renewal = bench.renewed(lease);
     end.notProposed();
@@ -218,7 +218,7 @@ final class LessorTest {
   }
 
   @Test
-  void anEndThatWasDecidedInAnotherTermDidNothing() {
+  void expiryCommittedInAnotherTermHasNoEffect() {
     closes().decided(Refusal.of(Reason.NOT_LEADER, "term", "of another term"));
     bench.pass(Bench.SCAN_MILLIS);
     bench.confirm();
@@ -226,7 +226,7 @@ final class LessorTest {
   }
 
   @Test
-  void aLeaseWhoseEndIsUnknownStaysClosedAndIsEndedAgain() {
+  void expiryWithUnknownOutcomeBlocksRenewalAndIsRetried() {
     closes().unknown();
     assertThat(bench.notes).contains("in doubt a: who knows");
     PendingRenewal renewal = bench.renewed(lease);
@@ -243,7 +243,7 @@ final class LessorTest {
   }
 
   @Test
-  void whoWaitsForAClosingLeaseIsToldAtTheDeadlineThatNothingIsKnown() {
+  void renewalOfExpiringLeaseIsUnconfirmedAtDeadline() {
     closes();
     PendingRenewal renewal = bench.renew(lease, 200);
     bench.tick();
@@ -253,7 +253,7 @@ final class LessorTest {
   }
 
   @Test
-  void whenLeadershipIsLostEverybodyIsToldAndNothingIsKept() {
+  void leadershipLossFailsAllRequestsAndClearsState() {
     closes();
     PendingRenewal heldBack = bench.renewed(lease);
     PendingRenewal inRound = bench.renew(lease);
@@ -268,7 +268,7 @@ final class LessorTest {
   }
 
   @Test
-  void whatComesOfAnEarlierLeadershipIsNothingToTheNext() {
+  void resultsFromEarlierLeadershipAreIgnored() {
     Bench.Proposed end = closes();
     PendingRenewal old = bench.renew(lease);
     bench.tick();
@@ -282,7 +282,7 @@ final class LessorTest {
   }
 
   @Test
-  void aNewLeaderGrantsTheWholeTtlAnew() {
+  void newLeaderGrantsFullTtl() {
     bench.pass(900);
     bench.term++;
     bench.pass(Bench.SCAN_MILLIS);
@@ -295,7 +295,7 @@ final class LessorTest {
   }
 
   @Test
-  void aStallIsGivenBackBeforeAnythingElse() {
+  void stallExtendsLeasesBeforeAnyExpiry() {
     bench.pass(500);
     bench.stall(20_000);
     assertThat(bench.asked).isEmpty();
@@ -307,7 +307,7 @@ final class LessorTest {
   }
 
   @Test
-  void aStallIsGivenBackAsWellWhenARenewalIsTheFirstToShowIt() {
+  void stallDetectedByRenewalAlsoExtendsLeases() {
     bench.pass(500);
     bench.ticker.advanceMillis(20_000);
     PendingRenewal renewal = bench.renew(lease);
@@ -335,7 +335,7 @@ final class LessorTest {
   }
 
   @Test
-  void aHandOverGivesTheWholeTtlAndEndsWhatWasHeldBefore() {
+  void handOverGrantsFullTtlAndEndsPreviousHold() {
     closes();
     PendingRenewal old = bench.renewed(lease);
     LeaseRef next = bench.acquired("a", 101, TTL);
@@ -346,7 +346,7 @@ final class LessorTest {
   }
 
   @Test
-  void aReleaseIsToldAsOne() {
+  void releaseIsReportedAsRelease() {
     PendingRenewal renewal = bench.renew(lease);
     bench.ended("a", 101);
     bench.tick();
@@ -358,14 +358,14 @@ final class LessorTest {
   }
 
   @Test
-  void aChangeThatTheLoadedStateHasIsNoNews() {
+  void changeAlreadyInLoadedStateIsIgnored() {
     bench.acquired("a", 100, TTL);
     bench.ended("a", 100);
     assertThat(bench.lessor.remainingMillis(lease)).hasValue(TTL);
   }
 
   @Test
-  void changesThatWereMissedAreFoundInTheState() {
+  void missedChangesAreRecoveredFromState() {
     LeaseRef gone = bench.acquired("gone", 101, TTL);
     LeaseRef old = bench.acquired("moved", 102, TTL);
     bench.pass(400);
@@ -385,7 +385,7 @@ final class LessorTest {
   }
 
   @Test
-  void fiveHundredEndsAreUnderWayAtATimeAndTheOthersFollow() {
+  void atMostFiveHundredExpiriesAreInFlight() {
     int more = 40;
     for (int i = 0; i < LeaseExpirations.MAX_UNDER_WAY + more; i++) {
       bench.acquired("many/" + i, 101 + i, 500);
@@ -406,7 +406,7 @@ final class LessorTest {
   }
 
   @Test
-  void whatDoesNotLeadLoadsNothing() {
+  void nonLeaderLoadsNoLeases() {
     bench.leads = false;
     bench.tick();
     bench.acquired("b", 101, TTL);

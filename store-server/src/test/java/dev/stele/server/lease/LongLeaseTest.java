@@ -45,7 +45,7 @@ final class LongLeaseTest {
   }
 
   @Test
-  void aMinuteWithoutARenewalIsWrittenDownAndSoIsTheNext() {
+  void unrenewedLeaseIsCheckpointedEveryMinute() {
     LeaseRef lease = begin(TTL);
     bench.pass(MINUTE - Bench.SCAN_MILLIS);
     assertThat(bench.proposed).isEmpty();
@@ -71,7 +71,7 @@ final class LongLeaseTest {
   }
 
   @Test
-  void whatIsLeftIsRoundedUp() {
+  void remainingTtlIsRoundedUp() {
     LeaseRef lease = begin(TTL);
     bench.pass(MINUTE - 10);
     bench.pass(10);
@@ -90,7 +90,7 @@ final class LongLeaseTest {
   }
 
   @Test
-  void aLeaseThatIsRenewedIsNotWrittenDown() {
+  void renewedLeaseIsNotCheckpointed() {
     LeaseRef lease = begin(TTL);
     for (int i = 0; i < 5; i++) {
       bench.pass(MINUTE - 1_000);
@@ -102,7 +102,7 @@ final class LongLeaseTest {
   }
 
   @Test
-  void aRenewalIsAcknowledgedOnlyAfterTheClearWasDecided() {
+  void renewalIsAcknowledgedOnlyAfterCheckpointIsCleared() {
     LeaseRef lease = checkpointed();
     PendingRenewal renewal = bench.renewed(lease);
     Bench.Proposed clear = bench.proposed.remove();
@@ -117,7 +117,7 @@ final class LongLeaseTest {
   }
 
   @Test
-  void aCheckpointCountsFromWhenItIsProposed() {
+  void proposedCheckpointMustBeClearedBeforeRenewal() {
     LeaseRef lease = begin(TTL);
     bench.pass(MINUTE);
     PendingRenewal renewal = bench.renewed(lease);
@@ -132,7 +132,7 @@ final class LongLeaseTest {
   }
 
   @Test
-  void aClearThatWasNotDecidedIsProposedAgain() {
+  void uncommittedCheckpointClearIsRetried() {
     LeaseRef lease = checkpointed();
     PendingRenewal renewal = bench.renewed(lease);
     bench.proposed.remove().unknown();
@@ -147,7 +147,7 @@ final class LongLeaseTest {
   }
 
   @Test
-  void whoWaitsForAClearIsToldAtTheDeadlineThatNothingIsKnown() {
+  void renewalAwaitingClearIsUnconfirmedAtDeadline() {
     LeaseRef lease = checkpointed();
     PendingRenewal renewal = bench.renew(lease, 200);
     bench.tick();
@@ -166,7 +166,7 @@ final class LongLeaseTest {
   }
 
   @Test
-  void aNewLeaderGivesWhatIsWrittenDownAndHasItClearedFirst() {
+  void newLeaderUsesCheckpointAndClearsItBeforeRenewal() {
     LeaseRef lease = new LeaseRef("long", 9);
     bench.stored.add(new LeaseSource.Holding("long", 9, TTL, OptionalLong.of(30_000)));
     bench.tick();
@@ -179,14 +179,14 @@ final class LongLeaseTest {
   }
 
   @Test
-  void aHandOverHasNothingWrittenDown() {
+  void handOverLeavesNoCheckpoint() {
     checkpointed();
     LeaseRef next = bench.acquired("long", 101, TTL);
     assertThat(bench.renewed(next)).isCompletedWithValue(new Renewed(TTL));
   }
 
   @Test
-  void noMoreThanSoManyAreUnderWayAtATime() {
+  void limitsInFlightCheckpoints() {
     for (int i = 0; i <= LeaseCheckpoints.MAX_UNDER_WAY; i++) {
       bench.stored("many/" + i, 1 + i, TTL);
     }
@@ -203,7 +203,7 @@ final class LongLeaseTest {
   }
 
   @Test
-  void noMoreClearsThanSoManyAreUnderWayAtATime() {
+  void limitsInFlightCheckpointClears() {
     List<LeaseRef> leases = new ArrayList<>();
     for (int i = 0; i <= LeaseCheckpoints.MAX_UNDER_WAY; i++) {
       String name = "many/" + i;

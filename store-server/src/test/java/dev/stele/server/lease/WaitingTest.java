@@ -49,7 +49,7 @@ final class WaitingTest {
   }
 
   @Test
-  void aLeaseThatIsFreeIsTheTurnOfTheFirstWhoComes() {
+  void freeLeaseGivesTurnToFirstCaller() {
     Waiter first = bench.waits("free");
     Waiter second = bench.waits("free");
     assertThat(hasTurn(first)).isTrue();
@@ -58,7 +58,7 @@ final class WaitingTest {
   }
 
   @Test
-  void aLeaseThatEndsIsTheTurnOfWhoeverWaitedLongest() {
+  void endedLeaseGivesTurnToLongestWaiter() {
     Waiter first = bench.waits("held");
     Waiter second = bench.waits("held");
     assertThat(first).isNotDone();
@@ -68,7 +68,7 @@ final class WaitingTest {
   }
 
   @Test
-  void nobodyElseHasATurnUntilItIsDone() {
+  void onlyOneWaiterHasTurnAtATime() {
     Waiter first = bench.waits("held");
     Waiter second = bench.waits("held");
     free("held");
@@ -79,7 +79,7 @@ final class WaitingTest {
   }
 
   @Test
-  void whenTheLeaseIsHeldAgainTheNextOnesWaitForThat() {
+  void waitersKeepWaitingWhenLeaseIsReacquired() {
     Waiter first = bench.waits("held");
     Waiter second = bench.waits("held");
     free("held");
@@ -91,7 +91,7 @@ final class WaitingTest {
   }
 
   @Test
-  void aTurnThatIsDoneTwiceIsDoneOnce() {
+  void finishingTurnIsIdempotent() {
     Waiter first = bench.waits("held");
     Waiter second = bench.waits("held");
     Waiter third = bench.waits("held");
@@ -103,7 +103,7 @@ final class WaitingTest {
   }
 
   @Test
-  void aTurnThatIsNeverDoneEndsWithTheCallThatGotIt() {
+  void unfinishedTurnEndsWithItsCall() {
     Waiter first = bench.waits("held", 0, 400, Optional.empty());
     Waiter second = bench.waits("held");
     free("held");
@@ -116,7 +116,7 @@ final class WaitingTest {
   }
 
   @Test
-  void whoWaitedElsewhereStandsWhereItWouldStandHere() {
+  void timeWaitedElsewhereCountsForQueuePosition() {
     bench.pass(500);
     Waiter here = bench.waits("held");
     bench.pass(100);
@@ -139,7 +139,7 @@ final class WaitingTest {
   }
 
   @Test
-  void anotherTryOfTheSameWriteTakesThePlaceOfTheFirst() {
+  void retryReplacesOriginalInQueue() {
     Waiter first = bench.waits("held", 0, 5_000, tag(1, 4, 2));
     Waiter other = bench.waits("held", 0, 5_000, tag(2, 4, 2));
     Waiter again = bench.waits("held", 10, 5_000, tag(1, 4, 3));
@@ -159,7 +159,7 @@ final class WaitingTest {
   }
 
   @Test
-  void anotherTryOfTheWriteWhoseTurnItIsHasTheTurnAsWell() {
+  void retryOfWriteWithTurnAlsoGetsTurn() {
     Waiter first = bench.waits("free", 0, 5_000, tag(1, 4, 2));
     Waiter second = bench.waits("free");
     Waiter again = bench.waits("free", 0, 5_000, tag(1, 4, 2));
@@ -171,7 +171,7 @@ final class WaitingTest {
   }
 
   @Test
-  void whoseDeadlineComesFirstIsLate() {
+  void waiterTimesOutAtItsOwnDeadline() {
     Waiter late = bench.waits("held", 0, 300, Optional.empty());
     Waiter patient = bench.waits("held");
     bench.pass(250);
@@ -183,7 +183,7 @@ final class WaitingTest {
   }
 
   @Test
-  void whoLeavesIsPassedOver() {
+  void waiterThatLeavesIsSkipped() {
     Waiter first = bench.waits("held");
     Waiter second = bench.waits("held");
     first.cancel(false);
@@ -196,7 +196,7 @@ final class WaitingTest {
   }
 
   @Test
-  void whoIsGoneWhenTheTurnComesIsPassedOver() {
+  void waiterGoneAtItsTurnIsSkipped() {
     Waiter first = bench.waits("held");
     Waiter second = bench.waits("held");
     first.cancel(false);
@@ -218,7 +218,7 @@ final class WaitingTest {
   }
 
   @Test
-  void anotherTryFindsRoomWhereItsFirstStood() {
+  void retryKeepsItsSlotInFullQueue() {
     for (int i = 0; i < LeaseRequests.MAX_WAITERS; i++) {
       assertThat(bench.waits("held", 0, 5_000, tag(i, 1, 1))).isNotDone();
     }
@@ -226,7 +226,7 @@ final class WaitingTest {
   }
 
   @Test
-  void aHundredWaitersCostOneTurnAHandOver() {
+  void eachReleaseWakesOnlyOneOfHundredWaiters() {
     List<Waiter> waiters = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
       waiters.add(bench.waits("held", 0, 600_000, Optional.empty()));
@@ -240,7 +240,7 @@ final class WaitingTest {
   }
 
   @Test
-  void withTheLeadershipAllAreSentElsewhere() {
+  void leadershipLossRedirectsAllWaiters() {
     Waiter waiting = bench.waits("held");
     Waiter turn = bench.waits("free");
     bench.term++;
@@ -254,7 +254,7 @@ final class WaitingTest {
   }
 
   @Test
-  void changesThatWereMissedFreeALeaseAllTheSame() {
+  void missedChangesStillFreeLease() {
     Waiter waiting = bench.waits("held");
     bench.stored.clear();
     bench.lessor.missed();

@@ -37,7 +37,7 @@ final class AutoCompactorTest {
   private boolean ready = true;
 
   @Test
-  void theRevisionsBeyondThoseThatAreKeptAreGivenUp() {
+  void compactsRevisionsBeyondRetentionCount() {
     AutoCompactor compactor = start(Duration.ZERO, 100);
     revision(100);
     tend(compactor);
@@ -48,7 +48,7 @@ final class AutoCompactorTest {
   }
 
   @Test
-  void whatStoodBeforeTheAgeThatIsKeptIsGivenUp() {
+  void compactsRevisionsOlderThanRetentionAge() {
     AutoCompactor compactor = start(HOUR, 0);
     revision(7);
     tend(compactor);
@@ -103,7 +103,7 @@ final class AutoCompactorTest {
   }
 
   @Test
-  void whicheverReachesFurtherCounts() {
+  void retentionRuleThatCompactsMoreWins() {
     AutoCompactor compactor = start(HOUR, 10);
     revision(20);
     tend(compactor);
@@ -115,7 +115,7 @@ final class AutoCompactorTest {
   }
 
   @Test
-  void nothingIsGivenUpWhereBothAreOff() {
+  void compactsNothingWhenBothRetentionRulesAreOff() {
     AutoCompactor compactor = start(Duration.ZERO, 0);
     revision(1_000_000_000);
     tend(compactor);
@@ -126,7 +126,7 @@ final class AutoCompactorTest {
   }
 
   @Test
-  void onlyAReadyLeaderProposesAndEveryNodeTakesNotes() {
+  void onlyReadyLeaderProposesButEveryNodeSamples() {
     ready = false;
     AutoCompactor compactor = start(HOUR, 0);
     revision(5);
@@ -140,7 +140,7 @@ final class AutoCompactorTest {
   }
 
   @Test
-  void oneIsProposedAtATimeAndAfterAPause() {
+  void proposesOneCompactionAtATimeWithPause() {
     AutoCompactor compactor = start(Duration.ZERO, 10);
     revision(11);
     tend(compactor);
@@ -163,7 +163,7 @@ final class AutoCompactorTest {
   }
 
   @Test
-  void whatCameToNothingIsCountedAndTriedAgain() {
+  void failedCompactionIsCountedAndRetried() {
     AutoCompactor compactor = start(Duration.ZERO, 10);
     revision(11);
     tend(compactor);
@@ -196,7 +196,7 @@ final class AutoCompactorTest {
   }
 
   @Test
-  void theNotesAreBounded() {
+  void revisionSamplesAreBounded() {
     ready = false;
     AutoCompactor compactor = start(HOUR, 0);
     for (int i = 0; i < 100_000; i++) {

@@ -25,7 +25,7 @@ final class ClaimWalkTest {
   }
 
   @Test
-  void aStepOverLongClaimsEndsWithItsBytes() {
+  void stepOverLargeClaimsStopsAtByteLimit() {
     int count = 50;
     for (int i = 0; i < count; i++) {
       claims.put(Claims.key(i), Bytes.wrap(new byte[BODY_BYTES]));

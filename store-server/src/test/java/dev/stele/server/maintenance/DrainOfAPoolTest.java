@@ -60,7 +60,7 @@ final class DrainOfAPoolTest {
 
   @ParameterizedTest
   @EnumSource(Loss.class)
-  void whatIsNotGivenBackInTimeGoesByTheRuleOfItsPool(Loss loss) {
+  void drainTimeoutAppliesPoolPolicy(Loss loss) {
     LeaseRef lease = owned(loss);
     tend();
     decide(new DrainClaim(CLAIM, OptionalLong.empty(), 2_000));
@@ -80,7 +80,7 @@ final class DrainOfAPoolTest {
   }
 
   @Test
-  void whatIsGivenBackInTimeIsTheNextOnes() {
+  void claimReleasedInTimeGoesToNextOwner() {
     LeaseRef lease = owned(Loss.RETIRE);
     tend();
     decide(new DrainClaim(CLAIM, OptionalLong.empty(), 2_000));
@@ -93,7 +93,7 @@ final class DrainOfAPoolTest {
   }
 
   @Test
-  void whatIsHandedOverMeanwhileIsNotTakenFromItsNewOwner() {
+  void claimHandedOverDuringDrainStaysWithNewOwner() {
     LeaseRef lease = owned(Loss.RETIRE);
     tend();
     decide(new DrainClaim(CLAIM, OptionalLong.empty(), 2_000));

@@ -97,7 +97,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void theStoreIsNamedForADrainThatItEnds() {
+  void drainTimeoutIsAttributedToStore() {
     claims.store.commit(
         new LogPosition(1, claims.store.applied().index() + 1),
         EntryEffects.none(claims.store.meta().withFeatureLevel(FeatureLevels.PERMISSIONS)));
@@ -110,7 +110,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void oneThatIsGivenBackInTimeIsLeftAlone() {
+  void claimReleasedInTimeIsLeftAlone() {
     tend();
     claims.draining(1, 7, 5_000);
     claims.draining(2, 7, 5_000);
@@ -125,7 +125,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void anotherDeadlineCountsAnew() {
+  void changedDeadlineRestartsTimer() {
     tend();
     claims.draining(1, 7, 5_000);
     tend();
@@ -141,7 +141,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void anotherLeadershipCountsAnewFromWhatStands() {
+  void newLeadershipRestartsTimersFromState() {
     tend();
     claims.draining(1, 7, 5_000);
     tend();
@@ -159,7 +159,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void aTermThatWasPassedUnseenCountsAnewToo() {
+  void unobservedTermChangeRestartsTimers() {
     tend();
     claims.draining(1, 7, 5_000);
     tend();
@@ -172,7 +172,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void whoDoesNotLeadKeepsNothing() {
+  void nonLeaderTracksNoDrains() {
     drains.tend(OptionalLong.empty());
     claims.draining(1, 7, 1);
     ticker.advanceMillis(60_000);
@@ -182,7 +182,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void oneThatIsRefusedDoesNotHoldUpTheOthersAndIsTriedAgain() {
+  void rejectedTimeoutIsRetriedWithoutBlockingOthers() {
     tend();
     claims.draining(1, 7, 1_000);
     claims.draining(2, 8, 1_500);
@@ -204,7 +204,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void aClaimOfNoPoolIsLeftToItsWriters() {
+  void claimWithoutPoolIsIgnored() {
     tend();
     claims.draining(1, 7, 1_000);
     claims.draining(2, 7, 1_000);
@@ -221,7 +221,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void triesComeFurtherApartUpToTheLongest() {
+  void retriesBackOffUpToMaximum() {
     tend();
     claims.draining(1, 7, 1_000);
     tend();
@@ -245,7 +245,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void anOutcomeOfADrainThatIsNoMoreIsCountedAndForgotten() {
+  void outcomeOfObsoleteDrainIsCountedAndDropped() {
     tend();
     claims.draining(1, 7, 1_000);
     tend();
@@ -262,7 +262,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void noMoreEndsAreUnderWayThanMayBeAndTheOthersFollow() {
+  void limitsInFlightDrainTimeouts() {
     tend();
     claims.allDraining(0, DrainCount.MAX_UNDER_WAY + 2, 1_000);
     tend();
@@ -283,7 +283,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void aNewLeaderGoesOverAllClaimsInBoundedSteps() {
+  void newLeaderScansAllClaimsInBoundedSteps() {
     claims.allDraining(0, 2 * ClaimWalk.STEP_ROWS, 1_000);
     assertThat(tend()).isEqualTo(LeaderTask.Step.MORE);
     assertThat(drains.counted()).isEqualTo(ClaimWalk.STEP_ROWS);
@@ -303,7 +303,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void whatChangesDuringTheWalkCounts() {
+  void changesDuringScanAreTracked() {
     claims.allDraining(0, ClaimWalk.STEP_ROWS + 10, 1_000);
     tend();
     // One change is before the position of the scan, and two are after it.
@@ -326,7 +326,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void changesThatWereMissedAreFoundByGoingOverTheClaimsAgain() {
+  void missedChangesTriggerRescan() {
     tend();
     claims.draining(1, 7, 5_000);
     claims.draining(2, 7, 5_000);
@@ -349,7 +349,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void drainsBeyondThoseThatAreCountedBeginWhenThereIsRoom() {
+  void drainsBeyondLimitAreTrackedOnceCapacityFrees() {
     claims.allDraining(0, Drains.MAX + 1, 1_000);
     while (tend() == LeaderTask.Step.MORE) {
       assertThat(drains.counted()).isLessThanOrEqualTo(Drains.MAX);
@@ -369,7 +369,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void aClaimThatCanNotBeReadIsCountedAndHoldsUpNobody() {
+  void unreadableClaimIsCountedAndBlocksNoOthers() {
     tend();
     claims.put(Key.of("claim/shards/0"), Bytes.utf8("?"));
     claims.draining(1, 7, 1_000);
@@ -381,7 +381,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void aDrainWithoutATimeIsNotCounted() {
+  void drainWithoutTimeoutIsNotTracked() {
     tend();
     claims.put(1, new ClaimRecord("w", 1, ClaimRecord.State.DRAINING));
     tend();
@@ -389,7 +389,7 @@ final class DrainTimeoutsTest {
   }
 
   @Test
-  void whatIsCountedIsShown() {
+  void gaugeShowsTrackedDrains() {
     tend();
     claims.draining(1, 7, 1_000);
     tend();

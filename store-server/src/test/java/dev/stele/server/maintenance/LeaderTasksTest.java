@@ -78,7 +78,7 @@ final class LeaderTasksTest {
   }
 
   @Test
-  void aTaskThatIsNotThroughCallsForAnotherRoundSoon() {
+  void unfinishedTaskSchedulesNextRoundSoon() {
     LeaderTasks leaderTasks = new LeaderTasks(setup(this::neverDecided, ticker));
     claims.allDraining(0, ClaimWalk.STEP_ROWS, 60_000);
     assertThat(leaderTasks.round()).isTrue();
@@ -86,7 +86,7 @@ final class LeaderTasksTest {
   }
 
   @Test
-  void itsThreadEndsADrainAndIsGoneWhenItIsClosed() {
+  void threadTimesOutDrainAndExitsOnClose() {
     claims.listeners.add(feed);
     LeaderTasks leaderTasks = LeaderTasks.start(setup(this::decided, Ticker.SYSTEM));
     claims.draining(1, 6, 1);
@@ -101,7 +101,7 @@ final class LeaderTasksTest {
   }
 
   @Test
-  void aFailureOfItsOwnIsTheNodes() {
+  void taskFailureIsNodeFault() {
     LeaderTasks leaderTasks =
         LeaderTasks.start(
             setup(

@@ -57,7 +57,7 @@ final class SessionExpiryTest {
   }
 
   @Test
-  void onlyWhatIsExpiredIsProposed() {
+  void onlyExpiredSessionsAreProposed() {
     remember(1, EXPIRED);
     remember(2, EXPIRED + 1);
     tend();
@@ -72,7 +72,7 @@ final class SessionExpiryTest {
   }
 
   @Test
-  void onlyAReadyLeaderLooks() {
+  void onlyReadyLeaderScans() {
     remember(1, EXPIRED);
     ready = false;
     tend();
@@ -83,7 +83,7 @@ final class SessionExpiryTest {
   }
 
   @Test
-  void oneCommandForgetsNoMoreThanItMayAndTheWalkGoesOn() {
+  void expiryCommandIsBoundedAndScanContinues() {
     for (int i = 0; i <= SessionExpiry.STEP_SESSIONS; i++) {
       remember(i, EXPIRED);
     }
@@ -99,7 +99,7 @@ final class SessionExpiryTest {
   }
 
   @Test
-  void aStepLooksAtFewSessionsThatKeepMuch() {
+  void stepScansFewerSessionsWhenTheyAreLarge() {
     Bytes much = Bytes.wrap(new byte[(int) SessionExpiry.STEP_BYTES]);
     List<StoredReply> replies = List.of(StoredReply.of(1, 1, much));
     remember(new Session(id(1), 1, EXPIRED, replies));
@@ -112,7 +112,7 @@ final class SessionExpiryTest {
   }
 
   @Test
-  void betweenTwoWalksItRests() {
+  void pausesBetweenScans() {
     tend();
     remember(1, EXPIRED);
     ticker.advanceMillis(SessionExpiry.PAUSE.toMillis() - 1);
@@ -124,7 +124,7 @@ final class SessionExpiryTest {
   }
 
   @Test
-  void aStepThatCameToNothingDoesNotHoldUpTheNext() {
+  void failedStepDoesNotBlockNext() {
     for (int i = 0; i <= SessionExpiry.STEP_SESSIONS; i++) {
       remember(i, EXPIRED);
     }

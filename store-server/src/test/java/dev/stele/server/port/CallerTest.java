@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 final class CallerTest {
   @Test
-  void isTheSameBehindAnotherNode() {
+  void callerIsPreservedWhenForwarded() {
     Caller alice = new Caller("spiffe://prod/client/alice é", Kind.CLIENT, "0af3");
     assertThat(alice.text()).matches("[ -~]+");
     assertThat(Caller.read(alice.text())).contains(alice);
@@ -23,7 +23,7 @@ final class CallerTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "CLIENT", "CLIENT  ", "ROOT a ", "CLIENT a b c", "CLIENT %zz "})
-  void otherTextsAreNobody(String text) {
+  void malformedTextYieldsNoCaller(String text) {
     assertThat(Caller.read(text)).isEmpty();
   }
 }

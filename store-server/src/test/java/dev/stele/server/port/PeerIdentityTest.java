@@ -29,7 +29,7 @@ final class PeerIdentityTest {
   }
 
   @Test
-  void aProofIsBelievedByTheNodeThatItIsFor() {
+  void proofIsAcceptedByItsTargetNode() {
     Map<String, String> shown = caller.shownTo("n2");
     assertThat(shown.values()).noneMatch(value -> value.contains(SECRET));
     assertThat(caller(called, shown)).contains("n1");
@@ -40,7 +40,7 @@ final class PeerIdentityTest {
 
   /** Every two that can meet while an operator goes from node to node. */
   @Test
-  void nodesBelieveEachOtherAtEachStepOfAChangeOfTheSecret() {
+  void nodesAuthenticateAtEveryStepOfSecretRotation() {
     String next = SECRET + "-new";
     List<List<String>> steps =
         List.of(List.of(SECRET), List.of(SECRET, next), List.of(next, SECRET), List.of(next));
@@ -57,7 +57,7 @@ final class PeerIdentityTest {
   }
 
   @Test
-  void theSecretIsToldWhileTheClustersLevelLetsTheFirstReleaseIn() {
+  void secretIsSentWhileFeatureLevelAllowsFirstRelease() {
     caller.goBy(() -> FeatureLevels.SECRET_STAYS_HERE - 1);
     assertThat(caller.shownTo("n2")).containsEntry(PeerIdentity.SECRET_HEADER, SECRET);
     assertThat(caller(called, caller.shownTo("n2"))).contains("n1");
@@ -66,7 +66,7 @@ final class PeerIdentityTest {
   }
 
   @Test
-  void aNodeThatRequiresTlsNeverTellsTheSecret() {
+  void nodeRequiringTlsNeverSendsSecret() {
     caller.goBy(() -> FeatureLevels.SECRET_STAYS_HERE - 1);
     caller.neverTell();
     assertThat(caller.shownTo("n2").values()).noneMatch(value -> value.contains(SECRET));
@@ -74,7 +74,7 @@ final class PeerIdentityTest {
   }
 
   @Test
-  void aNodeWithoutAStateSpeaksAsItWasSpokenTo() {
+  void nodeWithoutStateSendsSecretOnlyAfterReceivingIt() {
     assertThat(caller(called, Map.of(PeerIdentity.MEMBER_HEADER, "n1"))).isEmpty();
     assertThat(called.caller("n1", null, "a guess")).isEmpty();
     assertThat(called.shownTo("n1")).doesNotContainKey(PeerIdentity.SECRET_HEADER);
@@ -83,7 +83,7 @@ final class PeerIdentityTest {
   }
 
   @Test
-  void aProofIsTheHmacThatTheJdkMakes() throws Exception {
+  void proofMatchesJdkHmac() throws Exception {
     for (String secret : List.of(SECRET, "x".repeat(64), "x".repeat(65), "x".repeat(256))) {
       Mac mac = Mac.getInstance("HmacSHA256");
       mac.init(new SecretKeySpec(secret.getBytes(StandardCharsets.UTF_8), "HmacSHA256"));
@@ -94,7 +94,7 @@ final class PeerIdentityTest {
   }
 
   @Test
-  void anIntroductionFitsOneQuestionAndOneNode() {
+  void introductionIsBoundToOneChallengeAndNode() {
     String challenge = Introduction.challenge();
     NodeAddress node = new NodeAddress("n3", "h:1", "h:2");
     Introduction said = Introduction.of(node, SECRET, challenge);

@@ -64,7 +64,7 @@ final class AdminLogTest {
   }
 
   @Test
-  void aChangeOfPermissionsIsALineWithWhoAndWhatAndNoBody() {
+  void permissionChangeLogsCallerAndKeyButNoBody() {
     AdminLog.decided(ALICE, put(TOKEN), WRITTEN);
     AdminLog.decided(ALICE, put(Key.of("config/a")), WRITTEN);
     Command delete = new Delete(KeyRange.single(TOKEN), OptionalLong.empty(), List.of());
@@ -77,7 +77,7 @@ final class AdminLogTest {
   }
 
   @Test
-  void whatChangedNothingIsNotLogged() {
+  void noOpChangeIsNotLogged() {
     AdminLog.decided(ALICE, put(TOKEN), Refusal.of(Reason.FORBIDDEN, "key", "may not"));
     Command once = new IdempotentWrite(new SessionTag(new SessionId(1, 2), 1, 1, 0), put(TOKEN));
     AdminLog.decided(ALICE, once, new IdempotentWrite.Answered(WRITTEN, true));

@@ -61,7 +61,7 @@ final class RoutingTest {
           Leadership.Role.FOLLOWER, 1, Optional.empty(), false, Long.MAX_VALUE, 0);
 
   @Test
-  void howeverManyPagesAreAskedForTheyTakeNoReaderFromSmallReads() {
+  void pageReadsDoNotStarveSmallReads() {
     List<Runnable> onReaders = new ArrayList<>();
     List<Runnable> onPages = new ArrayList<>();
     ReadExecutor router = new ReadExecutor(context, onReaders::add, onPages::add, onPages::add);
@@ -82,7 +82,7 @@ final class RoutingTest {
   }
 
   @Test
-  void aPageThatPassesOverMuchEndsWithTheTimeOfItsCaller() {
+  void longPageScanStopsAtCallersDeadline() {
     ReadExecutor router = new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run);
     Call call = new Call(CLIENT, new LocalRequest(0), 1_000, nanos::get);
     AtomicInteger rows = new AtomicInteger();
@@ -102,7 +102,7 @@ final class RoutingTest {
   }
 
   @Test
-  void aPageIsGivenUpByANodeThatStops() {
+  void shutdownAbortsPageRead() {
     ReadExecutor router = new ReadExecutor(context, Runnable::run, Runnable::run, Runnable::run);
     CompletableFuture<CallResult<GetResponse>> page =
         router.readPage(
@@ -120,7 +120,7 @@ final class RoutingTest {
   }
 
   @Test
-  void aPageThatTakesLongerThanItsTurnHoldsUpOnlyThoseThatDoSoToo() {
+  void slowPageReadMovesToSeparateExecutor() {
     List<Runnable> onWalks = new ArrayList<>();
     ReadExecutor router = new ReadExecutor(context, Runnable::run, Runnable::run, onWalks::add);
     CompletableFuture<CallResult<GetResponse>> page =
@@ -142,7 +142,7 @@ final class RoutingTest {
   }
 
   @Test
-  void bodiesThatTakeLongToCheckHoldUpNoOtherWrite() {
+  void slowBodyValidationDoesNotBlockOtherWrites() {
     List<Runnable> onChecker = new ArrayList<>();
     WriteRouter router = router(new LeaderRetry(new HeldTimer()), onChecker::add);
     standing = new Leadership.Standing(Leadership.Role.LEADER, 1, Optional.of("n1"), true, 0, 0);
@@ -170,7 +170,7 @@ final class RoutingTest {
   }
 
   @Test
-  void aNodeThatStopsKeepsNoWriteThatWaitsForALeader() {
+  void shutdownFailsWritesWaitingForLeader() {
     HeldTimer timer = new HeldTimer();
     LeaderRetry waits = new LeaderRetry(timer);
     WriteRouter router = router(waits);

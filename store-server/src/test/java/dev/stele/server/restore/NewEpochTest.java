@@ -17,7 +17,7 @@ final class NewEpochTest {
   }
 
   @Test
-  void theNextOneFollowsOrALaterOneThatIsAskedFor() throws RestoreException {
+  void usesNextEpochOrRequestedLaterOne() throws RestoreException {
     assertThat(after(0, 12, OptionalLong.empty())).isEqualTo(1);
     assertThat(after(4, (4L << 40) + 12, OptionalLong.empty())).isEqualTo(5);
     assertThat(after(0, 12, OptionalLong.of(9))).isEqualTo(9);
@@ -27,7 +27,7 @@ final class NewEpochTest {
   }
 
   @Test
-  void oneWhoseRevisionsTheLostClusterMayHaveReachedIsPassedOver() throws RestoreException {
+  void skipsEpochThatLostClusterMayHaveReached() throws RestoreException {
     long last = (1L << 40) - NewEpoch.UNSEEN_REVISIONS - 1;
     assertThat(after(0, last, OptionalLong.empty())).isEqualTo(1);
     assertThat(after(0, last + 1, OptionalLong.empty())).isEqualTo(2);
@@ -36,7 +36,7 @@ final class NewEpochTest {
   }
 
   @Test
-  void revisionsOfTheLastOneAreExactInJson() throws RestoreException {
+  void revisionsOfLastEpochAreExactInJson() throws RestoreException {
     assertThat(after(0, 1, OptionalLong.of(8191))).isEqualTo(8191);
     assertThat(NewEpoch.revision(8191) + (1L << 40) - 1).isEqualTo((1L << 53) - 1);
     assertThatThrownBy(() -> after(8191, 8191L << 40, OptionalLong.empty()))

@@ -84,7 +84,7 @@ final class SnapshotRestoreTest {
   }
 
   @Test
-  void factsKeepTheirNumbersBelowTheFloorOfTheNewEpoch() throws IOException {
+  void factsKeepRevisionsBelowNewCompactionRevision() throws IOException {
     Path snapshot = snapshot(header(), fact("desired/a", "one"), fact("desired/b", "two"));
     Restored restored =
         restore(
@@ -175,7 +175,7 @@ final class SnapshotRestoreTest {
   }
 
   @Test
-  void aSnapshotOfSomeKindsOrOfNewerRulesIsRefusedBeforeAnythingIsMade() {
+  void partialOrNewerSnapshotIsRejectedBeforeWriting() {
     assertThatThrownBy(() -> open(header(0, 10, 1, List.of("desired"))))
         .isInstanceOf(RestoreException.class)
         .hasMessageContaining("contains only the kinds [desired]");
@@ -190,7 +190,7 @@ final class SnapshotRestoreTest {
   }
 
   @Test
-  void whatNoStoreWouldSayIsRefusedWithTheFactThatSaysIt() {
+  void invalidSnapshotIsRejectedNamingTheBadFact() {
     refused("desired/", "'desired/'", fact("desired/", ""));
     refused("revision", "'desired/a'", late("desired/a"));
     refused("body", "'lease/x'", fact("lease/x", "\u0001nonsense"));
@@ -200,7 +200,7 @@ final class SnapshotRestoreTest {
   }
 
   @Test
-  void permissionsComeBackWithTheirModeAndEachFactWithWhoPutIt() throws IOException {
+  void restoresPermissionsModeAndFactAuthors() throws IOException {
     Principal alice = new Principal("alice", Principal.Kind.CLIENT, "");
     try (MapStateStore before = new MapStateStore()) {
       commit(
@@ -267,7 +267,7 @@ final class SnapshotRestoreTest {
   }
 
   @Test
-  void aPermissionThatNoStoreWouldTakeIsRefused() {
+  void invalidPermissionIsRejected() {
     SnapshotHeader header = Snapshots.headerWithPermissions();
     for (SnapshotFact wrong :
         List.of(
@@ -306,7 +306,7 @@ final class SnapshotRestoreTest {
   }
 
   @Test
-  void theLogBeginsBehindTheLastLease() throws IOException {
+  void logStartsAfterLastLeaseEnd() throws IOException {
     Path snapshot = snapshot(header(), lease("x", 8), lease("y", 9));
     try (SnapshotRestore backup = SnapshotRestore.open(snapshot, OptionalLong.of(7))) {
       Restored restored = backup.restore(folder.resolve("s"), SETTINGS, bytes -> {});

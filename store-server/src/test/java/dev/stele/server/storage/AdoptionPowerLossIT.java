@@ -18,7 +18,7 @@ final class AdoptionPowerLossIT {
   @TempDir private Path directory;
 
   @Test
-  void aCopyThatIsWholeStaysWholeAndIsTakenOnce() throws Exception {
+  void completeSnapshotSurvivesAndIsInstalledOnce() throws Exception {
     Copying.Image ahead;
     StateDigest digest;
     try (RocksStateStore source = Copying.open(directory.resolve("source"))) {

@@ -51,7 +51,7 @@ final class AdoptionStepsTest {
   }
 
   @Test
-  void aNodeEndsAtAnyStepOfTakingACopyAsWhole() throws Exception {
+  void survivesCrashAtAnyStepOfCompletingDownload() throws Exception {
     List<StateDigest> found = new ArrayList<>();
     for (int steps = 0, last = Integer.MAX_VALUE; steps <= last; steps++) {
       Path store = copyOf(prepared, "whole-" + steps);
@@ -69,7 +69,7 @@ final class AdoptionStepsTest {
   }
 
   @Test
-  void aNodeEndsAtAnyStepOfTheOpeningThatTakesTheCopy() throws Exception {
+  void survivesCrashAtAnyStepOfInstallingSnapshot() throws Exception {
     try (RocksStateStore store = Copying.open(prepared)) {
       Copying.copy(ahead, store.intake());
     }
@@ -91,7 +91,7 @@ final class AdoptionStepsTest {
   }
 
   @Test
-  void aNodeEndsAtAnyStepOfItsFirstStart() throws Exception {
+  void survivesCrashAtAnyStepOfFirstStart() throws Exception {
     int last = Integer.MAX_VALUE;
     for (int steps = 0; steps <= last; steps++) {
       Path store = directory.resolve("first-" + steps);
@@ -114,7 +114,7 @@ final class AdoptionStepsTest {
 
   /** The store contains the first or the second copy, and never files of both. */
   @Test
-  void aNodeEndsAtAnyStepOfTurningToAnotherCheckpoint() throws Exception {
+  void survivesCrashAtAnyStepOfSwitchingCheckpoint() throws Exception {
     Copying.Image later;
     StateDigest laterDigest;
     try (RocksStateStore source = Copying.open(directory.resolve("source"))) {

@@ -36,7 +36,7 @@ final class AtRestTest {
   @TempDir private Path directory;
 
   @Test
-  void aSoundStoreHasNoDamageWhateverIsInMemoryAndBeingWritten() throws Exception {
+  void healthyStoreShowsNoCorruptionDuringWrites() throws Exception {
     try (RocksStateStore store = open()) {
       assertThat(store.atRest().damage(AT_ONCE)).as("an empty one").isEmpty();
       Writer writer = filled(store);
@@ -59,7 +59,7 @@ final class AtRestTest {
   }
 
   @Test
-  void whoeverSaysSoEndsIt() throws Exception {
+  void callbackCanAbortScrub() throws Exception {
     try (RocksStateStore store = open()) {
       filled(store);
       AtomicLong asked = new AtomicLong();
@@ -69,7 +69,7 @@ final class AtRestTest {
   }
 
   @Test
-  void aByteThatFlippedInAnyFileIsFoundThoughRocksDbHasItInItsCache() throws Exception {
+  void flippedByteInAnyFileIsDetectedDespiteCache() throws Exception {
     Random random = new Random(8);
     try (RocksStateStore store = open()) {
       filled(store);
@@ -90,7 +90,7 @@ final class AtRestTest {
   }
 
   @Test
-  void aFileThatIsGoneIsFound() throws Exception {
+  void missingFileIsDetected() throws Exception {
     try (RocksStateStore store = open()) {
       filled(store);
       Files.delete(files().get(0));
@@ -100,7 +100,7 @@ final class AtRestTest {
   }
 
   @Test
-  void rowsThatAreNotWhatWasDecidedDontAddUp() throws Exception {
+  void tamperedRowsAreDetected() throws Exception {
     try (RocksStateStore store = open()) {
       new Writer(new DifferingStore(store, "config/", () -> "y", false))
           .apply(put("config/a", "x"));
@@ -111,7 +111,7 @@ final class AtRestTest {
   }
 
   @Test
-  void aReplyThatLiesApartFromItsSessionIsLookedAtToo() throws Exception {
+  void separatelyStoredReplyIsVerified() throws Exception {
     byte[] row = SessionCodec.replyKey(new SessionId(1, 2), 9).unsafeArray();
     try (RocksStateStore store = open()) {
       Writer writer = new Writer(store);

@@ -58,7 +58,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void aWholeCopyTakesThePlaceOfTheStateWhenTheStoreIsOpened() throws Exception {
+  void completeSnapshotReplacesStateOnOpen() throws Exception {
     Copying.copy(ahead, store.intake());
     assertThat(store.applied().index()).isEqualTo(OWN);
     Copying.follow(store, OWN + 1);
@@ -87,7 +87,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void aCopyGoesOnWhereItStoppedInAnotherLife() throws Exception {
+  void downloadResumesAfterRestart() throws Exception {
     long half = ahead.manifest().bytes() / 2;
     try (Staging staging = store.intake().begin(ahead.manifest())) {
       Copying.copy(ahead, staging, half);
@@ -115,7 +115,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void aCopyThatIsGivenUpLeavesNothing() throws Exception {
+  void abandonedDownloadLeavesNoFiles() throws Exception {
     assertThat(RocksStateStore.hasCopy(directory.resolve("store"))).isFalse();
     try (Staging staging = store.intake().begin(ahead.manifest())) {
       Copying.copy(ahead, staging, ahead.manifest().bytes() / 2);
@@ -128,7 +128,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void anotherCheckpointBeginsAnew() throws Exception {
+  void differentCheckpointRestartsDownload() throws Exception {
     Copying.copy(ahead, store.intake());
     Copying.Image later = later();
     try (Staging staging = store.intake().begin(later.manifest())) {
@@ -174,7 +174,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void aNodeThatGotAsFarByItselfKeepsItsState() throws Exception {
+  void nodeThatCaughtUpByItselfKeepsItsState() throws Exception {
     Copying.copy(ahead, store.intake());
     Copying.follow(store, AHEAD);
     assertThatThrownBy(() -> Copying.copy(ahead, store.intake()))
@@ -188,7 +188,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void whatIsNotForThisNodeIsRefusedAtOnce() {
+  void incompatibleCheckpointIsRejectedImmediately() {
     Manifest good = ahead.manifest();
     assertRefused(
         with(good, MetaCodec.FORMAT_MAX + 1, "first", 0, good.applied()),
@@ -220,7 +220,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void aManifestThatSaysOtherThanItsFilesIsRefused() {
+  void manifestThatContradictsItsFilesIsRejected() {
     Manifest good = ahead.manifest();
     Manifest moved = with(good, MetaCodec.FORMAT, "first", 0, new LogPosition(3, AHEAD + 1));
     assertThatThrownBy(() -> Copying.copy(new Copying.Image(moved, ahead.files()), store.intake()))
@@ -250,7 +250,7 @@ final class CheckpointIntakeTest {
 
   /** The hash is correct in this case, because the file was damaged before it was read. */
   @Test
-  void whatWasDamagedAtItsSourceIsRefused() {
+  void checkpointCorruptedAtSourceIsRejected() {
     for (Manifest.File table : ahead.manifest().files()) {
       if (!table.name().endsWith(".sst")) {
         continue;
@@ -293,7 +293,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void bytesGoOnlyWhereSomeAreMissing() throws Exception {
+  void stagingAcceptsOnlyMissingByteRange() throws Exception {
     try (Staging staging = store.intake().begin(ahead.manifest())) {
       Missing gap = staging.missing().orElseThrow();
       for (Missing other :
@@ -313,7 +313,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void aCopyThatWasDamagedBeforeTheStartIsDropped() throws Exception {
+  void snapshotCorruptedBeforeRestartIsDropped() throws Exception {
     Copying.copy(ahead, store.intake());
     store.close();
     for (String name : ahead.files().keySet()) {
@@ -358,7 +358,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void whileAStoreIsOpenNobodyElseRemovesAnythingOfIt() throws Exception {
+  void openStoreIsProtectedFromCleanupByOthers() throws Exception {
     Copying.copy(ahead, store.intake());
     try (var checkpoint = store.checkpoints().take()) {
       assertThatThrownBy(() -> Copying.open(directory.resolve("store")))
@@ -369,7 +369,7 @@ final class CheckpointIntakeTest {
   }
 
   @Test
-  void theStateIsWrittenOnAfterTheCopy() throws Exception {
+  void storeAcceptsWritesAfterSnapshotInstall() throws Exception {
     Copying.copy(ahead, store.intake());
     reopen();
     new Writer(store).apply(put("desired/new", "1"));

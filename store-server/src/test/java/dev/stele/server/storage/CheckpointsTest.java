@@ -46,7 +46,7 @@ final class CheckpointsTest {
   }
 
   @Test
-  void aManifestSaysWhatTheCopyHoldsAndNotWhereTheStoreIs() throws IOException {
+  void manifestDescribesCheckpointNotLiveStore() throws IOException {
     Copying.follow(store, 50);
     long revision = store.meta().revision();
     try (Checkpoint checkpoint = checkpoints.take()) {
@@ -66,7 +66,7 @@ final class CheckpointsTest {
   }
 
   @Test
-  void aCopyIsOfOneEntryWhileOthersCommitAndReclaim() throws Exception {
+  void checkpointIsConsistentDuringCommitsAndReclaim() throws Exception {
     Copying.follow(store, 0);
     Map<LogPosition, Long> hashes = new ConcurrentHashMap<>();
     // The first copy may be faster than the first write.
@@ -129,7 +129,7 @@ final class CheckpointsTest {
   }
 
   @Test
-  void aCopyKeepsItsFilesUntilItIsClosed() throws IOException {
+  void checkpointKeepsItsFilesUntilClosed() throws IOException {
     Copying.follow(store, 50);
     Checkpoint checkpoint = checkpoints.take();
     Manifest.File table = largestTable(checkpoint);
@@ -147,7 +147,7 @@ final class CheckpointsTest {
   }
 
   @Test
-  void aFileThatTheDiskChangedIsNotGivenOutAsRight() throws Exception {
+  void corruptedFileIsNotServedAsValid() throws Exception {
     Copying.follow(store, 50);
     Manifest.File table;
     try (Checkpoint checkpoint = checkpoints.take()) {
@@ -163,7 +163,7 @@ final class CheckpointsTest {
   }
 
   @Test
-  void whatALostProcessLeavesIsRemovedAtTheNextStart() throws IOException {
+  void crashLeftoversAreRemovedAtNextStart() throws IOException {
     Copying.follow(store, 50);
     Checkpoint left = checkpoints.take();
     assertThat(copies()).hasSize(1);
@@ -177,7 +177,7 @@ final class CheckpointsTest {
   }
 
   @Test
-  void onlySoManyAreOpenAtATime() throws IOException {
+  void limitsOpenCheckpoints() throws IOException {
     Copying.follow(store, 5);
     List<Checkpoint> open = new ArrayList<>();
     for (int i = 0; i < CheckpointWriter.MAX_OPEN; i++) {
@@ -192,7 +192,7 @@ final class CheckpointsTest {
   }
 
   @Test
-  void onlyWhatTheManifestNamesIsRead() throws IOException {
+  void onlyFilesInManifestAreReadable() throws IOException {
     Copying.follow(store, 5);
     try (Checkpoint checkpoint = checkpoints.take()) {
       long size = largestTable(checkpoint).bytes();
@@ -219,7 +219,7 @@ final class CheckpointsTest {
   }
 
   @Test
-  void thereIsNothingToCopyBeforeTheClusterWasFormed() throws IOException {
+  void noCheckpointBeforeClusterIsFormed() throws IOException {
     assertThatThrownBy(checkpoints::take).isInstanceOf(IOException.class);
     new Writer(store).apply(put("desired/web", "1"));
     for (int i = 0; i <= CheckpointWriter.MAX_OPEN; i++) {

@@ -80,7 +80,7 @@ final class CodecTest {
   }
 
   @Test
-  void changesThatKeepWhatStoodBeforeHaveTheirGoldenBytes() throws MalformedException {
+  void changesWithPreviousValueHaveGoldenBytes() throws MalformedException {
     Position at = new Position(1L << 41, 0);
     Fact after = new Fact(KEY, Bytes.utf8("new"), 5, at, 8, Optional.empty());
     Change overFact = new Change.Put(after, PLAIN.modified());
@@ -151,7 +151,7 @@ final class CodecTest {
   }
 
   @Test
-  void tombstonesToTakeAwayHaveTheirGoldenBytes() throws MalformedException {
+  void tombstoneRecordsHaveGoldenBytes() throws MalformedException {
     String at = "000000000000012c" + "00000000";
     assertThat(hex(out -> TombstoneCodec.writeKey(TOMBSTONE.modified(), out))).isEqualTo(at);
     assertThat(hex(out -> TombstoneCodec.write(TOMBSTONE, out)))
@@ -213,7 +213,7 @@ final class CodecTest {
   }
 
   @Test
-  void whatStandsBesideLeasesHasItsGoldenBytes() throws MalformedException {
+  void leaseMetadataHasGoldenBytes() throws MalformedException {
     LeaseState bound = new LeaseState(300, OptionalLong.empty());
     LeaseState running = new LeaseState(0, OptionalLong.of(60_000));
     assertThat(hex(out -> LeaseRows.write(bound, out))).isEqualTo("01" + "ac02" + "00");
@@ -228,7 +228,7 @@ final class CodecTest {
   }
 
   @Test
-  void howFarWasReclaimedHasItsGoldenBytes() throws MalformedException {
+  void reclaimPositionHasGoldenBytes() throws MalformedException {
     Position through = new Position(300, 2);
     assertThat(hex(out -> ReclaimedCodec.write(through, out))).isEqualTo("01" + "ac02" + "02");
     assertThat(ReclaimedCodec.read(bytes("01ac0202"))).isEqualTo(through);
@@ -260,7 +260,7 @@ final class CodecTest {
   }
 
   @Test
-  void repliesThatLieApartHaveTheirGoldenBytes() throws MalformedException {
+  void separatelyStoredRepliesHaveGoldenBytes() throws MalformedException {
     SessionId id = new SessionId(0x0102030405060708L, -1);
     StoredReply small = StoredReply.of(7, 0x1122334455667788L, Bytes.utf8("a"));
     StoredReply large = StoredReply.of(300, -2, Bytes.wrap(new byte[16 << 10]));
@@ -322,7 +322,7 @@ final class CodecTest {
   }
 
   @Test
-  void whatIsCutOffOrTooLongIsMalformed() {
+  void truncatedOrOverlongInputIsMalformed() {
     byte[] tombstone = bytes("0102ac0200");
     for (int length = 0; length < tombstone.length; length++) {
       byte[] cut = Arrays.copyOf(tombstone, length);
@@ -339,7 +339,7 @@ final class CodecTest {
   }
 
   @Property
-  void anyBytesAreARowOrMalformed(@ForAll @Size(max = 40) byte[] bytes) {
+  void arbitraryBytesDecodeOrAreMalformed(@ForAll @Size(max = 40) byte[] bytes) {
     byte[] versioned = bytes.clone();
     if (versioned.length > 1) {
       versioned[0] = 1;
@@ -358,7 +358,7 @@ final class CodecTest {
   }
 
   @Property
-  void everyNumberSurvives(@ForAll long number) throws MalformedException {
+  void everyNumberRoundTrips(@ForAll long number) throws MalformedException {
     BinaryWriter out = new BinaryWriter(1);
     out.putVarint(number);
     BinaryReader in = new BinaryReader(out.toBytes());

@@ -29,7 +29,7 @@ final class CopyProcessIT {
   @TempDir private Path directory;
 
   @Test
-  void bothStoresStandAtAWholeEntryWheneverCopyingIsKilled() throws Exception {
+  void killDuringTransferLeavesBothStoresAtEntryBoundary() throws Exception {
     long seed = new Random().nextLong();
     Random random = new Random(seed);
     for (int round = 0; round < ROUNDS; round++) {

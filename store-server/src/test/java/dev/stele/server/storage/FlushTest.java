@@ -40,7 +40,7 @@ final class FlushTest {
   private final AtomicReference<Throwable> fault = new AtomicReference<>();
 
   @Test
-  void aFlushIsDueAfterSoManyChanges() {
+  void flushIsDueAtChangeCountThreshold() {
     backlog.committed(COMMANDS - 1, 10);
     assertThat(backlog.due()).isEqualTo(Due.NOTHING_YET);
     backlog.committed(1, 10);
@@ -60,7 +60,7 @@ final class FlushTest {
   }
 
   @Test
-  void aFlushIsDueAfterSoManyBytes() {
+  void flushIsDueAtByteThreshold() {
     backlog.committed(1, BYTES - 1);
     assertThat(backlog.due()).isNotEqualTo(Due.FLUSH);
     backlog.committed(1, 1);
@@ -71,7 +71,7 @@ final class FlushTest {
   }
 
   @Test
-  void aGenerationIsSettledBetweenFlushes() {
+  void generationIsWrittenBackBetweenFlushes() {
     backlog.committed(1, MEM_TABLE_BYTES - 1);
     assertThat(backlog.due()).isEqualTo(Due.NOTHING_YET);
     backlog.committed(1, 1);
@@ -88,7 +88,7 @@ final class FlushTest {
   }
 
   @Test
-  void aFlushIsDueOnceTheOldestChangeIsSoOld() {
+  void flushIsDueAtAgeThreshold() {
     nanos.addAndGet(TimeUnit.HOURS.toNanos(1));
     assertThat(backlog.due()).isEqualTo(Due.NOTHING_YET);
     backlog.committed(1, 10);
@@ -103,7 +103,7 @@ final class FlushTest {
 
   /** The flushing thread shares the processors with the thread that applies entries. */
   @Test
-  void onlyWhatMakesSomethingDueEarlierWakes() {
+  void flusherWakesOnlyWhenWorkIsDueEarlier() {
     assertThat(backlog.nanosUntilDue()).isEqualTo(WorkerThread.UNTIL_WOKEN);
     backlog.committed(1, 10);
     assertThat(wakes).as("from now on its age counts").hasValue(1);
@@ -138,7 +138,7 @@ final class FlushTest {
   }
 
   @Test
-  void timeAloneBringsAChangeToTheDisk() {
+  void timerAloneFlushesChange() {
     StorageSettings settings = settings(1_000_000, 20);
     try (RocksStateStore store = RocksStateStore.open(directory.resolve("state"), settings);
         FlushScheduler scheduler = start(store, settings)) {
@@ -152,7 +152,7 @@ final class FlushTest {
   }
 
   @Test
-  void aFlushThatFailsIsFatalAndTheLast() throws IOException {
+  void failedFlushIsFatalAndStopsFlushing() throws IOException {
     StorageSettings settings = settings(1, 3_600_000);
     try (RocksStateStore store = RocksStateStore.open(directory.resolve("state"), settings);
         FlushScheduler scheduler = start(store, settings)) {

@@ -82,7 +82,7 @@ final class HistoryFilesTest {
   }
 
   @Test
-  void whatAnOpenStateMayReadStaysUntilItIsClosed() {
+  void filesStayUntilOpenSnapshotIsClosed() {
     writeFiles();
     try (StateStore.Snapshot reader = store.snapshot()) {
       writer.pass(2 * HistoryDistance.REVISIONS);
@@ -96,7 +96,7 @@ final class HistoryFilesTest {
   }
 
   @Test
-  void itIsNotLookedForFilesBeforeItIsWorthwhile() {
+  void filesAreNotDeletedBeforeAFullStride() {
     writeFiles();
     long last = store.meta().revision();
     writer.pass(2 * HistoryDistance.REVISIONS);
@@ -108,7 +108,7 @@ final class HistoryFilesTest {
   }
 
   @Test
-  void aFileThatIsNotWhollyBelowStaysUntilItIs() {
+  void fileStaysUntilFullyCompacted() {
     writer.pass(HistoryFiles.STRIDE_REVISIONS);
     writeFiles();
     long lastOfFirst = files.get(0) + CHANGES_OF_A_FILE - 1;

@@ -65,8 +65,7 @@ final class KeptRepliesTest {
 
   @Property(tries = 15)
   @AddLifecycleHook(MoreInTheLongRun.class)
-  void answersStayWhatTheyWereAndSoDoesTheHash(@ForAll("steps") List<Step> steps)
-      throws IOException {
+  void storedRepliesAndHashStayUnchanged(@ForAll("steps") List<Step> steps) throws IOException {
     Path directory = Files.createTempDirectory("kept-replies");
     try (History history = new History(directory)) {
       history.append(List.of(Writer.put(HOT.toString(), "0".repeat(4_000))), 0);

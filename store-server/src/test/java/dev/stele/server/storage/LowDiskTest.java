@@ -58,7 +58,7 @@ final class LowDiskTest {
   }
 
   @Test
-  void whatWasDeletedAndReclaimedIsGivenBackOnceTheDiskIsLow() {
+  void lowDiskFreesSpaceOfReclaimedData() {
     putMany("desired/");
     writer.apply(put("config/kept", "x"));
     store.flush();
@@ -103,7 +103,7 @@ final class LowDiskTest {
 
   /** Some snapshots stay open for minutes, for instance while the store is checked for damage. */
   @Test
-  void whatAnOpenStateKeepsIsGivenBackOnceThatIsClosed() {
+  void spacePinnedBySnapshotIsFreedOnClose() {
     putMany("desired/");
     store.flush();
     long bytes = store.sizeBytes();
@@ -164,7 +164,7 @@ final class LowDiskTest {
 
   /** Compares the store with a twin that keeps all history, in the present and in the past. */
   @Test
-  void nothingThatAnybodyMayReadIsTakenAway() throws InterruptedException {
+  void readableDataIsNeverRemoved() throws InterruptedException {
     try (MapStateStore twin = new MapStateStore()) {
       Writer twins = new Writer(twin);
       for (int round = 0; round < 60; round++) {

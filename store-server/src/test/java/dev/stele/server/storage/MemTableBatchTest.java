@@ -56,7 +56,7 @@ final class MemTableBatchTest {
   @TempDir private Path directory;
 
   @Test
-  void itsBytesAreThoseThatRocksDbWrites() throws RocksDBException {
+  void batchBytesMatchRocksDbWriteBatch() throws RocksDBException {
     List<Change> changes = changes(300);
     List<SessionChange> changed = sessionChanges();
     try (Options options = new Options().setCreateIfMissing(true);
@@ -123,7 +123,7 @@ final class MemTableBatchTest {
   }
 
   @Test
-  void aRowThatIsWrittenAgainIsTheLastOneOnce() {
+  void rewrittenRowAppearsOnceWithLatestValue() {
     MemTableBatch batch = new MemTableBatch(ColumnFamily::ordinal, MetaCodec.FORMAT);
     MemTable twice = MemTable.NONE.next();
     long unused =

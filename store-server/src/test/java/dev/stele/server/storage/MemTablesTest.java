@@ -49,7 +49,7 @@ final class MemTablesTest {
   }
 
   @Test
-  void whoAppliesSettlesOnlyOnceTheMemoryIsFull() {
+  void applyThreadWritesBackOnlyWhenMemoryIsFull() {
     long bytes = lay(1_000);
     while (memTables.current().unwrittenBytes() + bytes <= BYTES_MAX) {
       lay(1_000);
@@ -69,7 +69,7 @@ final class MemTablesTest {
   }
 
   @Test
-  void whatIsSettledIsInRocksDbAndNoLongerInMemory() {
+  void writeBackMovesRowsFromMemoryToRocksDb() {
     lay(10);
     lay(20);
     assertThat(baseRow()).isEmpty();
@@ -85,7 +85,7 @@ final class MemTablesTest {
   }
 
   @Test
-  void writingNothingBackChangesNothing() {
+  void emptyWriteBackChangesNothing() {
     lay(10);
     assertThat(memTables.writeBack()).isEqualTo(new LogPosition(1, 1));
     StateVersion before = memTables.current();
@@ -94,7 +94,7 @@ final class MemTablesTest {
   }
 
   @Test
-  void anEntryWithoutChangesIsSettledToo() {
+  void entryWithoutChangesIsWrittenBack() {
     LogPosition entry = new LogPosition(2, 7);
     assertThat(memTables.lay(entry, EntryEffects.none(StoreMeta.EMPTY))).isZero();
     assertThat(memTables.writeBack()).isEqualTo(entry);
@@ -102,7 +102,7 @@ final class MemTablesTest {
   }
 
   @Test
-  void aStateThatIsInUseStaysAsItWasWhileItsGenerationIsSettledTwice() {
+  void openSnapshotIsStableAcrossTwoWriteBacks() {
     lay(10);
     StateVersion first = memTables.use();
     lay(20);
@@ -124,7 +124,7 @@ final class MemTablesTest {
   }
 
   @Test
-  void whatIsReclaimedIsNeverAheadOfTheFloorThatRocksDbHolds() {
+  void reclaimNeverPassesCompactionRevisionInRocksDb() {
     lay(10);
     lay(20);
     assertThat(memTables.lay(new LogPosition(1, ++index), EntryEffects.none(meta(2).withFloor(2))))

@@ -31,7 +31,7 @@ final class NativeLibraryTest {
   }
 
   @Test
-  void itIsUnpackedOnceAndThenLeftAlone() throws IOException {
+  void libraryIsUnpackedOnlyOnce() throws IOException {
     assertThat(NativeLibrary.unpack(directory)).isTrue();
     Path file = onlyFile();
     Files.setLastModifiedTime(file, LONG_AGO);
@@ -40,7 +40,7 @@ final class NativeLibraryTest {
   }
 
   @Test
-  void aProcessRunsWithTheOneThatWasUnpackedAndLeavesNoOther() throws Exception {
+  void processLoadsUnpackedLibraryAndLeavesNoOtherCopy() throws Exception {
     Path temporary = loadInAnotherProcess(directory);
     assertThat(onlyFile()).isRegularFile();
     try (Stream<Path> left = Files.list(temporary)) {
@@ -75,7 +75,7 @@ final class NativeLibraryTest {
   }
 
   @Test
-  void oneThatIsDamagedOrAnotherVersionsIsReplaced() throws IOException {
+  void corruptOrMismatchedLibraryIsReplaced() throws IOException {
     NativeLibrary.unpack(directory);
     Path file = onlyFile();
     long whole = Files.size(file);
@@ -93,7 +93,7 @@ final class NativeLibraryTest {
   }
 
   @Test
-  void whereNothingCanBeWrittenRocksDbLoadsItsOwnWay() throws Exception {
+  void unwritableDirectoryFallsBackToRocksDbLoader() throws Exception {
     Path notAFolder = write("file", new byte[1]);
     loadInAnotherProcess(notAFolder.resolve("native"));
     assertThat(notAFolder).isRegularFile();

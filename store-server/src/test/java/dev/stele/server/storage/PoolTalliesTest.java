@@ -66,9 +66,9 @@ final class PoolTalliesTest {
 
   @Tag("long")
   @Property(tries = 500)
-  void everyTallyOfHundredsOfLogsIsWhatAScanGives(@ForAll("entries") List<Entry> entries)
+  void talliesMatchScanOverHundredsOfLogs(@ForAll("entries") List<Entry> entries)
       throws IOException {
-    everyTallyIsWhatAScanGives(entries);
+    talliesMatchScan(entries);
   }
 
   /**
@@ -76,7 +76,7 @@ final class PoolTalliesTest {
    * Compares again after each entry and each restart.
    */
   @Property(tries = 30)
-  void everyTallyIsWhatAScanGives(@ForAll("entries") List<Entry> entries) throws IOException {
+  void talliesMatchScan(@ForAll("entries") List<Entry> entries) throws IOException {
     Path directory = Files.createTempDirectory("tallies");
     RocksStateStore store = RocksStateStore.open(directory, SETTINGS);
     try {

@@ -60,7 +60,7 @@ final class ReadersAndCloseTest {
   }
 
   @Test
-  void aScanEndsInPeaceWhenItsSnapshotIsClosedUnderIt() throws Exception {
+  void scanEndsSafelyWhenItsSnapshotIsClosed() throws Exception {
     RocksStateStore store = RocksStateStore.open(directory, StorageSettings.defaults());
     new Writer(store).apply(everywhere(0));
     StateStore.Snapshot snapshot = store.snapshot();

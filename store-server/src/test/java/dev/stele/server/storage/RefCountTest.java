@@ -13,7 +13,7 @@ final class RefCountTest {
   private final RefCount uses = new RefCount(released::incrementAndGet);
 
   @Test
-  void whatNobodyUsesIsReleasedAtItsEnd() {
+  void unusedResourceIsReleasedOnClose() {
     assertThat(uses.begin()).isTrue();
     uses.done();
     assertThat(released).hasValue(0);
@@ -23,7 +23,7 @@ final class RefCountTest {
   }
 
   @Test
-  void theLastOneToLeaveReleases() {
+  void lastUserReleasesResource() {
     assertThat(uses.begin()).isTrue();
     assertThat(uses.begin()).isTrue();
     uses.end();
@@ -34,7 +34,7 @@ final class RefCountTest {
   }
 
   @Test
-  void nobodyBeginsAfterTheEnd() {
+  void acquireFailsAfterClose() {
     assertThat(uses.begin()).isTrue();
     assertThat(uses.ended()).isFalse();
     uses.end();

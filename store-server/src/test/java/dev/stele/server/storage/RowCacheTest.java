@@ -27,7 +27,7 @@ final class RowCacheTest {
   private final List<Key> asked = new ArrayList<>();
 
   @Test
-  void aRowIsAskedForOnce() {
+  void rowIsLoadedOnce() {
     Fact fact = fact("a", 10);
     assertThat(row(fact.key(), Optional.of(fact))).contains(fact);
     assertThat(row(fact.key(), Optional.empty())).contains(fact);
@@ -37,7 +37,7 @@ final class RowCacheTest {
   }
 
   @Test
-  void aPutReplacesWhatStoodAndWhatWasMissing() {
+  void putReplacesCachedRowAndCachedMiss() {
     Fact before = fact("a", 10);
     row(before.key(), Optional.of(before));
     row(Key.of("desired/b"), Optional.empty());
@@ -52,7 +52,7 @@ final class RowCacheTest {
   }
 
   @Test
-  void theOldestGoWhenThereAreTooManyBytes() {
+  void evictsOldestRowsBeyondByteLimit() {
     for (int i = 0; i < 1_000; i++) {
       Fact fact = fact("k" + i, 1_000);
       rows.put(fact.key(), Optional.of(fact));

@@ -48,7 +48,7 @@ final class SpaceReclaimerTest {
   }
 
   @Test
-  void aFloorThatRisesIsFollowedToItsEnd() {
+  void reclaimsUpToRisingCompactionRevision() {
     try (SpaceReclaimer reclaimer = start(limit::get)) {
       assertThat(reclaimer).isNotNull();
       compact(REVISIONS - 5);
@@ -63,7 +63,7 @@ final class SpaceReclaimerTest {
   }
 
   @Test
-  void aStartGoesOnWhereTheLastOneStopped() {
+  void resumesAfterRestart() {
     compact(REVISIONS);
     boolean more = store.reclaim(REVISIONS, 10);
     store.flush();
@@ -78,7 +78,7 @@ final class SpaceReclaimerTest {
   }
 
   @Test
-  void whoeverHoldsItBackIsWaitedForAndNoLonger() {
+  void waitsOnlyUntilHoldIsReleased() {
     limit.set(100);
     try (SpaceReclaimer reclaimer = start(limit::get)) {
       assertThat(reclaimer).isNotNull();
@@ -92,7 +92,7 @@ final class SpaceReclaimerTest {
   }
 
   @Test
-  void whoeverLetsGoRightBehindTheLastStepIsNotForgotten() {
+  void holdReleasedRightAfterLastStepIsNoticed() {
     compact(REVISIONS);
     AtomicInteger asked = new AtomicInteger();
     try (SpaceReclaimer reclaimer =
@@ -103,7 +103,7 @@ final class SpaceReclaimerTest {
   }
 
   @Test
-  void closingEndsItBetweenTwoSteps() throws InterruptedException {
+  void closeStopsReclaimerBetweenSteps() throws InterruptedException {
     CountDownLatch reached = new CountDownLatch(2);
     CountDownLatch closing = new CountDownLatch(1);
     compact(REVISIONS);
@@ -126,7 +126,7 @@ final class SpaceReclaimerTest {
   }
 
   @Test
-  void aStepThatFailsIsFatalAndTheLast() {
+  void failedStepIsFatalAndStopsReclaimer() {
     IllegalStateException broken = new IllegalStateException("broken hold");
     compact(REVISIONS);
     try (SpaceReclaimer reclaimer =

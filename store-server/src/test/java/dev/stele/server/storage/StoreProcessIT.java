@@ -58,8 +58,7 @@ final class StoreProcessIT {
   }
 
   @Test
-  void theEndOfALeaseAndADeleteTakeMoreAwayThanTheHeapHoldsAndKeepWhatStoodBefore()
-      throws Exception {
+  void leaseEndAndDeleteLargerThanHeapKeepHistory() throws Exception {
     List<String> output = run("purge");
     try (StateStore store = RocksStateStore.open(directory, StorageSettings.defaults());
         StateStore.Snapshot snapshot = store.snapshot()) {
@@ -75,7 +74,7 @@ final class StoreProcessIT {
   }
 
   @Test
-  void sessionsWithManyAnswersNeedLittleHeapAlsoAsTheFirstReleaseLeftThem() throws Exception {
+  void largeSessionsNeedLittleHeapEvenInFirstReleaseFormat() throws Exception {
     assertThat(run("answer")).anySatisfy(line -> assertThat(line).matches("kept 1\\d{8}"));
     assertThat(run("go-on")).contains("wrote " + StoreProcess.SESSIONS, "damage Optional.empty");
     ReleasedRows.restore(directory, StorageSettings.defaults());

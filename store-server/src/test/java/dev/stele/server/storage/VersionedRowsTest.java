@@ -25,7 +25,7 @@ final class VersionedRowsTest {
   private static final int STAMPS = 200_000;
 
   @Property
-  void whoeverReadsAsOfAStampSeesWhatStoodThen(@ForAll("entries") List<Map<Integer, String>> all) {
+  void readAtStampSeesHistoricalValue(@ForAll("entries") List<Map<Integer, String>> all) {
     VersionedRows<Integer, String> layer = new VersionedRows<>(0);
     List<Map<Integer, String>> states = write(layer, all, false);
     for (int stamp = 0; stamp < states.size(); stamp++) {
@@ -35,8 +35,7 @@ final class VersionedRowsTest {
   }
 
   @Property
-  void whoeverReadsTheLatestSeesItWhateverWasCutOff(
-      @ForAll("entries") List<Map<Integer, String>> all) {
+  void latestReadIsUnaffectedByPruning(@ForAll("entries") List<Map<Integer, String>> all) {
     VersionedRows<Integer, String> layer = new VersionedRows<>(0);
     List<Map<Integer, String>> states = new ArrayList<>();
     for (int stamp = 0; stamp < all.size(); stamp++) {
@@ -176,7 +175,7 @@ final class VersionedRowsTest {
   }
 
   @Property
-  void layersAreLaidOverEachOtherInTheOrderOfTheirKeys(
+  void layersMergeInKeyOrder(
       @ForAll("entries") List<Map<Integer, String>> young,
       @ForAll("entries") List<Map<Integer, String>> old,
       @ForAll("entries") List<Map<Integer, String>> lowest) {

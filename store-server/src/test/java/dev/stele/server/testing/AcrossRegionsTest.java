@@ -44,7 +44,7 @@ final class AcrossRegionsTest {
   }
 
   @Test
-  void theyElectServeAndReplaceANodeBySnapshot() throws IOException {
+  void clusterElectsServesAndReplacesNodeBySnapshot() throws IOException {
     for (int port : ports.subList(0, 8)) {
       links.add(new SlowLink(port, 1_250_000, Duration.ofMillis(80)));
     }

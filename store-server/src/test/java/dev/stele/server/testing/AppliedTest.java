@@ -149,7 +149,7 @@ final class AppliedTest {
   }
 
   @Test
-  void theQuestionIsAnsweredWhenTheLastWatcherHasReportedAtWhateverNode() {
+  void waitReturnsWhenLastWatcherReportsAtAnyNode() {
     long revision = put(0);
     List<WatchCall> three = new ArrayList<>();
     for (int node = 0; node < NODES; node++) {
@@ -220,7 +220,7 @@ final class AppliedTest {
   }
 
   @Test
-  void aWatcherThatWentAwayIsNoYes() {
+  void disconnectedWatcherDoesNotCountAsApplied() {
     long revision = put(0);
     WatchCall watcher = watcher(2, "w", 1, revision);
     watcher.events(1, 1);
@@ -238,7 +238,7 @@ final class AppliedTest {
   }
 
   @Test
-  void whileANodeIsDownTheAnswerIsIncompleteAndNoYes() throws InterruptedException {
+  void outcomeIsIncompleteWhileNodeIsDown() throws InterruptedException {
     long revision = put(0);
     int leader = cluster.awaitLeader(LONG);
     int down = (leader + 1) % NODES;

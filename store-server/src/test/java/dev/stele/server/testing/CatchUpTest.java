@@ -79,7 +79,7 @@ final class CatchUpTest {
   }
 
   @Test
-  void aNodeThatWasAwayForTooLongCopiesAStateAndGoesOn() throws InterruptedException {
+  void nodeThatWasDownTooLongCatchesUpBySnapshot() throws InterruptedException {
     int leader = cluster.awaitLeader(SOON);
     int away = (leader + 1) % 3;
     write(leader, "config/before", 1);
@@ -109,7 +109,7 @@ final class CatchUpTest {
   /** The node hears from the leader all the time, but its state is older than the loss. */
   @Test
   @Tag("long")
-  void aNodeThatCopiesDoesNotTellItsFactsToBeFresh() throws InterruptedException {
+  void nodeInstallingSnapshotDoesNotReportFreshState() throws InterruptedException {
     int leader = cluster.awaitLeader(SOON);
     int away = leaveBehind(leader);
     awaitCopied(leader, away, 10);
@@ -131,7 +131,7 @@ final class CatchUpTest {
 
   @Tag("long")
   @Test
-  void aCopyGoesOnWhenTheNodeThatCopiesStartsAgain() throws InterruptedException {
+  void snapshotDownloadResumesAfterRestart() throws InterruptedException {
     int leader = cluster.awaitLeader(SOON);
     int away = leaveBehind(leader);
     long percent = awaitCopied(leader, away, 30);
@@ -146,7 +146,7 @@ final class CatchUpTest {
 
   @Tag("long")
   @Test
-  void aCopyIsMadeOfTheLeaderWhenTheNodeThatGaveItIsLost() throws InterruptedException {
+  void downloadFallsBackToLeaderWhenSourceIsLost() throws InterruptedException {
     int leader = cluster.awaitLeader(SOON);
     int giver = (leader + 2) % 3;
     int away = leaveBehind(leader);
@@ -186,7 +186,7 @@ final class CatchUpTest {
 
   @Tag("long")
   @Test
-  void aWriteOfBeforeIsNotDoneAgainByANodeThatCopiedTheState() throws InterruptedException {
+  void writesStayDeduplicatedAfterSnapshotInstall() throws InterruptedException {
     int leader = cluster.awaitLeader(SOON);
     PutRequest once = once(leader);
     long revision = put(leader, once);

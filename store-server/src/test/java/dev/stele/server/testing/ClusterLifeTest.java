@@ -47,7 +47,7 @@ final class ClusterLifeTest {
   }
 
   @Test
-  void aNodeCanBeClosedAgainAndAgain(@TempDir Path directory) throws InterruptedException {
+  void closeIsIdempotent(@TempDir Path directory) throws InterruptedException {
     StoreServer server = StoreServer.start(StoreConfig.of(alone(directory)));
     assertThat(server.awaitReady(Duration.ofSeconds(20))).isTrue();
     server.close();

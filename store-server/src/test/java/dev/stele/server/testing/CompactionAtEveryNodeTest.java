@@ -26,7 +26,7 @@ final class CompactionAtEveryNodeTest {
   private static final int WRITES = 40;
 
   @Test
-  void aCompactionThroughOneNodeCountsAtAllAndIsDoneAfterARestartToo() throws Exception {
+  void compactionAppliesOnAllNodesAndSurvivesRestart() throws Exception {
     try (LocalCluster cluster = LocalCluster.start(3)) {
       List<RawClient> clients = connect(cluster);
       try {
@@ -51,7 +51,7 @@ final class CompactionAtEveryNodeTest {
   }
 
   @Test
-  void aLeaderCompactsByItselfWhatItsConfigurationDoesNotKeep() throws Exception {
+  void leaderAutoCompactsBeyondConfiguredRetention() throws Exception {
     try (LocalCluster cluster = LocalCluster.start(3, Map.of("compaction.keep-revisions", "10"))) {
       List<RawClient> clients = connect(cluster);
       try {

@@ -69,7 +69,7 @@ final class DifferingNodesTest {
   }
 
   @Test
-  void aFollowerThatDiffersIsFoundThoughNothingMoreIsWrittenAndRefusesForGood() throws Exception {
+  void divergedFollowerIsDetectedWhenIdleAndStopsServing() throws Exception {
     int leader = cluster.awaitLeader(PATIENCE);
     int odd = (leader + 1) % 3;
     kept.set(odd, "wrong");
@@ -99,7 +99,7 @@ final class DifferingNodesTest {
   }
 
   @Test
-  void aLeaderThatDiffersHandsOverAndTheOthersGoOn() throws Exception {
+  void divergedLeaderHandsOverAndOthersContinue() throws Exception {
     int odd = cluster.awaitLeader(PATIENCE);
     kept.set(odd, "wrong");
     clients.get(odd).put("config/odd/a", "right");
@@ -150,7 +150,7 @@ final class DifferingNodesTest {
 
   @Tag("long")
   @Test
-  void aHealthyClusterThatIsBusyAndWhoseNodesComeAndGoRaisesNothing() throws Exception {
+  void busyClusterWithRestartsRaisesNoAlarm() throws Exception {
     Random random = new Random(10);
     for (int restart = 0; restart < RESTARTS; restart++) {
       int node = random.nextInt(3);

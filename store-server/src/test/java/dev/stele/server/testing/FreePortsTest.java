@@ -19,7 +19,7 @@ final class FreePortsTest {
   private static final int MANY = 100;
 
   @Test
-  void aPortIsNotFoundAgainSoon() {
+  void portIsNotReusedSoon() {
     Set<Integer> found = new HashSet<>(FreePorts.find(10));
     for (int i = 0; i < MANY; i++) {
       found.add(FreePorts.find());
@@ -31,7 +31,7 @@ final class FreePortsTest {
    * A class that is loaded a second time shares nothing with the first one, like another process.
    */
   @Test
-  void anotherProcessFindsOthers() throws Exception {
+  void anotherProcessGetsDifferentPorts() throws Exception {
     URL classes = FreePorts.class.getProtectionDomain().getCodeSource().getLocation();
     try (URLClassLoader alone =
         new URLClassLoader(new URL[] {classes}, ClassLoader.getPlatformClassLoader())) {
@@ -47,7 +47,7 @@ final class FreePortsTest {
   }
 
   @Test
-  void aPortThatIsTakenIsPassedOver() throws IOException {
+  void portInUseIsSkipped() throws IOException {
     int taken = FreePorts.find() + 2;
     try (ServerSocket socket = new ServerSocket(taken, 1, InetAddress.getLoopbackAddress())) {
       assertThat(FreePorts.find(3)).doesNotContain(socket.getLocalPort());
@@ -55,7 +55,7 @@ final class FreePortsTest {
   }
 
   @Test
-  void moreThanThereAreIsRefused() {
+  void requestForTooManyPortsIsRejected() {
     assertThatThrownBy(() -> FreePorts.findRow(10_000)).isInstanceOf(IllegalStateException.class);
   }
 }

@@ -21,7 +21,7 @@ final class KindsAtEveryNodeTest {
   private static final int ROUNDS = 20;
 
   @Test
-  void aKindThatWasSetAtOneNodeTakesWritesThroughEachOtherAtOnce(@TempDir Path directory)
+  void newKindAcceptsWritesAtEveryNodeImmediately(@TempDir Path directory)
       throws IOException, InterruptedException {
     Path seeds = directory.resolve("kinds.yaml");
     Files.writeString(seeds, "kinds: {seeded: {type: json, max-facts: 1}}\n");

@@ -20,7 +20,7 @@ final class LocalCertificatesTest {
 
   /** Else one of them reads the key of another one's certificate. */
   @Test
-  void whoAsksForTheSameClientAtTheSameTimeGetsWhatBelongsTogether() {
+  void concurrentCallersGetMatchingCertificateAndKey() {
     LocalCertificates certificates = new LocalCertificates(folder, "test");
     List<CompletableFuture<TlsContext>> all = new ArrayList<>();
     for (int i = 0; i < CALLERS; i++) {

@@ -57,7 +57,7 @@ final class LostNodesTest {
   }
 
   @Test
-  void whatWasAcknowledgedSurvivesTheLossOfAllNodesAtOnce() throws InterruptedException {
+  void acknowledgedWritesSurviveCrashOfAllNodes() throws InterruptedException {
     Map<String, Long> acknowledged = new ConcurrentHashMap<>();
     AtomicBoolean writing = new AtomicBoolean(true);
     CountDownLatch enough = new CountDownLatch(400);
@@ -106,7 +106,7 @@ final class LostNodesTest {
   }
 
   @Test
-  void aClusterThatWasStoppedGoesOnWhereItWas() throws InterruptedException {
+  void stoppedClusterResumesWithItsState() throws InterruptedException {
     long revision = clients[0].put("config/a", "kept").getRevision();
     IntStream.range(0, 3).forEach(cluster::stop);
     IntStream.range(0, 3).forEach(cluster::restart);
@@ -124,7 +124,7 @@ final class LostNodesTest {
   }
 
   @Test
-  void withoutAMajorityAReadIsRefusedInTimeAndALocalOneTellsItsAge() throws InterruptedException {
+  void withoutQuorumReadFailsAndLocalReadReportsStaleness() throws InterruptedException {
     int survivor = cluster.awaitLeader(SOON);
     long revision = clients[survivor].put("config/a", "x").getRevision();
     cluster.kill((survivor + 1) % 3);
@@ -170,7 +170,7 @@ final class LostNodesTest {
   }
 
   @Test
-  void aLeaderThatIsCutOffDoesNotAnswerWithWhatWasReplaced() throws InterruptedException {
+  void partitionedLeaderServesNoStaleRead() throws InterruptedException {
     int old = cluster.awaitLeader(SOON);
     int other = (old + 1) % 3;
     clients[old].put("config/a", "old");

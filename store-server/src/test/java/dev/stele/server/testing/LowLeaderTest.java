@@ -34,7 +34,7 @@ final class LowLeaderTest {
   }
 
   @Test
-  void handsOverByItselfAndWritesGoOn() throws InterruptedException {
+  void lowDiskLeaderHandsOverAndWritesContinue() throws InterruptedException {
     try (LocalCluster cluster = LocalCluster.start(3)) {
       int leader = cluster.awaitLeader(PATIENCE);
       int low = (leader + 1) % 3;

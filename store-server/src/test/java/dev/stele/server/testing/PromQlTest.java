@@ -35,7 +35,7 @@ final class PromQlTest {
         "1 + 1",
         ""
       })
-  void whatItDoesNotUnderstandItRefuses(String expression) {
+  void rejectsUnsupportedSyntax(String expression) {
     assertThatThrownBy(() -> PromQl.parse(expression)).isInstanceOf(RuntimeException.class);
   }
 }

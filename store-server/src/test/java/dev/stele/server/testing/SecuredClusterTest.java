@@ -54,7 +54,7 @@ final class SecuredClusterTest {
   @TempDir private Path folder;
 
   @Test
-  void eachStepLeavesAClusterThatServes() throws Exception {
+  void clusterServesAtEveryStepOfEnablingTls() throws Exception {
     TestTls authority = new TestTls(folder, "stele");
     try (LocalCluster cluster = LocalCluster.start(3)) {
       for (Mode mode : new Mode[] {Mode.ALLOW, Mode.REQUIRE}) {
@@ -71,7 +71,7 @@ final class SecuredClusterTest {
   }
 
   @Test
-  void anotherAuthorityTakesOverWithoutARestart() throws Exception {
+  void caRotatesWithoutRestart() throws Exception {
     TestTls authority = new TestTls(folder, "stele");
     try (LocalCluster cluster = LocalCluster.start(3)) {
       for (int node = 0; node < 3; node++) {
@@ -129,7 +129,7 @@ final class SecuredClusterTest {
   }
 
   @Test
-  void anotherSecretTakesOverWithoutARestart() throws Exception {
+  void secretRotatesWithoutRestart() throws Exception {
     Path file = Files.writeString(folder.resolve("secrets"), OLD);
     Logger logger = (Logger) LoggerFactory.getLogger("dev.stele.server.boot.CredentialRefresh");
     ListAppender<ILoggingEvent> lines = new ListAppender<>();

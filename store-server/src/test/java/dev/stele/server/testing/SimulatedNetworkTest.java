@@ -45,7 +45,7 @@ final class SimulatedNetworkTest {
   }
 
   @Test
-  void aStepThatAStepBringsComesAfterThoseThatWaited() {
+  void nestedStepRunsAfterQueuedSteps() {
     Executor lane = lane("a", "b");
     network.pause("a");
     lane.execute(() -> lane.execute(() -> done.add(3)));
@@ -55,7 +55,7 @@ final class SimulatedNetworkTest {
   }
 
   @Test
-  void asManyStepsWaitAsMayAndNotOneMore() {
+  void limitsQueuedSteps() {
     Executor lane = lane("a", "b");
     network.pause("b");
     IntStream.range(0, 3).forEach(i -> lane.execute(() -> done.add(i)));
@@ -71,7 +71,7 @@ final class SimulatedNetworkTest {
   }
 
   @Test
-  void whatANodeThatIsGoneHadToDoIsLostAndWhatItSentArrives() {
+  void deadNodeLosesInboundStepsButOutboundArrive() {
     network.pause("a");
     lane("a", "b").execute(() -> done.add(1));
     lane("b", "a").execute(() -> done.add(2));
@@ -83,7 +83,7 @@ final class SimulatedNetworkTest {
   }
 
   @Test
-  void aStepThatFailsKeepsNoneFromPassing() {
+  void failingStepDoesNotBlockOthers() {
     Executor lane = lane("a", "b");
     network.pause("a");
     lane.execute(

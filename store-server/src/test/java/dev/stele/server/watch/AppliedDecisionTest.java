@@ -89,7 +89,7 @@ final class AppliedDecisionTest {
     "L, 1%, LAGGING",
     "A, 1%, APPLIED",
   })
-  void ofThoseThatAreExpectedEnoughMustHaveAppliedIt(String sorts, String need, Outcome outcome) {
+  void enoughExpectedWatchersMustHaveApplied(String sorts, String need, Outcome outcome) {
     assertThat(expecting(sorts, need)).isEqualTo(outcome);
   }
 
@@ -108,7 +108,7 @@ final class AppliedDecisionTest {
     "RR, 50%, REFUSED",
     "AR, 50%, APPLIED",
   })
-  void withNobodyExpectedThoseCountThatAreKnown(String sorts, String need, Outcome outcome) {
+  void knownWatchersCountWhenNoneAreExpected(String sorts, String need, Outcome outcome) {
     assertThat(AppliedDecision.decide(question(need), standings(sorts), true).outcome())
         .isEqualTo(outcome);
   }
@@ -143,13 +143,13 @@ final class AppliedDecisionTest {
 
   @ParameterizedTest
   @CsvSource({"AAA, all", "RRR, all", "A, 1", "LLL, 50%", "W, all"})
-  void nothingIsToldWhileANodeIsNotHeard(String sorts, String need) {
+  void outcomeIsIncompleteWhileNodeIsUnreachable(String sorts, String need) {
     assertThat(AppliedDecision.decide(question(need), standings(sorts), false).outcome())
         .isEqualTo(Outcome.INCOMPLETE);
   }
 
   @Test
-  void theOneThatLagsIsNamed() {
+  void laggingWatcherIsNamed() {
     AppliedVerdict verdict =
         AppliedDecision.decide(
             question("all", "w0", "w1", "w2", "w3", "x"), standings("ALRW"), true);
@@ -161,7 +161,7 @@ final class AppliedDecisionTest {
   }
 
   @Test
-  void whoIsNotExpectedDoesNotCount() {
+  void unexpectedWatcherDoesNotCount() {
     AppliedVerdict verdict = AppliedDecision.decide(question("all", "w0"), standings("AR"), true);
     assertThat(verdict.outcome()).isEqualTo(Outcome.APPLIED);
     assertThat(verdict.watchers()).hasSize(1);
@@ -198,7 +198,7 @@ final class AppliedDecisionTest {
   }
 
   @Test
-  void theNewestStreamOfANameCountsWhereverItIs() {
+  void newestStreamOfWatcherCountsOnAnyNode() {
     WatcherProgress old = on("n1", 1, 99, true);
     WatcherProgress young = on("n2", 2, 3, false);
     assertThat(newest(old, young)).isEqualTo(young);
@@ -206,7 +206,7 @@ final class AppliedDecisionTest {
   }
 
   @Test
-  void anIncarnationThatIsUsedTwiceIsTakenAtTheLowerOfItsWords() {
+  void duplicateIncarnationUsesLowerConnectedProgress() {
     WatcherProgress gone = on("n1", 1, 3, false);
     WatcherProgress ahead = on("n2", 1, 12, true);
     WatcherProgress behind = on("n3", 1, 5, true);
@@ -225,7 +225,7 @@ final class AppliedDecisionTest {
   }
 
   @Test
-  void onlyAYesAndARefusalAreSettled() {
+  void onlyAppliedAndRefusedAreFinal() {
     for (Outcome outcome : Outcome.values()) {
       boolean settled = outcome == Outcome.APPLIED || outcome == Outcome.REFUSED;
       assertThat(new AppliedVerdict(outcome, List.of()).settled()).isEqualTo(settled);

@@ -32,7 +32,7 @@ final class EventBatchTest {
   }
 
   @Test
-  void aRevisionOfExactlyOneMessageIsWhole() {
+  void revisionOfExactlyMessageSizeIsNotSplit() {
     for (int i = 0; i < 4; i++) {
       assertThat(add(7, i, QUARTER)).isTrue();
     }
@@ -41,7 +41,7 @@ final class EventBatchTest {
   }
 
   @Test
-  void aByteMoreCutsItAndMarksThePart() {
+  void oneByteMoreSplitsRevisionAndMarksFragment() {
     for (int i = 0; i < 4; i++) {
       assertThat(add(7, i, QUARTER)).isTrue();
     }
@@ -51,7 +51,7 @@ final class EventBatchTest {
   }
 
   @Test
-  void whatCameBeforeALongRevisionGoesFirstSoThatItStaysWhole() {
+  void earlierEventsAreFlushedToKeepLargeRevisionWhole() {
     assertThat(add(5, 0, 1_000)).isTrue();
     for (int i = 0; i < 4; i++) {
       assertThat(add(7, i, QUARTER)).isTrue();
@@ -78,7 +78,7 @@ final class EventBatchTest {
   }
 
   @Test
-  void whatIsNotTakenIsWhereItGoesOn() {
+  void batchResumesAtFirstUnsentEvent() {
     room = 1;
     for (int i = 0; i < 9; i++) {
       if (!add(4, i, QUARTER)) {

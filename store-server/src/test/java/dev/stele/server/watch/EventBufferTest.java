@@ -33,7 +33,7 @@ final class EventBufferTest {
   }
 
   @Test
-  void aRevisionIsThereUntilAsManyAsThereAreSlotsFollow() {
+  void revisionIsEvictedOnceAllSlotsAreReused() {
     EventBuffer buffer = new EventBuffer(8, 1 << 20);
     for (long revision = 1; revision <= 8; revision++) {
       buffer.add(revision, revision(revision, 2, 10));
@@ -59,7 +59,7 @@ final class EventBufferTest {
   }
 
   @Test
-  void aRevisionThatNeverFitsIsLeftOutAndNothingElse() {
+  void oversizedRevisionIsSkippedAndNextIsBuffered() {
     EventBuffer buffer = new EventBuffer(64, 10_000);
     buffer.add(1, revision(1, 20, 700));
     assertThat(buffer.get(1)).isNull();
@@ -69,7 +69,7 @@ final class EventBufferTest {
   }
 
   @Test
-  void whatIsEncodedCountsUntilItsRevisionIsGone() {
+  void encodedBytesCountUntilRevisionIsEvicted() {
     EventBuffer buffer = new EventBuffer(2, 1 << 20);
     buffer.add(1, revision(1, 1, 100));
     long before = buffer.bytes();
@@ -101,7 +101,7 @@ final class EventBufferTest {
   }
 
   @Test
-  void aGapForgetsWhatWasBefore() {
+  void gapDiscardsEarlierRevisions() {
     EventBuffer buffer = new EventBuffer(8, 1 << 20);
     buffer.add(1, revision(1, 1, 10));
     buffer.add(100, revision(100, 1, 10));

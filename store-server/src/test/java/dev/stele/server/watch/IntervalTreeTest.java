@@ -19,7 +19,7 @@ final class IntervalTreeTest {
   private record Entry(KeyRange range, Integer member) {}
 
   @Property(tries = 200)
-  void itFindsWhatAListFinds(@ForAll long seed) {
+  void lookupsMatchListModel(@ForAll long seed) {
     Random random = new Random(seed);
     IntervalTree<Integer> index = new IntervalTree<>();
     List<Entry> list = new ArrayList<>();
@@ -61,7 +61,7 @@ final class IntervalTreeTest {
   }
 
   @Test
-  void whoIsNotThereIsNotTakenAway() {
+  void removingAbsentEntryChangesNothing() {
     IntervalTree<String> index = new IntervalTree<>();
     index.add(KeyRange.ALL, "a");
     index.remove(KeyRange.ALL, "b");

@@ -29,7 +29,7 @@ final class LeaderMonitorTest {
   }
 
   @Test
-  void anElectionIsNoReasonToMissALeaderAndLongerSilenceIs() {
+  void leaderCountsAsLostOnlyAfterGracePeriod() {
     sight.look();
     standing = silence();
     pass(LeaderMonitor.PATIENCE.toMillis());
@@ -39,7 +39,7 @@ final class LeaderMonitorTest {
   }
 
   @Test
-  void aLeaderThatHasComeSinceTheLastLookIsKnownAtOnce() {
+  void newLeaderIsKnownImmediately() {
     standing = silence();
     pass(LeaderMonitor.PATIENCE.toMillis() + 1);
     assertThat(sight.isKnown()).isFalse();

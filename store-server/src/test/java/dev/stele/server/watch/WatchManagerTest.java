@@ -141,7 +141,7 @@ final class WatchManagerTest {
   }
 
   @Test
-  void aStreamThatGoesDuringAReadIsToldNothingMore() {
+  void streamClosedDuringReadReceivesNothingMore() {
     write("desired/a");
     stream.create(spec(1, new WatchSpec.InitialState(), "desired/"));
     while (sink.took().isEmpty()) {
@@ -155,7 +155,7 @@ final class WatchManagerTest {
   }
 
   @Test
-  void whatIsWrongIsAnsweredAndTheOtherWatchesGoOn() {
+  void invalidRequestFailsAndOtherWatchesContinue() {
     for (int i = 0; i < 9; i++) {
       write("desired/a");
     }
@@ -190,7 +190,7 @@ final class WatchManagerTest {
   }
 
   @Test
-  void theRevisionAfterTheLastAndTheOneAfterTheFloorAreRightStarts() {
+  void watchCanStartAfterLatestOrCompactionRevision() {
     for (int i = 0; i < 9; i++) {
       write("desired/a");
     }
@@ -207,7 +207,7 @@ final class WatchManagerTest {
   }
 
   @Test
-  void aStreamAndANodeHaveAsManyWatchesAsTheyMayAndNotOneMore() {
+  void limitsWatchesPerStreamAndNode() {
     for (int id = 1; id <= PER_STREAM + 1; id++) {
       stream.create(spec(id, new WatchSpec.Now(), "desired/"));
     }
@@ -242,7 +242,7 @@ final class WatchManagerTest {
    * that for an error.
    */
   @Test
-  void aWatchThatHasCaughtUpAheadOfTheHubIsMarkedWhereItStands() {
+  void watchAheadOfHubGetsProgressAtItsOwnRevision() {
     write("desired/a");
     stream.create(spec(1, new WatchSpec.InitialState(), "desired/"));
     node.hubOnly();
@@ -258,7 +258,7 @@ final class WatchManagerTest {
   }
 
   @Test
-  void readersThatStopCostTheOthersNothingAndLoseNothing() {
+  void stalledReadersBlockNoOthersAndLoseNoEvents() {
     List<Recorder> stopped = new ArrayList<>();
     List<WatchStream> streams = new ArrayList<>();
     for (int i = 0; i < 1_000; i++) {
@@ -347,7 +347,7 @@ final class WatchManagerTest {
   }
 
   @Test
-  void aWatchEndsWithoutALeaderUnlessItStays() {
+  void watchEndsOnLeaderLossUnlessItOptsOut() {
     stream.create(spec(1, new WatchSpec.Now(), "desired/"));
     WatchSpec stays =
         new WatchSpec(
@@ -430,7 +430,7 @@ final class WatchManagerTest {
   }
 
   @Test
-  void whatIsHeldAgainstReclaimingIsLetGoAfterAMinute() {
+  void reclaimHoldExpiresAfterOneMinute() {
     write("desired/a");
     sink.ready = false;
     stream.create(spec(1, new WatchSpec.InitialState(), "desired/"));
@@ -444,7 +444,7 @@ final class WatchManagerTest {
   }
 
   @Test
-  void aStreamThatFinishesEndsAndOneThatIsGoneIsForgotten() {
+  void finishedStreamEndsAndCancelledStreamIsRemoved() {
     stream.create(spec(1, new WatchSpec.Now(), "desired/"));
     stream.finish();
     run();

@@ -22,7 +22,7 @@ final class WatchModelTest {
   private static final Long SEED = Long.getLong("watch.seed");
 
   @Test
-  void everyStreamIsTheHistoryThatItShouldHaveSeen() {
+  void everyStreamMatchesModelHistory() {
     if (SEED != null) {
       assertRight(SEED);
       return;
@@ -41,7 +41,7 @@ final class WatchModelTest {
 
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-  void whatIsServedWronglyIsFound(Mutant mutant) {
+  void eachMutantIsCaught(Mutant mutant) {
     for (long seed = 1; seed <= HISTORIES_OF_A_MUTANT; seed++) {
       if (!Simulation.run(seed, mutant).isEmpty()) {
         return;

@@ -31,7 +31,7 @@ final class WatcherRegistryModelTest {
   }
 
   @Property
-  void whateverHappensTheRegistryKnowsWhatTheModelKnows(@ForAll("events") List<Event> events) {
+  void registryMatchesModel(@ForAll("events") List<Event> events) {
     Run run = new Run();
     for (Event event : events) {
       WatcherRegistry.Snapshot before = run.registry.snapshot();

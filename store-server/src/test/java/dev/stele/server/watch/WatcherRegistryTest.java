@@ -41,7 +41,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void whatWasReportedIsKnown() {
+  void recordsReportedProgress() {
     Seat seat = seat("a", 3);
     assertThat(standing("a")).isEqualTo(new WatcherProgress("a", "n1", 3, 0, 0, "", true));
     assertThat(seat.report(5, "")).isEmpty();
@@ -49,7 +49,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void whatWasAppliedNeverGoesBack() {
+  void appliedRevisionNeverDecreases() {
     Seat seat = seat("a", 1);
     seat.report(5, "");
     assertThat(seat.report(4, "")).isEmpty();
@@ -70,7 +70,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void theEarliestRefusalIsTheOneThatIsTold() {
+  void earliestRefusalIsReported() {
     Seat seat = seat("a", 1);
     seat.report(5, "five");
     seat.report(8, "eight");
@@ -82,7 +82,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void aLaterRefusalIsToldOnceTheEarlierIsOvercome() {
+  void laterRefusalIsReportedOnceEarlierIsResolved() {
     Seat seat = seat("a", 1);
     seat.report(5, "five");
     seat.report(8, "eight");
@@ -91,7 +91,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void refusalsBeyondTheRoomForTextsAreRememberedWithoutTheirText() {
+  void refusalsBeyondTextBudgetAreKeptWithoutText() {
     String text = "x".repeat(1 << 20);
     int most = WatcherRegistry.TEXTS_MAX_CHARS / text.length();
     List<Seat> seats = new ArrayList<>();
@@ -134,7 +134,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void whatWasAppliedIsNotRefusedAfterwards() {
+  void appliedRevisionCannotBeRefusedLater() {
     Seat seat = seat("a", 1);
     seat.report(5, "");
     seat.report(5, "too late");
@@ -168,7 +168,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void theSameIncarnationGoesOnWithWhatItSaid() {
+  void sameIncarnationKeepsItsProgress() {
     Seat first = seat("a", 1);
     first.report(5, "");
     first.report(6, "six");
@@ -210,7 +210,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void oneNameMoreThanTheLimitIsTurnedAway() {
+  void watcherNameBeyondLimitIsRejected() {
     for (int i = 1; i < WatcherRegistry.NAMES_MAX; i++) {
       seat("w" + i, 1);
     }
@@ -229,7 +229,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void theVersionChangesWithEverythingThatCanBeSeenAndWithNothingElse() {
+  void versionChangesOnlyWithVisibleState() {
     Seat seat = seat("a", 1);
     long before = registry.snapshot().version();
     seat.report(5, "");
@@ -255,7 +255,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void whoWaitsIsToldOnceAndAtOnceWhenItIsLate() {
+  void listenerFiresOnceAndImmediatelyIfAlreadyChanged() {
     AtomicInteger told = new AtomicInteger();
     long seen = registry.snapshot().version();
     registry.whenChanged(seen, told::incrementAndGet);
@@ -268,7 +268,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void whoWaitsNoMoreIsForgotten() {
+  void cancelledListenerIsRemoved() {
     AtomicInteger told = new AtomicInteger();
     registry.whenChanged(registry.snapshot().version(), told::incrementAndGet).close();
     assertThat(registry.waiting()).isZero();
@@ -277,7 +277,7 @@ final class WatcherRegistryTest {
   }
 
   @Test
-  void namesAreToldAndCounted() {
+  void watcherNamesAreListedAndCounted() {
     long none = registry.namesVersion();
     Seat seat = seat("a", 1);
     long one = registry.namesVersion();

@@ -178,7 +178,7 @@ final class EtcdWatchResumeTest {
 
   @Test
   @Tag("long")
-  void streamsEndWithoutALeaderOnlyIfTheyAskAndAlwaysWithTheirNode() throws Exception {
+  void streamsEndOnShutdownAndOnLeaderLossIfRequested() throws Exception {
     try (LocalCluster cluster = start();
         EtcdCaller patient = new EtcdCaller(cluster, 0);
         EtcdCaller strict = new EtcdCaller(cluster, 0).with("hasleader", "true")) {

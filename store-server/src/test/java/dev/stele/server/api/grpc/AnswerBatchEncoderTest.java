@@ -69,7 +69,7 @@ final class AnswerBatchEncoderTest {
   }
 
   @Test
-  void theMessageIsWhatWasPutIn() {
+  void encodedMessageContainsAddedResponses() {
     assertThat(parcel.add(write(Long.MAX_VALUE, FIRST))).isTrue();
     assertThat(parcel.add(refused(2))).isTrue();
     assertThat(parcel.add(read(3, FIRST))).isTrue();
@@ -99,7 +99,7 @@ final class AnswerBatchEncoderTest {
   }
 
   @Test
-  void aReadsHeaderIsNoOtherThanItsOwn() {
+  void readNeverTakesAnotherHeader() {
     assertThat(parcel.add(read(1, FIRST))).isTrue();
     assertThat(parcel.add(read(2, SECOND))).isFalse();
     assertThat(parcel.add(read(3, header(1)))).isTrue();
@@ -108,7 +108,7 @@ final class AnswerBatchEncoderTest {
   }
 
   @Test
-  void aWriteGoesWithAReadThatIsNotBehindIt() {
+  void writeIsBatchedWithReadAtSameOrLaterRevision() {
     assertThat(parcel.add(read(1, FIRST))).isTrue();
     assertThat(parcel.add(write(2, FIRST))).isTrue();
     assertThat(parcel.add(write(3, SECOND))).isFalse();
@@ -116,7 +116,7 @@ final class AnswerBatchEncoderTest {
   }
 
   @Test
-  void aReadGoesWithWritesThatAreNotBeyondIt() {
+  void readIsBatchedWithWritesAtSameOrEarlierRevision() {
     assertThat(parcel.add(write(1, FIRST))).isTrue();
     assertThat(parcel.add(read(2, SECOND))).isTrue();
     assertThat(parcel.add(write(3, FIRST))).isTrue();
@@ -125,14 +125,14 @@ final class AnswerBatchEncoderTest {
   }
 
   @Test
-  void aReadOfARevisionBeforeTheWritesGoesAlone() {
+  void readOlderThanWritesIsSentSeparately() {
     assertThat(parcel.add(write(1, SECOND))).isTrue();
     assertThat(parcel.add(read(2, FIRST))).isFalse();
     assertThat(sent().getHeader()).isEqualTo(SECOND);
   }
 
   @Test
-  void anotherNodesAnswersGoUnderNoHeaderOfOurs() {
+  void forwardedResponsesDoNotUseLocalHeader() {
     assertThat(parcel.add(refused(1))).isTrue();
     assertThat(parcel.add(passed(2))).isTrue();
     assertThat(parcel.add(write(3, FIRST))).isFalse();
@@ -144,13 +144,13 @@ final class AnswerBatchEncoderTest {
   }
 
   @Test
-  void ourAnswersTakeNoneOfAnotherNode() {
+  void localBatchRejectsForwardedResponse() {
     assertThat(parcel.add(write(1, FIRST))).isTrue();
     assertThat(parcel.add(passed(2))).isFalse();
   }
 
   @Test
-  void soManyAnswersGoTogetherAndNotOneMore() {
+  void batchIsLimitedInResponseCount() {
     for (int id = 1; id <= AnswerBatchEncoder.MAX_ANSWERS; id++) {
       assertThat(parcel.add(write(id, FIRST))).isTrue();
     }
@@ -159,7 +159,7 @@ final class AnswerBatchEncoderTest {
   }
 
   @Test
-  void soManyBytesGoTogetherAndALongerOneGoesAlone() {
+  void batchIsLimitedInBytesAndLargerResponseIsSentAlone() {
     GetResponse half = sized(AnswerBatchEncoder.MAX_BYTES / 2 - 100);
     assertThat(parcel.add(read(1, FIRST, half))).isTrue();
     assertThat(parcel.add(read(2, FIRST, half))).isTrue();

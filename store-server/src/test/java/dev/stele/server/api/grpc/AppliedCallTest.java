@@ -27,13 +27,13 @@ final class AppliedCallTest {
   }
 
   @Test
-  void theMoreWatchersThereAreTheEarlierItIs() {
+  void gatheringEndsEarlierWithMoreWatchers() {
     assertThat(gathering(Duration.ofSeconds(20), 0)).isEqualTo(Duration.ofMillis(19_800));
     assertThat(gathering(Duration.ofSeconds(20), 10_000)).isEqualTo(Duration.ofMillis(18_800));
   }
 
   @Test
-  void aTenthOfTheTimeIsTheMostThatItTakes() {
+  void responseMarginIsAtMostATenthOfTimeout() {
     assertThat(gathering(Duration.ofSeconds(20), 1_000_000)).isEqualTo(Duration.ofSeconds(18));
     assertThat(gathering(Duration.ofSeconds(1), 0)).isEqualTo(Duration.ofMillis(900));
   }

@@ -28,7 +28,7 @@ final class AppliedMetricsTest {
   }
 
   @Test
-  void eachNamedWatcherHasARowThatTellsHowFarItIsBehind() {
+  void eachNamedWatcherHasLagSeries() {
     Seat seat = seat("a");
     seat("b").report(12, "");
     metrics.refresh();
@@ -41,7 +41,7 @@ final class AppliedMetricsTest {
   }
 
   @Test
-  void aRowThatStaysIsNotReplaced() {
+  void existingSeriesIsNotReplaced() {
     seat("a");
     metrics.refresh();
     Gauge before = row("a");
@@ -52,7 +52,7 @@ final class AppliedMetricsTest {
   }
 
   @Test
-  void aWatcherThatIsForgottenHasNoRow() {
+  void forgottenWatcherHasNoSeries() {
     Seat seat = seat("a");
     seat("b");
     metrics.refresh();
@@ -68,7 +68,7 @@ final class AppliedMetricsTest {
   }
 
   @Test
-  void noRowOutlivesTheNode() {
+  void seriesAreRemovedOnShutdown() {
     seat("a");
     metrics.refresh();
     metrics.unbind();

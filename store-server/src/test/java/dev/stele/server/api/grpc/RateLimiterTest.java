@@ -23,7 +23,7 @@ final class RateLimiterTest {
   }
 
   @Test
-  void aPauseIsNotMadeUpFor() {
+  void idleTimeEarnsNoCredit() {
     RateLimiter pace = new RateLimiter(1_000, 0);
     pace.sent(100, 60 * SECOND);
     assertThat(pace.waitNanos(60 * SECOND)).isEqualTo(90_000_000);

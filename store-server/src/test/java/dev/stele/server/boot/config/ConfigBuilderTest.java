@@ -12,12 +12,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 final class ConfigBuilderTest {
   @Test
-  void withoutAnythingSaidItIsTheDefaults() {
+  void emptyBuilderYieldsDefaults() {
     assertThat(StoreConfig.builder().build()).isEqualTo(StoreConfig.defaults());
   }
 
   @Test
-  void aNodeByItselfListensAtThreePortsInARow() {
+  void singleNodeListensOnThreeConsecutivePorts() {
     StoreConfig config =
         StoreConfig.builder()
             .dataDir(Path.of("somewhere"))
@@ -36,7 +36,7 @@ final class ConfigBuilderTest {
   }
 
   @Test
-  void nodesThatAreSetStay() {
+  void explicitClusterNodesAreKept() {
     StoreConfig config =
         StoreConfig.builder()
             .ports(9000)
@@ -48,20 +48,20 @@ final class ConfigBuilderTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, ConfigBuilder.LAST_PORT})
-  void portsAtTheLimitsAreTaken(int first) {
+  void acceptsPortsAtLimits(int first) {
     assertThat(StoreConfig.builder().ports(first).build().api().listen().port()).isEqualTo(first);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {-1, 0, ConfigBuilder.LAST_PORT + 1})
-  void portsBeyondThemAreNot(int first) {
+  void rejectsPortsOutOfRange(int first) {
     assertThatThrownBy(() -> StoreConfig.builder().ports(first))
         .isInstanceOf(ConfigException.class)
         .hasMessageContaining("api.listen");
   }
 
   @Test
-  void everythingThatIsWrongIsToldAtOnce() {
+  void reportsAllErrorsAtOnce() {
     ConfigBuilder builder =
         StoreConfig.builder().set("storage.blockcache", "1").set("node.id", "N0");
     assertThatThrownBy(builder::build)

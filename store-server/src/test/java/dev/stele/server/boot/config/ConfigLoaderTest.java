@@ -41,7 +41,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void theFilesOfEarlierReleasesMeanWhatTheyDidAndSoDoesLeavingKeysOut() throws IOException {
+  void earlierReleasesFilesAndDefaultsKeepTheirMeaning() throws IOException {
     List<String> defaults = effective(ConfigSources.none());
     List<String> variables = Settings.all().stream().map(Setting::environmentVariable).toList();
     try (Stream<Path> releases = Files.list(RELEASED).filter(Files::isDirectory)) {
@@ -65,7 +65,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void aLaterSourceWinsAndSaysSo() {
+  void laterSourceWinsAndIsReportedAsOrigin() {
     Path file = file("log:\n  level: warn\n  format: json\nnode: {stop-timeout: 1s}\n");
     LoadedConfig loaded =
         ConfigLoader.load(
@@ -86,7 +86,7 @@ final class ConfigLoaderTest {
 
   /** In this language the capital letter of i is not I. */
   @Test
-  void aMachineThatSpeaksTurkishFindsTheSameKeysAndWords() {
+  void turkishLocaleDoesNotAffectParsing() {
     Locale before = Locale.getDefault();
     Locale.setDefault(Locale.forLanguageTag("tr-TR"));
     try {
@@ -102,7 +102,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void nodesAreAListInTheFileAndALineElsewhere() {
+  void nodesAreListInFileAndStringElsewhere() {
     String line = "n0=127.0.0.1:7400/127.0.0.1:7401,n1=127.0.0.1:7410/127.0.0.1:7411";
     Path file =
         file(
@@ -122,7 +122,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void everythingThatIsWrongIsToldAtOnce() {
+  void reportsAllErrorsAtOnce() {
     Path file = file("log:\n  level: loud\n  colour: red\nraft:\n  election-timeout-min: 300\n");
     assertThat(
             problems(
@@ -150,7 +150,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void aSecretThatIsWrongIsNotRepeated() {
+  void invalidSecretIsNotEchoed() {
     assertThat(
             problems(ConfigSources.none().withEnvironment(Map.of("STELE_CLUSTER_SECRET", "pst"))))
         .singleElement()
@@ -160,7 +160,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void aSlipInAVariableIsAnErrorAndAnotherProgramsVariableIsNot() {
+  void misspelledVariableFailsAndUnrelatedOneIsIgnored() {
     assertThat(problems(ConfigSources.none().withEnvironment(Map.of("STELE_NODE_IDS", "n0"))))
         .containsExactly(
             "STELE_NODE_IDS: is not a configuration variable; did you mean STELE_NODE_ID?");
@@ -175,7 +175,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void whatKubernetesTellsOfAServiceIsNoSlip() {
+  void kubernetesServiceVariablesAreNotTypos() {
     Stream<String> keys = Settings.names().map(name -> "stele-" + name.replace('.', '-'));
     Stream<String> groups =
         Settings.names().map(name -> "stele-" + name.substring(0, name.indexOf('.')));
@@ -204,14 +204,14 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void noKeyHasAVariableThatKubernetesCouldMake() {
+  void noVariableCollidesWithKubernetesServiceVariables() {
     assertThat(Settings.all())
         .extracting(Setting::environmentVariable)
         .noneMatch(ConfigLoader::isOfAService);
   }
 
   @Test
-  void aKeyThatStandsTwiceIsRefused() {
+  void duplicateKeyIsRejected() {
     assertThat(problems("log:\n  level: info\n  level: info\n"))
         .singleElement()
         .asString()
@@ -221,7 +221,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void textsStayWhatTheyAreWhateverYamlMakesOfThem() {
+  void stringsAreNotCoercedByYaml() {
     Path file = file("cluster:\n  secret: 0000000000000123\n  name: no\n");
     StoreConfig config = ConfigLoader.load(ConfigSources.none().withFile(file)).config();
     assertThat(config.cluster().secret()).isEqualTo("0000000000000123");
@@ -248,13 +248,13 @@ final class ConfigLoaderTest {
         "log: {level: info}\n---\nlog: {level: info}\n",
         "\"\0\"",
       })
-  void aFileThatIsNoConfigurationIsRefused(String yaml) {
+  void malformedConfigFileIsRejected(String yaml) {
     assertThat(problems(yaml)).isNotEmpty();
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"# nothing\n", "log:\n", "log: {}\n", "---\n"})
-  void aFileThatSaysNothingChangesNothing(String yaml) {
+  void fileWithoutSettingsChangesNothing(String yaml) {
     assertThat(ConfigLoader.load(ConfigSources.none().withFile(file(yaml))).config())
         .isEqualTo(StoreConfig.defaults());
   }
@@ -278,7 +278,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void otherEncodingsAreNamed() throws IOException {
+  void unsupportedEncodingIsNamedInError() throws IOException {
     String yaml = "log:\n  level: debug\ncluster:\n  name: größe\n";
     for (Charset utf16 : List.of(UTF_16, UTF_16LE, UTF_16BE)) {
       Path file = Files.write(directory.resolve("utf16.yaml"), yaml.getBytes(utf16));
@@ -310,7 +310,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void aFileThatIsNotThereIsAnError() {
+  void missingFileIsAnError() {
     assertThat(problems(ConfigSources.none().withFile(directory.resolve("absent.yaml"))))
         .singleElement()
         .asString()
@@ -318,7 +318,7 @@ final class ConfigLoaderTest {
   }
 
   @Test
-  void distancesCountEdits() {
+  void computesEditDistance() {
     assertThat(SpellingHint.distance("", "")).isZero();
     assertThat(SpellingHint.distance("", "abc")).isEqualTo(3);
     assertThat(SpellingHint.distance("kitten", "sitting")).isEqualTo(3);

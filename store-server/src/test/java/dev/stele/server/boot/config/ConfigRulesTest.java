@@ -23,7 +23,7 @@ final class ConfigRulesTest {
   }
 
   @Test
-  void aNodeStandsInTheClusterOnce() {
+  void duplicateClusterNodeIsRejected() {
     assertThat(
             problems(
                 "cluster.secret",
@@ -76,7 +76,7 @@ final class ConfigRulesTest {
   }
 
   @Test
-  void aListenerThatOthersReachNeedsASecret() {
+  void nonLoopbackListenerRequiresSecret() {
     assertThat(problems("api.listen", "0.0.0.0:7400"))
         .singleElement()
         .asString()
@@ -85,7 +85,7 @@ final class ConfigRulesTest {
   }
 
   @Test
-  void aRaftPortThatOthersReachMustBeMeant() {
+  void nonLoopbackRaftPortRequiresOptIn() {
     assertThat(problems("raft.listen", "10.0.0.5:7401", "cluster.secret", SECRET))
         .singleElement()
         .asString()
@@ -117,7 +117,7 @@ final class ConfigRulesTest {
   }
 
   @Test
-  void whatIsOpenToTheNetworkIsWarnedOf() {
+  void warnsAboutListenersOpenToNetwork() {
     LoadedConfig loaded =
         ConfigLoader.load(
             ConfigSources.none()
@@ -156,7 +156,7 @@ final class ConfigRulesTest {
   }
 
   @Test
-  void aModeOfPermissionsNeedsItsLevelAndEnforceNeedsCertificates() {
+  void authModeNeedsFeatureLevelAndEnforceNeedsCertificates() {
     assertThat(problems("cluster.auth", "observe")).isEmpty();
     assertThat(problems("cluster.auth", "observe", "node.max-feature-level", "2"))
         .singleElement()
@@ -170,7 +170,7 @@ final class ConfigRulesTest {
 
   /** Such a node can lead like any other, but as a follower it is cut off. */
   @Test
-  void aPortThatTheOthersAreNotToldIsWarnedOf() {
+  void warnsWhenListenPortIsNotAdvertised() {
     String secret = "cluster.secret=" + SECRET;
     String nodes = "cluster.nodes=" + TWO_NODES;
     String raft = "raft.listen=127.0.0.1:7999";
@@ -183,7 +183,7 @@ final class ConfigRulesTest {
   }
 
   @Test
-  void theOthersMustKnowThePortOfTheApi() {
+  void randomApiPortIsRejectedInMultiNodeCluster() {
     assertThat(
             problems(
                 "cluster.nodes", TWO_NODES, "cluster.secret", SECRET, "api.listen", "127.0.0.1:0"))
@@ -193,7 +193,7 @@ final class ConfigRulesTest {
   }
 
   @Test
-  void aRuleAboutAKeyThatIsWrongAnywayKeepsQuiet() {
+  void rulesSkipKeysThatAreAlreadyInvalid() {
     assertThat(problems("raft.election-timeout-min", "1d", "raft.election-timeout-max", "200ms"))
         .singleElement()
         .asString()
@@ -201,7 +201,7 @@ final class ConfigRulesTest {
   }
 
   @Test
-  void onlyThisMachineReachesLoopback() {
+  void recognizesLoopbackAddresses() {
     for (String host : List.of("localhost", "127.0.0.1", "127.1.2.3", "::1")) {
       assertThat(new Endpoint(host, 1).isLoopback()).as(host).isTrue();
     }

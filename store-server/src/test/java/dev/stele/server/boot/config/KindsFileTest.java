@@ -31,7 +31,7 @@ final class KindsFileTest {
   @TempDir private Path directory;
 
   @Test
-  void theShippedFileDeclaresNothingAndItsExampleIsRight() throws IOException {
+  void shippedFileDeclaresNothingAndItsExampleIsValid() throws IOException {
     assertThat(load(Files.readString(SHIPPED)).cluster().kinds()).isEmpty();
     String example = Files.readString(SHIPPED).replaceAll("(?m)^  # (?=  |[a-z]+:$)", "  ");
     Map<String, KindPolicy> kinds = load(example).cluster().kinds();
@@ -51,7 +51,7 @@ final class KindsFileTest {
   }
 
   @Test
-  void whatIsLeftOutHasItsDefault() throws IOException {
+  void omittedFieldsUseDefaults() throws IOException {
     assertThat(
             load("kinds:\n  a: {type: bytes, writes-per-second: 5}\n  config:\n").cluster().kinds())
         .containsEntry(
@@ -77,8 +77,7 @@ final class KindsFileTest {
     "member,delete,DELETE",
     "config,delete,DELETE"
   })
-  void whatBecomesOfFactsWhenTheirLeaseEndsIsRead(String kind, String word, LeaseLoss loss)
-      throws IOException {
+  void parsesLeaseLossPolicy(String kind, String word, LeaseLoss loss) throws IOException {
     String text = "kinds: {%s: {on-lease-loss: %s}}".formatted(kind, word);
     assertThat(load(text).cluster().kinds().get(kind).onLeaseLoss(kind)).isEqualTo(loss);
   }
@@ -158,7 +157,7 @@ final class KindsFileTest {
   }
 
   @Test
-  void aFileOfAnotherSystemIsReadOrItsEncodingIsNamed() throws IOException {
+  void fileFromOtherPlatformIsReadOrItsEncodingReported() throws IOException {
     String text = "kinds:\n  a:\n    type: json\n";
     assertThat(load("\uFEFF" + text.replace("\n", "\r\n")).cluster().kinds()).containsKey("a");
     ConfigException refused =
@@ -167,7 +166,7 @@ final class KindsFileTest {
   }
 
   @Test
-  void aFileThatIsNotThereIsRefused() {
+  void missingFileIsRejected() {
     ConfigException refused =
         catchThrowableOfType(
             ConfigException.class,

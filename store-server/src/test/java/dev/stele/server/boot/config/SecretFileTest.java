@@ -33,7 +33,7 @@ final class SecretFileTest {
   }
 
   @Test
-  void whatIsNoSecretIsNamedByItsLineAndNotShown() throws IOException {
+  void invalidSecretIsReportedByLineAndNotShown() throws IOException {
     for (String wrong : List.of("", OLD.substring(1), NEW + "x", "with a space in it", OLD + "é")) {
       assertThatThrownBy(with(OLD + "\n" + wrong + "\n" + OLD)::read)
           .isInstanceOf(IOException.class)
@@ -49,7 +49,7 @@ final class SecretFileTest {
   }
 
   @Test
-  void aFileThatIsBeingWrittenIsNotTakenYet() throws IOException {
+  void partiallyWrittenFileIsNotLoadedYet() throws IOException {
     SecretFile file = with(OLD);
     assertThat(file.readAgain()).isEmpty();
     assertThat(file.readAgain()).contains(List.of(OLD));

@@ -178,7 +178,7 @@ final class SettingsTest {
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("limits")
-  void aKeyAcceptsItsLimitsAndNamesWhatIsBeyondThem(
+  void keyAcceptsItsLimitsAndReportsOutOfRangeValues(
       String key, List<String> accepted, List<String> refused) {
     for (String text : accepted) {
       assertThat(StoreConfig.of(Map.of(key, text))).as(text).isNotNull();
@@ -269,7 +269,7 @@ final class SettingsTest {
   }
 
   @Test
-  void aRecordMadeByHandIsCheckedToo() {
+  void directlyConstructedRecordIsValidated() {
     assertThatThrownBy(() -> new StoreConfig.Http(new Endpoint("127.0.0.1", 65_536)))
         .isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> new StoreConfig.Node("N", Path.of("x"), Duration.ZERO, 0))

@@ -193,7 +193,7 @@ final class EntryCodecTest {
   }
 
   @Test
-  void theBytesOnDiskStayWhatTheyAre() {
+  void onDiskBytesAreStable() {
     GOLDEN.forEach(
         (kind, golden) -> {
           byte[] encoded = EntryCodec.encode(STAMP, List.of(golden.command()));
@@ -206,7 +206,7 @@ final class EntryCodecTest {
   }
 
   @Property
-  void whatIsEncodedIsDecoded(
+  void entriesRoundTrip(
       @ForAll("entries") List<Command> commands,
       @ForAll long term,
       @ForAll long time,
@@ -253,7 +253,7 @@ final class EntryCodecTest {
   }
 
   @Test
-  void anEntryWithDamagedCallersIsDamaged() {
+  void entryWithCorruptCallersIsReportedAsCorrupt() {
     byte[] encoded = EntryCodec.encode(STAMP, List.of(EveryCommand.sentByAlice()));
     for (int length = 3; length < encoded.length; length++) {
       assertDamaged(Arrays.copyOf(encoded, length));
@@ -278,7 +278,7 @@ final class EntryCodecTest {
   }
 
   @Property(tries = 200)
-  void eachKindOnItsOwnSurvives(@ForAll("kinds") Command command) {
+  void eachCommandTypeRoundTrips(@ForAll("kinds") Command command) {
     assertThat(EntryCodec.decode(EntryCodec.encode(STAMP, List.of(command))).commands())
         .containsExactly(command);
   }
@@ -371,7 +371,7 @@ final class EntryCodecTest {
   }
 
   @Test
-  void bytesThatAreNoEntryAreDamaged() {
+  void garbageBytesAreReportedAsCorrupt() {
     byte[] encoded = EntryCodec.encode(STAMP, List.of(EveryCommand.put()));
     assertDamaged(new byte[0]);
     assertDamaged(Arrays.copyOf(encoded, encoded.length - 1));

@@ -17,12 +17,12 @@ final class EntrySizeTest {
   }
 
   @Test
-  void itBeginsWithAllThatALogEntryMayHave() {
+  void sizeStartsAtMaximum() {
     assertThat(size.bytes()).isEqualTo(Limits.ENTRY_MAX_BYTES);
   }
 
   @Test
-  void entriesThatTakeLongMakeTheNextOnesSmaller() {
+  void slowEntriesShrinkSize() {
     decided(1, EntrySize.QUICK_NANOS / 2);
     decided(1, EntrySize.SLOW_NANOS + 2);
     assertThat(size.bytes()).isEqualTo(Limits.ENTRY_MAX_BYTES / 2);
@@ -31,7 +31,7 @@ final class EntrySizeTest {
   }
 
   @Test
-  void entriesThatAreQuickMakeItLargeAgain() {
+  void fastEntriesGrowSizeAgain() {
     decided(1, EntrySize.QUICK_NANOS / 2);
     decided(10, EntrySize.SLOW_NANOS + 2);
     size.decided(EntrySize.MIN_BYTES / 2, EntrySize.QUICK_NANOS);
@@ -43,14 +43,14 @@ final class EntrySizeTest {
   }
 
   @Test
-  void betweenQuickAndSlowItStays() {
+  void moderateLatencyKeepsSize() {
     decided(1, EntrySize.QUICK_NANOS / 4);
     decided(20, EntrySize.SLOW_NANOS);
     assertThat(size.bytes()).isEqualTo(Limits.ENTRY_MAX_BYTES);
   }
 
   @Test
-  void aDiskThatIsSlowByItselfMakesNoDifference() {
+  void uniformlySlowDiskDoesNotChangeSize() {
     decided(100, 10 * EntrySize.SLOW_NANOS);
     assertThat(size.bytes()).isEqualTo(Limits.ENTRY_MAX_BYTES);
   }

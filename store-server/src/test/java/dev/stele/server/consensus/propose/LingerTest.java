@@ -30,7 +30,7 @@ final class LingerTest {
   }
 
   @Test
-  void manyCallersWaitForEachOtherTwiceAsLongAsAnEntryTakes() {
+  void manyCallersLingerForTwiceEntryLatency() {
     entries(50, 64);
     assertThat(linger.nanosLeft(64, nanos)).as("all are back").isZero();
     assertThat(linger.nanosLeft(63, nanos)).isBetween(2 * MILLI - MILLI / 50, 2 * MILLI);
@@ -38,7 +38,7 @@ final class LingerTest {
   }
 
   @Test
-  void aSlowDiskLetsNobodyWaitForLong() {
+  void lingerIsCappedOnSlowDisk() {
     for (int i = 0; i < 50; i++) {
       linger.sent(64, nanos);
       linger.decided(nanos, 100 * MILLI);
@@ -55,7 +55,7 @@ final class LingerTest {
   }
 
   @Test
-  void aFullEntryWaitsForNobody() {
+  void fullEntryDoesNotLinger() {
     entries(50, 5 * Limits.ENTRY_MAX_COMMANDS);
     assertThat(linger.nanosLeft(Limits.ENTRY_MAX_COMMANDS, nanos)).isZero();
   }

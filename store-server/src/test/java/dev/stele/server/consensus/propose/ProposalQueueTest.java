@@ -85,7 +85,7 @@ final class ProposalQueueTest {
   }
 
   @Test
-  void aLargeCommandIsNotOvertakenForEver() {
+  void largeCommandIsNotStarved() {
     Pending large = offer(FLOOD, LARGE);
     int overtook = 0;
     while (!large.isDone()) {
@@ -101,7 +101,7 @@ final class ProposalQueueTest {
   }
 
   @Test
-  void theStoresOwnWorkGoesBeforeEverything() {
+  void internalCommandsGoFirst() {
     add(MODEST, SMALL);
     Pending own = offer(Origin.STORE, LARGE);
     assertThat(queue.gather(0, Limits.ENTRY_MAX_BYTES, Long.MAX_VALUE, dropped).get(0))
@@ -123,7 +123,7 @@ final class ProposalQueueTest {
   }
 
   @Test
-  void whatIsLateOrOfNobodyIsDroppedAndNotGathered() {
+  void expiredAndCancelledCommandsAreDropped() {
     Pending gone = offer(FLOOD, SMALL);
     gone.cancel(false);
     Pending waiting = offer(FLOOD, SMALL);
@@ -136,7 +136,7 @@ final class ProposalQueueTest {
   }
 
   @Test
-  void whatIsTakenOutLeavesNothingBehind() {
+  void removedCommandsLeaveNoState() {
     for (int i = 0; i < 10; i++) {
       add(FLOOD, LARGE);
       add(MODEST, SMALL);

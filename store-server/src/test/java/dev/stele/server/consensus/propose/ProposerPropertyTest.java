@@ -51,7 +51,7 @@ final class ProposerPropertyTest {
       };
 
   @Property(tries = 30)
-  void nothingIsLostDoubledOrOvertaken(
+  void noCommandIsLostDuplicatedOrReordered(
       @ForAll @IntRange(min = 1, max = 4) int callers,
       @ForAll @IntRange(min = 1, max = 1_500) int each)
       throws InterruptedException {
@@ -146,7 +146,7 @@ final class ProposerPropertyTest {
 
   /** The proposer slept then, and the command's caller waited for ever. */
   @Test
-  void aDeadlinePassesAlsoWhenTheSweepLookedWhileTheEntryWasPacked() {
+  void deadlineFiresWhenSweepRacesWithBatching() {
     CompletableFuture<Void> blocked = new CompletableFuture<>();
     AtomicReference<Thread> sweeper = new AtomicReference<>();
     Ticker onceTheSweepSleeps =

@@ -185,7 +185,7 @@ final class ProposerTest {
 
   /** Entries of a few commands each cost many callers a third of their writes. */
   @Test
-  void anEntryWaitsForManyCallersToComeBack() {
+  void entryLingersForManyConcurrentCallers() {
     writeInALoop(Linger.MANY);
     send(put(0));
     work();
@@ -203,7 +203,7 @@ final class ProposerTest {
   }
 
   @Test
-  void anEntryWaitsForNobodyWhileFewWrite() {
+  void entryDoesNotLingerWithFewCallers() {
     writeInALoop(Linger.MANY - 1);
     send(put(0));
     work();
@@ -250,7 +250,7 @@ final class ProposerTest {
   }
 
   @Test
-  void theAnswersOfAnEntryHaveRoomForSixteenLists() {
+  void entryHoldsAtMostSixteenListTxns() {
     Operation list = new Operation.ListFacts(KeyRange.ALL, 1, false);
     Command reads = new Txn(List.of(), List.of(list), List.of(), List.of());
     for (int i = 0; i < 17; i++) {
@@ -343,7 +343,7 @@ final class ProposerTest {
   }
 
   @Test
-  void aDeferredCommandOfAFormerLeaderWasNotDone() {
+  void deferredCommandOfFormerLeaderFailsDefinitely() {
     send(wideDelete(0));
     CompletableFuture<Proposal> late = propose(put(1));
     work();
@@ -377,7 +377,7 @@ final class ProposerTest {
   }
 
   @Test
-  void whatMakesACommandTooLargeIsNamed() {
+  void tooLargeErrorNamesTheCause() {
     SortedMap<String, String> labels = new TreeMap<>();
     labels.put("a", "x".repeat(Limits.ENTRY_MAX_BYTES));
     LeaseRef lease = new LeaseRef("member/m", 1);
@@ -407,7 +407,7 @@ final class ProposerTest {
   }
 
   @Test
-  void beyondEightThousandCommandsItIsOverloaded() {
+  void rejectsAsOverloadedBeyondEightThousandCommands() {
     stop();
     for (int i = 0; i < ProposalQueue.MAX_COMMANDS; i++) {
       assertThat(propose(put(i))).isNotDone();
@@ -443,7 +443,7 @@ final class ProposerTest {
   }
 
   @Test
-  void whatWaitsWhenLeadershipGoesWasNotProposed() {
+  void queuedCommandsFailAsNotProposedOnLeadershipLoss() {
     stop();
     CompletableFuture<Proposal> proposal = propose(put(1));
     standing = standing(Role.FOLLOWER, false);
@@ -452,7 +452,7 @@ final class ProposerTest {
   }
 
   @Test
-  void whatWaitsTooLongWhileNothingIsDecidedHasNoQuorum() {
+  void queueTimeoutWithoutCommitsReportsNoQuorum() {
     stop();
     CompletableFuture<Proposal> proposal = propose(put(1), 50);
     ticker.advanceMillis(49);
@@ -467,7 +467,7 @@ final class ProposerTest {
   }
 
   @Test
-  void whatWaitsTooLongWhileOthersAreDecidedIsOverload() {
+  void queueTimeoutWhileOthersCommitReportsOverload() {
     stop();
     CompletableFuture<Proposal> proposal = propose(put(1), 50);
     decide(submitted.get(0));
@@ -479,7 +479,7 @@ final class ProposerTest {
   }
 
   @Test
-  void whatIsInFlightAtItsDeadlineIsUnknownAndStaysSo() {
+  void inFlightCommandHasUnknownOutcomeAfterDeadline() {
     CompletableFuture<Proposal> early = propose(put(1), 50);
     CompletableFuture<Proposal> late = propose(put(2), 500);
     work();
@@ -507,7 +507,7 @@ final class ProposerTest {
   }
 
   @Test
-  void aLogThatThrowsBeforeItAppendsDidNothing() {
+  void exceptionBeforeAppendFailsDefinitely() {
     log =
         batch -> {
           throw new IllegalStateException("closed");
@@ -522,7 +522,7 @@ final class ProposerTest {
   }
 
   @Test
-  void closingEndsEverything() {
+  void closeEndsAllPendingCommands() {
     stop();
     CompletableFuture<Proposal> waiting = propose(put(1));
     CompletableFuture<Proposal> flying = sent.get(0);
@@ -533,7 +533,7 @@ final class ProposerTest {
   }
 
   @Test
-  void aCommandThatNobodyWaitsForAnyMoreIsNotProposed() {
+  void abandonedCommandIsNotProposed() {
     stop();
     CompletableFuture<Proposal> abandoned = propose(put(1));
     CompletableFuture<Proposal> waiting = propose(put(2));
@@ -546,7 +546,7 @@ final class ProposerTest {
   }
 
   @Test
-  void theSweepDropsWhatNobodyWaitsForAnyMore() {
+  void sweepDropsAbandonedCommands() {
     stop();
     propose(put(1)).cancel(false);
     sweep.sweep();
@@ -555,7 +555,7 @@ final class ProposerTest {
   }
 
   @Test
-  void whatMakesRoomForAnotherIsOverloaded() {
+  void evictedCommandFailsAsOverloaded() {
     stop();
     CompletableFuture<Proposal> last = null;
     for (int i = 0; i < ProposalQueue.MAX_COMMANDS; i++) {

@@ -20,7 +20,7 @@ final class StoreClockTest {
   private final StoreClock clock = new StoreClock(ticker, store::get, wall::get);
 
   @Test
-  void aLeadershipBeginsWhereTheStoreStands() {
+  void newLeaderStartsAtCurrentStoreTime() {
     ticker.advanceMillis(3_600_000);
     assertThat(clock.next(2)).isEqualTo(new Stamp(2, 40_000, 7));
     ticker.advanceMillis(300);
@@ -30,7 +30,7 @@ final class StoreClockTest {
   }
 
   @Test
-  void anIdleHourAdvancesItByOneSecond() {
+  void idleHourAdvancesStoreTimeByOneSecond() {
     clock.next(2);
     ticker.advanceMillis(3_600_000);
     assertThat(clock.next(2).storeTimeMillis()).isEqualTo(41_000);
@@ -40,7 +40,7 @@ final class StoreClockTest {
   }
 
   @Test
-  void theWallClockMovesNothing() {
+  void wallClockDoesNotAffectStoreTime() {
     clock.next(2);
     wall.set(Long.MAX_VALUE);
     assertThat(clock.next(2)).isEqualTo(new Stamp(2, 40_000, Long.MAX_VALUE));

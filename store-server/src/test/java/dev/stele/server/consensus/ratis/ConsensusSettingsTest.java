@@ -18,7 +18,7 @@ final class ConsensusSettingsTest {
       ConsensusSettings.of("stele", "n1", nodes(3), DIRECTORY);
 
   @Test
-  void whatIsAllowedIsKept() {
+  void validSettingsAreKept() {
     assertThat(PLAIN.self().id()).isEqualTo("n1");
     assertThat(ConsensusSettings.of("stele", "n9", nodes(9), DIRECTORY).nodes()).hasSize(9);
     assertThat(
@@ -44,14 +44,14 @@ final class ConsensusSettingsTest {
   }
 
   @Test
-  void filesOfTheLogAreNeitherTinyNorHuge() {
+  void logSegmentSizeIsBounded() {
     refused("segmentBytes", () -> PLAIN.withLog((1 << 20) - 1, 0));
     refused("segmentBytes", () -> PLAIN.withLog((1L << 30) + 1, 0));
     refused("minFreeBytes", () -> PLAIN.withLog(1 << 20, -1));
   }
 
   @Test
-  void nodesAreOneToNineAndDiffer() {
+  void requiresOneToNineDistinctNodes() {
     refused("nodes", () -> ConsensusSettings.of("stele", "n1", List.of(), DIRECTORY));
     refused("nodes", () -> ConsensusSettings.of("stele", "n1", nodes(10), DIRECTORY));
     refused(

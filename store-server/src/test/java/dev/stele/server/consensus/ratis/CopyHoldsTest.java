@@ -24,7 +24,7 @@ final class CopyHoldsTest {
   }
 
   @Test
-  void whatTheSlowestCopierWillNeedIsKept() {
+  void logIsRetainedForSlowestDownload() {
     assertThat(holds.first()).isEqualTo(Long.MAX_VALUE);
     holds.copying("n2", 100, 1);
     holds.copying("n3", 70, 1);
@@ -32,7 +32,7 @@ final class CopyHoldsTest {
   }
 
   @Test
-  void aCopierThatIsNotHeardOfHasNoHold() {
+  void silentDownloaderHasNoHold() {
     holds.copying("n2", 100, 1);
     pass(CopyHolds.SILENCE_MAX);
     assertThat(holds.first()).isEqualTo(100);
@@ -68,7 +68,7 @@ final class CopyHoldsTest {
 
   /** The node that gives the state may lead by the time the copy is complete. */
   @Test
-  void aNodeThatGivesItsStateKeepsWhatComesAfterIt() throws IOException {
+  void snapshotSourceRetainsLaterEntries() throws IOException {
     List<Long> keptWhileTaken = new ArrayList<>();
     try (Checkpoint copy =
         holds.take(
@@ -94,7 +94,7 @@ final class CopyHoldsTest {
   }
 
   @Test
-  void aCopyThatCannotBeMadeHoldsNothing() {
+  void failedCheckpointRetainsNoLog() {
     assertThatThrownBy(
             () ->
                 holds.take(

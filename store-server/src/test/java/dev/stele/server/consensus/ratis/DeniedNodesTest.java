@@ -41,7 +41,7 @@ final class DeniedNodesTest {
   }
 
   @Test
-  void onlyWhatThisNodeHasAppliedCounts() {
+  void denialsFollowLocallyAppliedState() {
     DeniedNodes denied = new DeniedNodes(store);
     assertThat(isDenied(denied, "n3")).isFalse();
     apply(new FormCluster(new ClusterIdentity("c", 0), 3, new TreeMap<>()));

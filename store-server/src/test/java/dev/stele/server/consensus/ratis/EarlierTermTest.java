@@ -42,7 +42,7 @@ final class EarlierTermTest {
    * Otherwise the clock of a leader that does not know a lease's last renewals could end the lease.
    */
   @Test
-  void whatAnEarlierTermStampedIsNotAppended() throws Exception {
+  void entryStampedInEarlierTermIsNotAppended() throws Exception {
     RatisNode node = lone();
     try {
       node.start();

@@ -44,7 +44,7 @@ final class InstalledTest {
   }
 
   @Test
-  void aLogThatEndsBeforeACopyIsDropped() throws IOException {
+  void logEndingBeforeSnapshotIsDropped() throws IOException {
     files.closed(0, 10, 10);
     files.open(2, 10);
     Installed.write(raft, new LogPosition(1, 50), NODES);
@@ -58,7 +58,7 @@ final class InstalledTest {
   }
 
   @Test
-  void aLogWithAnotherEntryWhereTheCopyStandsIsDropped() throws IOException {
+  void logConflictingWithSnapshotIsDropped() throws IOException {
     files.closed(0, 10, 10);
     files.open(2, 10, 10, 10);
     Installed.write(raft, new LogPosition(2, 3), NODES);
@@ -69,7 +69,7 @@ final class InstalledTest {
   }
 
   @Test
-  void aLogThatLeadsToTheCopyIsKept() throws IOException {
+  void logMatchingSnapshotIsKept() throws IOException {
     files.closed(0, 10, 10);
     Written open = files.open(2, 10, 10, 10);
     Installed.write(raft, new LogPosition(1, 3), NODES);
@@ -83,7 +83,7 @@ final class InstalledTest {
 
   /** These entries were acknowledged, and the store has not flushed them yet. */
   @Test
-  void whatFollowsTheCopyIsKept() throws IOException {
+  void entriesAfterSnapshotAreKept() throws IOException {
     Written open = files.open(51, 10, 10);
     Installed.write(raft, new LogPosition(1, 50), NODES);
 
@@ -104,7 +104,7 @@ final class InstalledTest {
   }
 
   @Test
-  void aCopyThatWasNotTakenChangesNothing() throws IOException {
+  void uninstalledSnapshotChangesNothing() throws IOException {
     Written open = files.open(0, 10, 10);
     Installed.write(raft, new LogPosition(1, 50), NODES);
 
@@ -116,7 +116,7 @@ final class InstalledTest {
 
   /** The store is a copy, and the log has no entries after it yet. */
   @Test
-  void aSecondCopyThatIsCutShortLeavesTheFirst() throws IOException {
+  void interruptedSecondInstallKeepsFirst() throws IOException {
     Installed.write(raft, new LogPosition(1, 50), NODES);
     check(1, 50);
     Installed.write(raft, new LogPosition(1, 60), NODES, new LogPosition(1, 50));
@@ -125,7 +125,7 @@ final class InstalledTest {
   }
 
   @Test
-  void onlyTheLastNoteCountsAndGoesWhenTheStoreIsBeyondIt() throws IOException {
+  void onlyLatestInstallMarkerCountsUntilStorePassesIt() throws IOException {
     Installed.write(raft, new LogPosition(1, 50), NODES);
     Installed.write(raft, new LogPosition(1, 60), NODES);
     assertThat(Installed.at(raft, new LogPosition(1, 50))).isEmpty();

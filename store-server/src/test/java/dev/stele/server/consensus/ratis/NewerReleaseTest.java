@@ -72,7 +72,7 @@ final class NewerReleaseTest {
   }
 
   @Test
-  void aRaiseToRulesThatItDoesNotKnowStopsItBeforeAnythingOfThatEntryCounts() {
+  void unknownFeatureLevelStopsNodeBeforeApplyingEntry() {
     assertThatThrownBy(
             () -> apply(1, PUT, new RaiseFeatureLevel(Limits.FEATURE_LEVEL_MAX + 1), PUT))
         .isInstanceOf(UnsupportedLevelException.class)
@@ -81,7 +81,7 @@ final class NewerReleaseTest {
   }
 
   @Test
-  void aCommandOfANewerVersionStopsItToo() throws IOException {
+  void newerCommandVersionStopsNode() throws IOException {
     Entry.Builder entry = Entry.parseFrom(EntryCodec.encode(STAMP, List.of(PUT, PUT))).toBuilder();
     entry.getCommandsBuilder(1).setVersion(2);
     assertThatThrownBy(() -> replica.apply(new LogPosition(1, 1), entry.build().toByteArray()))
@@ -91,7 +91,7 @@ final class NewerReleaseTest {
   }
 
   @Test
-  void aStoreWhoseRulesItDoesNotKnowIsNotEvenStarted() {
+  void storeWithUnknownFeatureLevelDoesNotStart() {
     store.commit(
         new LogPosition(1, 1),
         EntryEffects.none(store.meta().withFeatureLevel(Limits.FEATURE_LEVEL_MAX + 1)));

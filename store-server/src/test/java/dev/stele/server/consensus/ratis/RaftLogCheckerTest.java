@@ -34,7 +34,7 @@ final class RaftLogCheckerTest {
   }
 
   @Test
-  void aWholeLogIsLeftAsItIs() throws IOException {
+  void intactLogIsUnchanged() throws IOException {
     files.closed(0, 10, 300, 40_000);
     files.closed(3, 1);
     Written open = files.open(4, 5, 900, 3000);
@@ -45,7 +45,7 @@ final class RaftLogCheckerTest {
 
   /** The machine may hold it as written although the disk never got it. */
   @Test
-  void whatIsReadOfTheOpenFileIsWrittenAgainAsItWas() throws IOException {
+  void openSegmentIsRewrittenUnchanged() throws IOException {
     Written closed = files.closed(0, 10);
     Written open = files.open(1, 900_000, 900_000, 300);
     byte[] before = open.bytes();
@@ -65,7 +65,7 @@ final class RaftLogCheckerTest {
 
   @ParameterizedTest
   @ValueSource(ints = {20, 300, 700})
-  void aRecordCutAnywhereBeforeZerosIsCutOff(int entryBytes) throws IOException {
+  void tornRecordBeforeZerosIsTruncated(int entryBytes) throws IOException {
     Written log = files.open(0, 100, 700, entryBytes);
     byte[] whole = log.bytes();
     for (int cut = log.offset(2) + 1; cut < log.end(); cut++) {
@@ -77,7 +77,7 @@ final class RaftLogCheckerTest {
 
   @ParameterizedTest
   @ValueSource(ints = {20, 300, 700})
-  void aRecordCutAnywhereByTheEndOfTheFileIsCutOff(int entryBytes) throws IOException {
+  void tornRecordAtEndOfFileIsTruncated(int entryBytes) throws IOException {
     Written log = files.open(0, 100, 700, entryBytes);
     byte[] whole = log.bytes();
     for (int cut = log.offset(2) + 1; cut < log.end(); cut++) {
@@ -86,7 +86,7 @@ final class RaftLogCheckerTest {
   }
 
   @Test
-  void aRecordOfWhichAnySectorsAreMissingIsCutOff() throws IOException {
+  void recordWithMissingSectorsIsTruncated() throws IOException {
     Written log = files.open(0, 100, 700, 2000);
     byte[] whole = log.bytes();
     int firstSector = log.offset(2) / LogTail.SECTOR_BYTES;
@@ -195,7 +195,7 @@ final class RaftLogCheckerTest {
 
   /** Ratis by itself takes this for a record that was cut by the end of the file. */
   @Test
-  void aLengthThatPointsBehindTheFileIsNotItsEnd() throws IOException {
+  void lengthPastEndOfFileIsNotTreatedAsTornTail() throws IOException {
     Written log = files.open(0, 100, 700, 300);
     byte[] damaged = log.bytes();
     damaged[log.offset(1) + 1] = 0x7f;
@@ -308,7 +308,7 @@ final class RaftLogCheckerTest {
   }
 
   @Test
-  void aLogOrAStoreWithoutTheFileOfVotesIsRefused() throws IOException {
+  void missingVoteFileIsRejected() throws IOException {
     Files.delete(files.current().resolve("raft-meta"));
     refused(0).hasMessageContaining("the file with this node's term and vote is missing");
     files.open(0, 10);
@@ -317,7 +317,7 @@ final class RaftLogCheckerTest {
 
   /** Ratis leaves an empty file when the disk is full, and the node could not start any more. */
   @Test
-  void theVoteThatOthersWereToldOfComesBackWhenTheNextOneHadNoRoom() throws IOException {
+  void lastSentVoteIsRestoredWhenVoteFileIsEmpty() throws IOException {
     Path votes = files.current().resolve("raft-meta");
     VoteFile.keep(files.current());
     String told = Files.readString(votes);
@@ -331,7 +331,7 @@ final class RaftLogCheckerTest {
   }
 
   @Test
-  void anEmptyFileOfVotesIsRefusedIfTheLastVoteIsNotKnown() throws IOException {
+  void emptyVoteFileIsRejectedIfLastVoteIsUnknown() throws IOException {
     Path votes = files.current().resolve("raft-meta");
     files.open(0, 10);
     String told = Files.readString(votes);
@@ -347,7 +347,7 @@ final class RaftLogCheckerTest {
   }
 
   @Test
-  void anOlderVoteDoesNotComeBackIfTheNewOneGetsNoSecondName() throws IOException {
+  void olderVoteIsNotRestoredIfBackupOfNewVoteFailed() throws IOException {
     VoteFile.keep(files.current());
     Path votes = files.current().resolve("raft-meta");
     Files.delete(votes);

@@ -72,7 +72,7 @@ final class SnapshotInstallHandlerTest {
   }
 
   @Test
-  void whoLacksEntriesCopiesAState() {
+  void followerMissingEntriesInstallsSnapshot() {
     committed = 50;
     durable = 40;
     assertThat(told(TERM, 100).getResult()).isEqualTo(InstallSnapshotResult.IN_PROGRESS);
@@ -83,7 +83,7 @@ final class SnapshotInstallHandlerTest {
   }
 
   @Test
-  void whoHasWhatTheLogBeginsWithSaysHowFarItIs() {
+  void caughtUpFollowerRepliesAlreadyInstalled() {
     committed = 120;
     durable = 40;
     InstallSnapshotReplyProto reply = told(TERM, 100);
@@ -94,7 +94,7 @@ final class SnapshotInstallHandlerTest {
 
   /** The leader has nothing to compare its next append with, and Ratis insists on it before. */
   @Test
-  void whoEndsRightBeforeTheLogGoesOnOnceItIsDurable() {
+  void followerJustBeforeLogStartResumesOnceDurable() {
     committed = 99;
     durable = 98;
     assertThat(told(TERM, 100).getResult()).isEqualTo(InstallSnapshotResult.IN_PROGRESS);
@@ -104,7 +104,7 @@ final class SnapshotInstallHandlerTest {
   }
 
   @Test
-  void aLeaderOfAnEarlierTermIsNotBelieved() {
+  void leaderOfEarlierTermIsRejected() {
     InstallSnapshotReplyProto reply = told(TERM - 1, 100);
     assertThat(reply.getResult()).isEqualTo(InstallSnapshotResult.NOT_LEADER);
     assertThat(reply.getTerm()).isEqualTo(TERM);

@@ -12,7 +12,7 @@ final class StateAgeTest {
   private final StateAge age = new StateAge(() -> applied);
 
   @Test
-  void isTheTimeSinceTheLastWordWhileNothingIsMissing() {
+  void ageIsTimeSinceLeaderContactWhenCaughtUp() {
     assertThat(age.millis(at(0))).isEqualTo(Long.MAX_VALUE);
     age.heard(3, 40, at(5));
     assertThat(age.millis(at(5))).isZero();
@@ -22,7 +22,7 @@ final class StateAgeTest {
   }
 
   @Test
-  void growsWhileThisNodeHearsOfWhatItDoesNotHave() {
+  void ageGrowsWhileApplyLagsBehindCommit() {
     age.heard(3, 40, at(0));
     for (int second = 1; second < 3_600; second++) {
       age.heard(3, 40 + second, at(1_000L * second));
@@ -37,7 +37,7 @@ final class StateAgeTest {
 
   /** Other nodes may have elected it, and more may be committed than it knows. */
   @Test
-  void doesNotCountTheWordOfALeaderThatHasCommittedNothingOfItsTerm() {
+  void ignoresLeaderWithoutCommitInItsTerm() {
     age.heard(3, 40, at(0));
     age.heard(4, 40, at(100));
     assertThat(age.millis(at(100))).isEqualTo(100);
@@ -46,7 +46,7 @@ final class StateAgeTest {
   }
 
   @Test
-  void beginsAnewWithALeadership() {
+  void ageRestartsWithLeadership() {
     age.heard(3, 50, at(0));
     assertThat(age.millis(at(10))).isEqualTo(Long.MAX_VALUE);
     age.leads(at(20));

@@ -29,13 +29,13 @@ final class VoteSyncTest {
   private IOException failure;
 
   @Test
-  void theFirstMessageSyncsTheFolderAndThoseAboveIt() {
+  void firstMessageSyncsDirectoryAndItsParents() {
     opened().beforeTelling();
     assertThat(synced).containsExactly(CURRENT, GROUP);
   }
 
   @Test
-  void whatIsDurableCostsNothingMore() {
+  void durableVoteIsNotSyncedAgain() {
     VoteSync votes = opened();
     for (int message = 0; message < 1000; message++) {
       votes.beforeTelling(1);
@@ -73,7 +73,7 @@ final class VoteSyncTest {
   }
 
   @Test
-  void aVoteWrittenDuringASyncIsSyncedByItself() {
+  void voteWrittenDuringSyncGetsItsOwnSync() {
     VoteSync votes =
         new VoteSync(
             folder -> {
@@ -88,7 +88,7 @@ final class VoteSyncTest {
   }
 
   @Test
-  void nobodyIsToldWhileAnotherThreadStillSyncs() throws Exception {
+  void noMessageIsSentWhileAnotherThreadSyncs() throws Exception {
     CountDownLatch begun = new CountDownLatch(1);
     CountDownLatch finish = new CountDownLatch(1);
     VoteSync votes =
@@ -119,7 +119,7 @@ final class VoteSyncTest {
   }
 
   @Test
-  void aFailedSyncIsFatalAndNothingIsToldEverAfter() {
+  void failedSyncIsFatalAndBlocksAllMessages() {
     VoteSync votes = opened();
     failure = new IOException("no such luck");
     assertThatThrownBy(votes::beforeTelling).isInstanceOf(StoreFault.class).hasCause(failure);
@@ -140,7 +140,7 @@ final class VoteSyncTest {
   }
 
   @Test
-  void nothingIsToldBeforeTheStorageIsOpen() {
+  void noMessageIsSentBeforeStorageOpens() {
     VoteSync votes = new VoteSync(synced::add, this::fault);
     assertThatThrownBy(votes::beforeTelling).isInstanceOf(IllegalStateException.class);
   }

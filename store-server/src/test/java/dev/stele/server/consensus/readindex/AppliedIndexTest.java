@@ -28,7 +28,7 @@ final class AppliedIndexTest {
   private final AppliedIndex applied = new AppliedIndex(released::add, sweep);
 
   @Test
-  void whatIsAppliedAlreadyIsAdmittedAtOnce() {
+  void alreadyAppliedIndexIsAdmittedImmediately() {
     applied.advanced(new LogPosition(1, 4), 2);
     assertThat(applied.awaitIndex(4, ticker.in(10))).isCompletedWithValue(new Admitted());
     assertThat(applied.awaitRevision(2, ticker.in(10))).isCompletedWithValue(new Admitted());
@@ -66,7 +66,7 @@ final class AppliedIndexTest {
   }
 
   @Test
-  void whoWaitsTooLongIsDeniedAndTheOthersWaitOn() {
+  void expiredWaiterFailsWhileOthersKeepWaiting() {
     CompletableFuture<Admission> early = applied.awaitIndex(4, ticker.in(10));
     CompletableFuture<Admission> late = applied.awaitIndex(4, ticker.in(20));
     ticker.advanceMillis(9);
@@ -84,7 +84,7 @@ final class AppliedIndexTest {
   }
 
   @Test
-  void beyondSixtyFiveThousandItIsOverloaded() {
+  void rejectsAsOverloadedBeyondSixtyFiveThousandWaiters() {
     List<CompletableFuture<Admission>> all = new ArrayList<>();
     for (int i = 0; i < AppliedIndex.MAX_WAITING; i++) {
       all.add(applied.awaitIndex(100 + i % 50, ticker.in(10)));
@@ -99,7 +99,7 @@ final class AppliedIndexTest {
   }
 
   @Test
-  void aStoppedExecutorDoesNotKeepAnybodyWaiting() {
+  void stoppedExecutorDoesNotStrandWaiters() {
     AppliedIndex stopping =
         new AppliedIndex(
             task -> {

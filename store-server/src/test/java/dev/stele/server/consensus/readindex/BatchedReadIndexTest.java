@@ -73,7 +73,7 @@ final class BatchedReadIndexTest {
   }
 
   @Test
-  void aFollowerAsksOnceForAllWhoWaited() {
+  void followerSendsOneReadIndexForAllWaitingReads() {
     raft.leader = Optional.of("n1");
     CompletableFuture<Admission> first = read();
     CompletableFuture<Admission> second = read();
@@ -91,7 +91,7 @@ final class BatchedReadIndexTest {
   }
 
   @Test
-  void anElectionCostsAReadItsWaitAndNotItsSuccess() {
+  void electionDelaysReadButDoesNotFailIt() {
     raft.leader = Optional.empty();
     CompletableFuture<Admission> read = read();
     pass(100);
@@ -130,7 +130,7 @@ final class BatchedReadIndexTest {
   }
 
   @Test
-  void aNodeThatStopsKeepsNoReadThatWaitsForALeader() {
+  void shutdownFailsReadsWaitingForLeader() {
     raft.leader = Optional.empty();
     CompletableFuture<Admission> waiting = read();
     reads.leave();
@@ -146,7 +146,7 @@ final class BatchedReadIndexTest {
   }
 
   @Test
-  void aNodeThatStopsWithoutALeaderKeepsNoReadThatWaitsForALaterState() {
+  void leaderlessShutdownFailsReadsWaitingForRevision() {
     raft.leader = Optional.of("n1");
     CompletableFuture<Admission> waiting = reads.atLeast(3, ticker.in(60_000));
     reads.leave();
@@ -158,7 +158,7 @@ final class BatchedReadIndexTest {
   }
 
   @Test
-  void aNodeThatOpensAgainKeepsNoRead() {
+  void reopenFailsPendingReads() {
     raft.leader = Optional.of("n1");
     CompletableFuture<Admission> confirmed = read();
     answers.get(0).complete(new ConfirmedIndex(5, 9));
@@ -193,7 +193,7 @@ final class BatchedReadIndexTest {
   }
 
   @Test
-  void beyondSixtyFiveThousandReadsItIsOverloaded() {
+  void rejectsAsOverloadedBeyondSixtyFiveThousandReads() {
     raft.leader = Optional.empty();
     List<CompletableFuture<Admission>> all = new ArrayList<>();
     for (int i = 0; i < BatchedReadIndex.MAX_WAITING; i++) {
@@ -204,7 +204,7 @@ final class BatchedReadIndexTest {
   }
 
   @Test
-  void atLeastWaitsForTheRevisionAndAsksNobody() {
+  void atLeastWaitsForRevisionWithoutReadIndex() {
     raft.leader = Optional.empty();
     CompletableFuture<Admission> read = reads.atLeast(3, ticker.in(50));
     applied.advanced(new LogPosition(1, 10), 2);

@@ -62,7 +62,7 @@ final class ConfirmationChannelsTest {
   }
 
   @Test
-  void aQuestionIsAskedUnderThisNodesIdentity() throws Exception {
+  void requestCarriesThisNodesIdentity() throws Exception {
     connect(listen(0));
     TermAnswer answer = links.ask("n1", 7, in(10_000)).get();
     assertThat(answer).isEqualTo(new TermAnswer("g", "n1", 8));
@@ -71,7 +71,7 @@ final class ConfirmationChannelsTest {
   }
 
   @Test
-  void aNodeOfTheFirstReleaseIsToldTheSecretWhileOneMayBeThere() throws Exception {
+  void secretIsSentWhileFeatureLevelAllowsFirstRelease() throws Exception {
     identity.goBy(() -> FeatureLevels.SECRET_STAYS_HERE - 1);
     connect(listen(0));
     links.ask("n1", 7, in(10_000)).get();
@@ -104,7 +104,7 @@ final class ConfirmationChannelsTest {
   }
 
   @Test
-  void aQuestionOutlivesTheCallThatBeganIt() throws Exception {
+  void requestSurvivesCallerCancellation() throws Exception {
     connect(listen(0));
     hold = true;
     Context.CancellableContext caller = Context.current().withCancellation();
@@ -115,7 +115,7 @@ final class ConfirmationChannelsTest {
   }
 
   @Test
-  void aPeerThatComesBackIsAskedLongBeforeGrpcWouldConnect() throws Exception {
+  void restartedPeerIsReachedWithoutGrpcBackoff() throws Exception {
     int port = FreePorts.find();
     connect(port);
     try (ServerSocket away = new ServerSocket(port, 0, InetAddress.getLoopbackAddress())) {

@@ -51,7 +51,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void aMajorityConfirmsTheIndexOfItsBeginning() {
+  void quorumConfirmsCommitIndexFromRoundStart() {
     CompletableFuture<IndexAnswer> answer = confirm();
     raft.committed = 50;
     assertThat(questions).extracting(Question::member).containsExactlyInAnyOrder("n1", "n2");
@@ -71,7 +71,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void whoComesLaterWaitsForTheNextRound() {
+  void lateCallerWaitsForNextRound() {
     CompletableFuture<IndexAnswer> first = confirm();
     raft.committed = 50;
     CompletableFuture<IndexAnswer> second = confirm();
@@ -96,7 +96,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void bothSetsOfAChangeMustAgree() {
+  void jointConsensusNeedsBothQuorums() {
     raft.voters = new Voters(Set.of("n0", "n1", "n2"), Set.of("n0", "n3", "n4"));
     CompletableFuture<IndexAnswer> answer = confirm();
     question("n1").yes();
@@ -107,7 +107,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void aLeaderThatIsNotListedDoesNotCountItself() {
+  void leaderOutsideConfigurationDoesNotCountItself() {
     raft.voters = new Voters(Set.of("n1", "n2", "n3"), Set.of());
     CompletableFuture<IndexAnswer> answer = confirm();
     questions.get(0).yes();
@@ -124,7 +124,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void aLaterTermAnywhereEndsIt() {
+  void higherTermAtAnyPeerFailsRound() {
     CompletableFuture<IndexAnswer> answer = confirm();
     questions.get(0).say(6);
     assertNot(answer, Reason.NOT_LEADER);
@@ -132,7 +132,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void aTermThatMovedOnMeanwhileEndsIt() {
+  void termChangeDuringRoundFailsIt() {
     CompletableFuture<IndexAnswer> answer = confirm();
     raft.term = 6;
     questions.get(0).yes();
@@ -140,7 +140,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void anEarlierTermIsNoYes() {
+  void responseWithLowerTermDoesNotCount() {
     CompletableFuture<IndexAnswer> answer = confirm();
     questions.get(0).say(4);
     assertThat(answer).isNotDone();
@@ -149,7 +149,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void answersOfStrangersAreNone() {
+  void responsesFromNonMembersDoNotCount() {
     CompletableFuture<IndexAnswer> answer = confirm();
     questions.get(0).answer().complete(new TermAnswer("other", questions.get(0).member(), 5));
     questions.get(1).answer().complete(new TermAnswer(GROUP, "n9", 5));
@@ -162,7 +162,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void withoutAMajorityItFailsAtItsDeadline() {
+  void roundFailsAtDeadlineWithoutQuorum() {
     CompletableFuture<IndexAnswer> answer = rounds.confirm(ticker.in(50));
     questions.forEach(question -> question.answer().completeExceptionally(new RuntimeException()));
     ticker.advanceMillis(49);
@@ -189,7 +189,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void beyondSixtyFiveThousandItIsOverloaded() {
+  void rejectsAsOverloadedBeyondSixtyFiveThousandWaiters() {
     List<CompletableFuture<IndexAnswer>> all = new ArrayList<>();
     for (int i = 0; i < LeadershipConfirmer.MAX_WAITING; i++) {
       all.add(confirm());

@@ -37,7 +37,7 @@ final class RequestCoalescerTest {
    * Then a single caller who waits is overlooked, and a lost question is not asked again.
    */
   @Test
-  void whoeverWaitsAloneIsSeenAfterManyWereLateWhileAFlightTookThem() throws Exception {
+  void sweepStillSeesLoneWaiterAfterRacingWithFlights() throws Exception {
     AtomicBoolean ended = new AtomicBoolean();
     CompletableFuture<Void> sweeper =
         CompletableFuture.runAsync(

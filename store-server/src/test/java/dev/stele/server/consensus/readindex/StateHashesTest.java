@@ -32,7 +32,7 @@ final class StateHashesTest {
   }
 
   @Test
-  void whoAsksForLaterWaitsUntilItIsApplied() {
+  void requestForFutureIndexWaitsUntilApplied() {
     apply(4, 7);
     CompletableFuture<HashAnswer> later = at(6);
     apply(5, 8);
@@ -42,7 +42,7 @@ final class StateHashesTest {
   }
 
   @Test
-  void whatIsNotAppliedInTimeIsNotKnown() {
+  void hashIsUnknownIfIndexIsNotAppliedInTime() {
     apply(4, 7);
     CompletableFuture<HashAnswer> never = at(6);
     ticker.advanceMillis(10);
@@ -53,14 +53,14 @@ final class StateHashesTest {
   }
 
   @Test
-  void anIndexWithoutARowOfItsOwnHasTheStateOfTheOneBefore() {
+  void indexWithoutOwnHashUsesPreviousHash() {
     apply(4, 7);
     apply(9, 8);
     assertThat(at(6)).isCompletedWithValue(hashOf(7));
   }
 
   @Test
-  void asManyAreRememberedAsItSaysAndNotOneMore() {
+  void hashHistoryIsBounded() {
     for (int index = 1; index <= StateHashes.REMEMBERED; index++) {
       apply(index, index);
     }

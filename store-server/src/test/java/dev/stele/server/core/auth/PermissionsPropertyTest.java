@@ -75,7 +75,7 @@ final class PermissionsPropertyTest {
   }
 
   @Property(tries = 40)
-  void factByFactComesToTheSameAsFromScratch(@ForAll long seed) {
+  void incrementalUpdatesMatchFullRebuild(@ForAll long seed) {
     Random random = new Random(seed);
     Map<String, String> facts = new TreeMap<>();
     Permissions stepwise = Permissions.NONE;

@@ -32,7 +32,7 @@ final class PermissionsTest {
   private static final Key A_ROLE = Key.of("stele-auth/role/deploy");
 
   @Test
-  void withoutFactsEverythingIsAllowedExceptToChangeThat() {
+  void defaultAllowsEverythingButChangingPermissions() {
     Rights rights = Permissions.NONE.of(Principal.ANONYMOUS);
     assertThat(rights.key(Access.WRITE, WEB)).isEqualTo(Verdict.ALLOWED);
     assertThat(rights.range(Access.READ, KeyRange.ALL)).isEqualTo(Verdict.ALLOWED);
@@ -47,7 +47,7 @@ final class PermissionsTest {
   }
 
   @Test
-  void theModeDecidesWhatHappensToWhatNoRuleAllows() {
+  void modeDecidesVerdictWhenNoRuleMatches() {
     Permissions observing = permissions("mode", "observe");
     Permissions enforcing = permissions("mode", "enforce");
     assertThat(observing.of(ALICE).key(Access.READ, WEB)).isEqualTo(Verdict.OBSERVED);
@@ -90,7 +90,7 @@ final class PermissionsTest {
   }
 
   @Test
-  void aRuleAllowsWhatItNamesAndNothingBeside() {
+  void ruleAllowsOnlyWhatItNames() {
     Rights rights = enforced("read desired/prod/", "write desired/prod/web", "read kind/desired");
     assertThat(rights.key(Access.READ, WEB)).isEqualTo(Verdict.ALLOWED);
     assertThat(rights.key(Access.WRITE, WEB)).isEqualTo(Verdict.ALLOWED);
@@ -105,7 +105,7 @@ final class PermissionsTest {
   }
 
   @Test
-  void everyKeyMeansNeitherPermissionsNorToWritePolicies() {
+  void allKeysRuleExcludesPermissionsAndPolicyWrites() {
     Rights rights = enforced("read /", "write /");
     assertThat(rights.range(Access.READ, KeyRange.ALL)).isEqualTo(Verdict.ALLOWED);
     assertThat(rights.key(Access.READ, Key.of("kind/jobs"))).isEqualTo(Verdict.ALLOWED);
@@ -128,7 +128,7 @@ final class PermissionsTest {
   }
 
   @Test
-  void aStarMatchesAnyEndOfANameButNeverStrangers() {
+  void wildcardMatchesAnySuffixButNeverAnonymous() {
     Permissions all = granted("*", "read /");
     assertThat(all.of(ALICE).key(Access.READ, WEB)).isEqualTo(Verdict.ALLOWED);
     assertThat(all.of(Principal.ANONYMOUS).key(Access.READ, WEB)).isEqualTo(Verdict.REFUSED);
@@ -157,7 +157,7 @@ final class PermissionsTest {
   }
 
   @Test
-  void aTokensCallerLosesItsRightsWithTheHashThatItShowed() {
+  void tokenCallerLosesRightsWhenItsHashIsRemoved() {
     Principal shown = new Principal("token:ci", Kind.CLIENT, HASH);
     Permissions granted = granted("token:ci", "read /");
     assertThat(granted.of(shown).key(Access.READ, WEB)).isEqualTo(Verdict.REFUSED);
@@ -185,7 +185,7 @@ final class PermissionsTest {
 
   /** The time of the denial counts, and neither when it is looked at nor when the JWT expires. */
   @Test
-  void aDenialMayBeOfTheJwtsFromBeforeATime() {
+  void denialCanTargetJwtsIssuedBeforeATime() {
     Permissions known =
         granted("jwt:corp/*", "read /").after(fact("issuer/corp", issuer("https://id.example")));
     for (String subject : List.of("jwt:corp/bob", "jwt:corp/@ops")) {
@@ -200,7 +200,7 @@ final class PermissionsTest {
   }
 
   @Test
-  void whatIsNoIssuerSaysWhy() {
+  void invalidIssuerIsRejectedWithReason() {
     assertViolation("issuer/a/b", issuer("i"), "key has a slash in the issuer's name");
     assertViolation("issuer/a", "iss i\naud a", "body has 0 keys, 1 to 8 are allowed");
     assertViolation(
@@ -223,7 +223,7 @@ final class PermissionsTest {
   }
 
   @Test
-  void theGreatestLimitOfACallersGrantsCounts() {
+  void highestLimitAmongGrantsApplies() {
     Permissions known =
         permissions("grant/all", "name *\nlimit writes 5\nlimit watches 1000000")
             .after(fact("grant/alice", "name " + ALICE.name() + "\nrole r\nlimit writes 9"))
@@ -265,7 +265,7 @@ final class PermissionsTest {
         "write stele-auth/",
         "read watcher:"
       })
-  void whatIsNoRuleIsRefusedWithAReason(String text) {
+  void invalidRuleIsRejectedWithReason(String text) {
     assertThatThrownBy(() -> Rule.parse(text))
         .isInstanceOf(MalformedException.class)
         .message()
@@ -273,7 +273,7 @@ final class PermissionsTest {
   }
 
   @Test
-  void whatCannotBePutSaysWhy() {
+  void invalidPermissionPutIsRejectedWithReason() {
     assertViolation("role/a", "", "body has 0 lines, 1 to 64 are allowed");
     assertViolation("role/a", "read /\n".repeat(65), "body has 65 lines, 1 to 64 are allowed");
     assertViolation(

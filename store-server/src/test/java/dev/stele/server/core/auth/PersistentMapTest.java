@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** Compares the map with the JDK's. */
 final class PersistentMapTest {
   @Property(tries = 40)
-  void itHoldsWhatATreeMapHoldsAndCopiesKeepWhatTheyHeld(@ForAll long seed) {
+  void matchesTreeMapAndOldVersionsStayUnchanged(@ForAll long seed) {
     Random random = new Random(seed);
     TreeMap<String, Integer> model = new TreeMap<>();
     PersistentMap<Integer> map = PersistentMap.empty();
@@ -39,7 +39,7 @@ final class PersistentMapTest {
   }
 
   @Test
-  void sortedKeysMakeNoDeepTree() {
+  void sortedInsertsKeepTreeShallow() {
     PersistentMap<Integer> map = PersistentMap.empty();
     for (int i = 0; i < 10_000; i++) {
       map = map.with(Integer.toString(100_000 + i), i);

@@ -53,7 +53,7 @@ final class PoolRangeTest {
   }
 
   @Property(tries = 2_000)
-  void aPoolIsReadAsItWasWritten(
+  void poolRoundTrips(
       @ForAll("ranges") PoolRange range,
       @ForAll PoolRecord.Loss loss,
       @ForAll @LongRange(max = 300) long maxOwned)
@@ -91,7 +91,7 @@ final class PoolRangeTest {
   }
 
   @Test
-  void itemsAreWrittenInOneWayOnly() {
+  void itemsHaveOneCanonicalForm() {
     PoolRange numbers = new NumberRange(0, 10);
     assertNone(numbers, "", "-1", "+1", "01", "00", "11", "1 ", " 1", "1.0", "x", "0x1", "١");
     assertNone(new NumberRange(Long.MAX_VALUE, Long.MAX_VALUE), "9223372036854775808");
@@ -113,7 +113,7 @@ final class PoolRangeTest {
   }
 
   @Test
-  void whatIsNoAddressIsNotParsed() {
+  void invalidAddressIsNotParsed() {
     for (String text :
         List.of("", ".", "1.2.3", "1.2.3.4.5", "256.0.0.1", "1.2.3.-4", "a.b.c.d", "1..2.3")) {
       assertThat(Ipv4.parse(text)).as(text).isEqualTo(OptionalLong.empty());
@@ -141,7 +141,7 @@ final class PoolRangeTest {
   }
 
   @Test
-  void aRangeWhoseBoundsAreWrongSaysWhich() {
+  void invalidRangeNamesTheBadBound() {
     assertWrong(new NumberRange(-1, 5), "numbers.first");
     assertWrong(new NumberRange(1, -5), "numbers.last");
     assertWrong(new NumberRange(2, 1), "numbers.last");
@@ -168,7 +168,7 @@ final class PoolRangeTest {
   }
 
   @Test
-  void aPoolWhoseGatesAreBeyondALongSaysWhich() {
+  void overflowingPoolLimitIsNamed() {
     PoolRange none = new ListedItems();
     assertThat(new PoolRecord(PoolRecord.Loss.IDLE, -1, 0, none).violation())
         .map(PoolRange.Violation::field)
@@ -180,7 +180,7 @@ final class PoolRangeTest {
   }
 
   @Test
-  void whatIsNoPoolIsNotRead() {
+  void malformedPoolIsRejected() {
     Bytes good =
         PoolCodec.encode(new PoolRecord(PoolRecord.Loss.RETIRE, 1, 2, new NumberRange(3, 4)));
     assertUnreadable(Bytes.EMPTY);

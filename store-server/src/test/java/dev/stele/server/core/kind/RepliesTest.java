@@ -36,7 +36,7 @@ class RepliesTest {
 
   /** Only a limited number of reply bytes is in memory. The others can be loaded. */
   @Property
-  void itHoldsFewBytesWhateverTheAnswersComeTo(
+  void inlineReplyBytesAreBounded(
       @ForAll @Size(max = 300) List<@IntRange(min = 0, max = 4_096) Integer> lengths) {
     Replies replies = Replies.of(List.of());
     long sequence = 0;
@@ -52,7 +52,7 @@ class RepliesTest {
 
   /** Values that are derived from the same value don't affect each other. */
   @Property
-  void eachValueIsWhatAListWouldBeWhateverFollowsFromIt(
+  void everyVersionMatchesListModel(
       @ForAll @Size(max = 60) List<@IntRange(min = 0, max = 9_999) Integer> draws) {
     List<Replies> values = new ArrayList<>(List.of(Replies.of(List.of())));
     List<List<StoredReply>> model = new ArrayList<>(List.of(List.of()));
@@ -78,8 +78,7 @@ class RepliesTest {
    */
   @ParameterizedTest
   @CsvSource({"1, 1", "1, 9", "2, 5", "8, 50", "200, 1000"})
-  void answersThatWereDroppedAreNotHeldForLong(int window, int largeEvery)
-      throws IllegalAccessException {
+  void droppedRepliesAreReleasedSoon(int window, int largeEvery) throws IllegalAccessException {
     Replies newest = Replies.of(List.of());
     for (int sequence = 1; sequence <= 2_000; sequence++) {
       int length = sequence % largeEvery == 0 ? Limits.SESSION_REPLY_MAX_BYTES : 10;

@@ -16,7 +16,7 @@ final class SessionTest {
    * acknowledged.
    */
   @Property(tries = 300)
-  void whatASessionHoldsIsWhatItSaysItTakesOfHeap(
+  void sessionHeapEstimateMatchesActualUse(
       @ForAll @Size(max = 300) List<@IntRange(min = 1, max = 3_999) Integer> draws)
       throws IllegalAccessException {
     Session session = Session.opened(new SessionId(1, 2));

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 
 final class LaidRowsTest {
   @Test
-  void nothingIsFoundInNothing() {
+  void emptyRowsFindNothing() {
     LaidRows rows = new LaidRows();
     assertThat(rows.get(key(1))).isNull();
     assertThat(rows.within(KeyRange.ALL)).isEmpty();
@@ -41,7 +41,7 @@ final class LaidRowsTest {
 
   /** Scans after some puts, after all of them, or never. */
   @Property(tries = 300)
-  void itShowsWhatATreeOfTheSameRowsShows(
+  void matchesTreeOfSameRows(
       @ForAll @Size(max = 30) List<@IntRange(max = 9) Integer> puts,
       @ForAll @IntRange(max = 30) int scannedAfter,
       @ForAll @IntRange(max = 9) int from,

@@ -87,14 +87,14 @@ final class AuthInterceptorTest {
   }
 
   @Test
-  void aClientIsWhoItsCertificateSays() {
+  void clientIsIdentifiedByCertificate() {
     assertThat(callerOf(new Metadata())).isEqualTo(Caller.ANONYMOUS);
     connection.identified(ALICE, Optional.empty(), EXPIRES);
     assertThat(callerOf(new Metadata())).isEqualTo(ALICE);
   }
 
   @Test
-  void aForwardedCallIsTheClients() {
+  void forwardedCallIsAttributedToClient() {
     Metadata forwarded = ofNode("n2");
     forwarded.put(Credentials.FORWARDED, "n2/7");
     assertThat(callerOf(forwarded)).isEqualTo(Caller.ANONYMOUS);
@@ -105,14 +105,14 @@ final class AuthInterceptorTest {
   }
 
   @Test
-  void aNodesOwnCallIsTheNodes() {
+  void nodesOwnCallIsAttributedToNode() {
     assertThat(callerOf(ofNode("n2"))).isEqualTo(Caller.nodeWithSecret("n2"));
     connection.identified(NODE, Optional.of("n2"), EXPIRES);
     assertThat(callerOf(ofNode("n2"))).isEqualTo(NODE);
   }
 
   @Test
-  void nobodySpeaksForOthersWithoutProof() {
+  void forwardedIdentityRequiresPeerProof() {
     Metadata posing = new Metadata();
     posing.put(Credentials.CALLER, ALICE.text());
     assertThat(callerOf(posing)).isNull();
@@ -122,7 +122,7 @@ final class AuthInterceptorTest {
 
   /** A header that earlier releases did not read means nothing before there are permissions. */
   @Test
-  void withoutPermissionsATokenIsPassedOver() {
+  void tokenIsIgnoredWithoutPermissions() {
     connection.identified(ALICE, Optional.empty(), EXPIRES);
     Metadata headers = new Metadata();
     headers.put(Credentials.TOKEN, "Bearer stele_1");

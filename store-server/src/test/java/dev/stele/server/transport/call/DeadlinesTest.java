@@ -21,7 +21,7 @@ final class DeadlinesTest {
   private static final long NOW = 7;
 
   @Test
-  void theAnswerIsGivenBeforeTheCallerGivesUp() {
+  void responseIsDueBeforeClientDeadline() {
     assertThat(given(Duration.ofSeconds(2))).isEqualTo(Duration.ofMillis(1_900));
     assertThat(given(Duration.ofSeconds(1))).isEqualTo(Duration.ofMillis(900));
     assertThat(given(Duration.ofMillis(100))).isEqualTo(Duration.ofMillis(90));
@@ -29,7 +29,7 @@ final class DeadlinesTest {
   }
 
   @Test
-  void nobodyGetsMoreThanAMinute() {
+  void deadlineIsCappedAtOneMinute() {
     assertThat(given(Duration.ofSeconds(60))).isEqualTo(Duration.ofMillis(59_900));
     assertThat(given(Duration.ofMillis(60_100))).isEqualTo(Duration.ofSeconds(60));
     assertThat(given(Duration.ofSeconds(61))).isEqualTo(Duration.ofSeconds(60));
@@ -37,7 +37,7 @@ final class DeadlinesTest {
   }
 
   @Test
-  void whoeverNamesNoDeadlineGetsFiveSeconds() {
+  void defaultDeadlineIsFiveSeconds() {
     assertThat(Deadlines.endNanos(NOW, OptionalLong.empty()) - NOW)
         .isEqualTo(Duration.ofSeconds(5).toNanos());
   }

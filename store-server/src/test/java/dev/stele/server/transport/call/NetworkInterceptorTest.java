@@ -32,7 +32,7 @@ final class NetworkInterceptorTest {
   private final List<String> arrived = new ArrayList<>();
 
   @Test
-  void nothingArrivesBeforeItMayAndThenAllOfItInOrderAndInTheCallersContext() {
+  void heldRequestArrivesInOrderInCallersContext() {
     ServerCall.Listener<GetRequest> listener = begin(new Metadata());
     Context.current()
         .withValue(WHO, "another")
@@ -45,7 +45,7 @@ final class NetworkInterceptorTest {
   }
 
   @Test
-  void anAnswerLeavesOnlyWhenItMay() {
+  void responseIsHeldUntilNetworkAllows() {
     begin(new Metadata());
     network.passAll();
     ServerCall<GetRequest, GetResponse> answers = call.handled;
@@ -68,7 +68,7 @@ final class NetworkInterceptorTest {
   }
 
   @Test
-  void aCallForWhichThereIsNoRoomIsUnavailableAndNeverBegins() {
+  void callBeyondCapacityIsUnavailableAndNeverStarts() {
     network.full = true;
     ServerCall.Listener<GetRequest> listener = begin(new Metadata());
     listener.onCancel();
@@ -80,7 +80,7 @@ final class NetworkInterceptorTest {
   }
 
   @Test
-  void whatStillWaitsOfACallThatWasBrokenOffIsDropped() {
+  void queuedStepsOfAbortedCallAreDropped() {
     ServerCall.Listener<GetRequest> listener = begin(new Metadata());
     network.full = true;
     listener.onMessage(GetRequest.getDefaultInstance());

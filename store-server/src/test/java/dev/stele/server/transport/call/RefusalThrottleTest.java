@@ -20,14 +20,14 @@ final class RefusalThrottleTest {
   }
 
   @Test
-  void aBurstIsFreeAndTheNextOneCosts() {
+  void throttlesOnlyBeyondBurst() {
     assertThat(last(RefusalThrottle.BURST, 0)).isZero();
     assertThat(last(1, 0)).isEqualTo(Duration.ofMillis(10));
     assertThat(last(1, 0)).isEqualTo(Duration.ofMillis(20));
   }
 
   @Test
-  void aModestRateIsFreeForEver() {
+  void modestRateIsNeverThrottled() {
     last(RefusalThrottle.BURST, 0);
     for (int second = 1; second < 100; second++) {
       assertThat(last(RefusalThrottle.PER_SECOND, TimeUnit.SECONDS.toNanos(second))).isZero();
@@ -35,7 +35,7 @@ final class RefusalThrottleTest {
   }
 
   @Test
-  void noPauseIsLongerThanASecondAndNoDebtEither() {
+  void pauseAndDebtAreCappedAtOneSecond() {
     assertThat(last(100_000, 0)).isEqualTo(RefusalThrottle.LONGEST_PAUSE);
     long later = TimeUnit.SECONDS.toNanos(2);
     assertThat(last(RefusalThrottle.PER_SECOND, later)).isZero();

@@ -61,7 +61,7 @@ final class ResponseStreamTest {
   }
 
   @Test
-  void nothingFollowsTheEnd() {
+  void nothingIsSentAfterStreamEnds() {
     responses.send(PARTS);
     responses.end();
     responses.send(PARTS);

@@ -42,7 +42,7 @@ final class StalledLinkTest {
   private static final int CALLS = 12;
 
   @Test
-  void whatWaitsInABufferMayStillHappen() throws Exception {
+  void bufferedForwardHasUnknownOutcome() throws Exception {
     try (ServerSocket listener = new ServerSocket();
         EventLoops loops = new EventLoops("stele-api", 1);
         PeerClient peers =

@@ -56,7 +56,7 @@ final class TokenCallersTest {
   }
 
   @Test
-  void unknownTokensTakeOnlySoManyPlacesOfThoseWhoWaitForAMajority() {
+  void limitsUnknownTokensWaitingForQuorumCheck() {
     TokenCallers callers =
         new TokenCallers(store, new Gate(), accesses, Clock.systemUTC(), Runnable::run);
     List<CompletableFuture<Shown>> strangers = new ArrayList<>();
@@ -72,7 +72,7 @@ final class TokenCallersTest {
   }
 
   @Test
-  void aNodeThatStopsSaysThatItCannotTell() {
+  void stoppingNodeReportsItCannotVerifyToken() {
     TokenCallers callers =
         new TokenCallers(
             store,

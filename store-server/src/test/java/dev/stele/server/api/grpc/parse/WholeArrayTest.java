@@ -32,7 +32,7 @@ final class WholeArrayTest {
   }
 
   @Test
-  void aValueInPiecesIsPutTogether() {
+  void fragmentedValueIsConcatenated() {
     ByteString pieces =
         UnsafeByteOperations.unsafeWrap(array).concat(UnsafeByteOperations.unsafeWrap(array));
     assertThat(WholeArray.of(pieces)).isEqualTo(pieces.toByteArray()).hasSize(2_000);
@@ -45,7 +45,7 @@ final class WholeArrayTest {
   }
 
   @Test
-  void nothingIsNothing() {
+  void emptyValueStaysEmpty() {
     assertThat(WholeArray.of(ByteString.EMPTY)).isEmpty();
   }
 }

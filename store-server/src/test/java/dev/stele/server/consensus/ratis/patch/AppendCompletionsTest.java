@@ -36,7 +36,7 @@ final class AppendCompletionsTest {
   }
 
   @Test
-  void whatFollowsAWriteRunsOnTheLoop() {
+  void appendCompletionRunsOnEventLoop() {
     CompletableFuture<Boolean> written = new CompletableFuture<>();
     AtomicReference<Thread> ran = new AtomicReference<>();
     CompletableFuture<Boolean> answer =
@@ -49,7 +49,7 @@ final class AppendCompletionsTest {
   }
 
   @Test
-  void aHeartbeatIsFinishedBeforeTheLoopGoesOn() throws Exception {
+  void heartbeatCompletesInlineOnEventLoop() throws Exception {
     Future<Boolean> finished =
         loop.submit(
             () ->
@@ -60,7 +60,7 @@ final class AppendCompletionsTest {
   }
 
   @Test
-  void whatMayBlockStaysInThePool() throws Exception {
+  void blockingWorkStaysInThreadPool() throws Exception {
     CompletableFuture<Boolean> onLoop =
         CompletableFuture.completedFuture(true)
             .thenComposeAsync(

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 /** Checks that a commit is signalled even if the thread does not wait for it yet. */
 final class CommitSignalTest {
   @Test
-  void aCommitBeforeTheWaitEndsIt() throws Exception {
+  void commitBeforeWaitIsNotMissed() throws Exception {
     CommitSignal signal = new CommitSignal("test");
 
     signal.signal();

@@ -12,7 +12,7 @@ final class AppendPipelineTest {
   private static final int ENTRIES = 120;
 
   @Test
-  void aFollowerComesToTheLeadersLogOverEveryKindOfConnection() {
+  void followerConvergesOverEveryKindOfConnection() {
     long first = Long.getLong("append.seed", new Random().nextInt(Integer.MAX_VALUE));
     System.out.println("append schedules from seed " + first + " on: " + SCHEDULES);
     for (long seed = first; seed < first + SCHEDULES; seed++) {
@@ -63,7 +63,7 @@ final class AppendPipelineTest {
   }
 
   @Test
-  void entriesDontWaitForAnswers() {
+  void appendsArePipelined() {
     SimFollower world = following();
     world.silent = true;
     for (int i = 0; i < AppendPipeline.MAX_IN_FLIGHT; i++) {
@@ -75,7 +75,7 @@ final class AppendPipelineTest {
   }
 
   @Test
-  void oneAppendTooManyWaitsForAnAnswer() {
+  void appendBeyondWindowWaitsForResponse() {
     SimFollower world = following();
     world.silent = true;
     for (int i = 0; i < AppendPipeline.MAX_IN_FLIGHT + 1; i++) {
@@ -103,7 +103,7 @@ final class AppendPipelineTest {
   }
 
   @Test
-  void aPeerThatAnswersNothingGetsAnotherConnection() {
+  void unresponsivePeerIsReconnected() {
     SimFollower world = following();
     world.silent = true;
     world.append();
@@ -112,7 +112,7 @@ final class AppendPipelineTest {
   }
 
   @Test
-  void aCommitIsToldSoonAndOnceWhenNothingElseIsSent() {
+  void idleLeaderSendsCommitIndexPromptlyAndOnce() {
     SimFollower world = following();
     world.append();
     long before = world.sentHeartbeats;
@@ -134,7 +134,7 @@ final class AppendPipelineTest {
   }
 
   @Test
-  void aLaterTermIsTold() {
+  void higherTermIsReported() {
     SimFollower world = following();
     world.term = 9;
     world.append();

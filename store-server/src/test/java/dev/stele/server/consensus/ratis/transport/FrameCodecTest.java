@@ -29,7 +29,7 @@ final class FrameCodecTest {
   }
 
   @Test
-  void aMessageComesBackAsItWas() throws Exception {
+  void messageRoundTrips() throws Exception {
     AppendEntriesRequestProto message = message(100);
     channel.writeInbound(
         FrameCodec.of(UnpooledByteBufAllocator.DEFAULT, FrameKind.APPEND, 1L << 40, message));
@@ -68,20 +68,20 @@ final class FrameCodecTest {
   }
 
   @Test
-  void aStrangersFrameIsBoundedBeforeItIsThere() {
+  void unauthenticatedFrameSizeIsCheckedBeforeBuffering() {
     assertTakes(FrameCodec.MAX_HANDSHAKE_BYTES);
     assertRefuses(frames, FrameCodec.MAX_HANDSHAKE_BYTES + 1);
   }
 
   @Test
-  void aNodesFrameIsBoundedBeforeItIsThere() {
+  void peerFrameSizeIsCheckedBeforeBuffering() {
     frames.proved();
     assertTakes(FrameCodec.MAX_BYTES);
     assertRefuses(frames, FrameCodec.MAX_BYTES + 1);
   }
 
   @Test
-  void aFrameWithoutRoomForItsHeaderIsRefused() {
+  void frameShorterThanHeaderIsRejected() {
     assertRefuses(frames, FrameCodec.HEADER_BYTES - 1);
   }
 

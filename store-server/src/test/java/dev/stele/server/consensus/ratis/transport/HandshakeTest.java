@@ -22,7 +22,7 @@ final class HandshakeTest {
   private final Parties parties = new Parties("n1", "n2", Handshake.nonce(), n2sNonce);
 
   @Test
-  void nodesOfOneClusterBelieveEachOther() throws Exception {
+  void nodesOfSameClusterAuthenticateEachOther() throws Exception {
     assertThat(Handshake.readChallenge(Handshake.challenge(n2sNonce))).isEqualTo(n2sNonce);
     byte[] claim = n1.claim(parties);
     assertThat(n2.readClaim(claim, n2sNonce)).isEqualTo("n1");
@@ -30,7 +30,7 @@ final class HandshakeTest {
   }
 
   @Test
-  void nodesThatShareOneOfTheirSecretsBelieveEachOther() throws Exception {
+  void oneSharedSecretSufficesToAuthenticate() throws Exception {
     Handshake several =
         new Handshake(new PeerIdentity("n2", List.of("new", "secret", "older")), "group");
     byte[] claim = n1.claim(parties);
@@ -42,29 +42,29 @@ final class HandshakeTest {
   }
 
   @Test
-  void whoeverHasAnotherSecretIsNotBelieved() {
+  void wrongSecretIsRejected() {
     assertRefused(greeting("n1", "Secret", "group").claim(parties), "secret");
   }
 
   @Test
-  void aNodeOfAnotherClusterIsNotBelieved() {
+  void nodeOfAnotherClusterIsRejected() {
     assertRefused(greeting("n1", "secret", "other").claim(parties), "another cluster");
   }
 
   @Test
-  void aClaimToAnotherNodeIsNotBelieved() {
+  void handshakeForAnotherNodeIsRejected() {
     assertRefused(
         n1.claim(new Parties("n1", "n3", Handshake.nonce(), n2sNonce)), "connect to node n3");
   }
 
   @Test
-  void aClaimThatWasHeardOnAnotherConnectionIsNotBelieved() {
+  void handshakeReplayedFromAnotherConnectionIsRejected() {
     byte[] heard = n1.claim(new Parties("n1", "n2", Handshake.nonce(), Handshake.nonce()));
     assertRefused(heard, "secret");
   }
 
   @Test
-  void aClaimWithAnotherNameInItIsNotBelieved() {
+  void handshakeWithAlteredNameIsRejected() {
     byte[] claim = n1.claim(parties);
     int name = indexOf(claim, "n1");
     claim[name + 1] = '3';
@@ -72,7 +72,7 @@ final class HandshakeTest {
   }
 
   @Test
-  void theProofOfTheCallerIsNoneOfTheCalled() throws Exception {
+  void callersProofIsNotValidAsCalleesProof() throws Exception {
     byte[] claim = n1.claim(parties);
     byte[] callersProof = Arrays.copyOfRange(claim, claim.length - 32, claim.length);
     assertThat(n1.matches(Part.CALLER, parties, callersProof)).isTrue();
@@ -80,7 +80,7 @@ final class HandshakeTest {
   }
 
   @Test
-  void aClaimThatIsCutOrTooLongIsRefused() {
+  void truncatedOrOversizedHandshakeIsRejected() {
     byte[] claim = n1.claim(parties);
     for (int length = 0; length < claim.length; length++) {
       byte[] cut = Arrays.copyOf(claim, length);

@@ -13,7 +13,7 @@ final class InboundConnectionsTest {
   private final InboundConnections door = new InboundConnections();
 
   @Test
-  void oneStrangerTooManyPutsTheOldestOut() {
+  void unauthenticatedConnectionOverLimitEvictsOldest() {
     List<EmbeddedChannel> strangers = new ArrayList<>();
     for (int i = 0; i < InboundConnections.MAX_UNPROVED; i++) {
       strangers.add(came());
@@ -28,7 +28,7 @@ final class InboundConnectionsTest {
   }
 
   @Test
-  void aNodeIsNotPutOutByStrangers() {
+  void unauthenticatedConnectionsDoNotEvictPeer() {
     EmbeddedChannel node = came();
     assertThat(door.admit(node, "n1")).isTrue();
     for (int i = 0; i <= InboundConnections.MAX_UNPROVED; i++) {
@@ -38,7 +38,7 @@ final class InboundConnectionsTest {
   }
 
   @Test
-  void whoWasPutOutIsNotAdmitted() {
+  void evictedConnectionIsNotAdmitted() {
     EmbeddedChannel late = came();
     for (int i = 0; i < InboundConnections.MAX_UNPROVED; i++) {
       came();
@@ -47,7 +47,7 @@ final class InboundConnectionsTest {
   }
 
   @Test
-  void aLaterConnectionTakesTheEarliersPlace() {
+  void newerConnectionReplacesOlder() {
     EmbeddedChannel first = came();
     EmbeddedChannel second = came();
     assertThat(door.admit(first, "n1")).isTrue();
@@ -62,7 +62,7 @@ final class InboundConnectionsTest {
   }
 
   @Test
-  void oneNodeTooManyIsNotAdmittedUntilAnotherGoes() {
+  void peerOverLimitIsRejectedUntilAnotherLeaves() {
     List<EmbeddedChannel> nodes = new ArrayList<>();
     for (int i = 0; i < InboundConnections.MAX_NODES; i++) {
       nodes.add(came());

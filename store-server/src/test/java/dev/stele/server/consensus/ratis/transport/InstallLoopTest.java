@@ -40,7 +40,7 @@ final class InstallLoopTest {
 
   /** So that it is known when the rule of our own can go. */
   @Test
-  void ratisTellsItForEver() {
+  void ratisRepeatsInstallSnapshotNotificationForever() {
     LogAppender appender = appender();
     assertThat(notices(() -> appender.shouldNotifyToInstallSnapshot() != null)).isEqualTo(TURNS);
   }

@@ -11,7 +11,7 @@ final class InstallRuleTest {
 
   /** Ratis tells it again and again: each time it answers that it has installed entry 99. */
   @Test
-  void aFollowerWhoseStateEndsRightBeforeTheLogIsToldOnce() {
+  void followerJustBeforeLogStartIsNotifiedOnce() {
     InstallRule rule = new InstallRule(100, 200);
 
     assertThat(rule.isNeeded(100, NOTHING_INSTALLED, false)).isTrue();
@@ -19,7 +19,7 @@ final class InstallRuleTest {
   }
 
   @Test
-  void aFollowerThatNeedsPurgedEntriesIsTold() {
+  void followerNeedingPurgedEntriesIsNotified() {
     InstallRule rule = new InstallRule(100, 200);
 
     assertThat(rule.isNeeded(99, NOTHING_INSTALLED, false)).isTrue();
@@ -27,7 +27,7 @@ final class InstallRuleTest {
   }
 
   @Test
-  void aFollowerWhoseEntriesAreThereIsNotTold() {
+  void followerWithRetainedEntriesIsNotNotified() {
     InstallRule rule = new InstallRule(100, 200);
 
     assertThat(rule.isNeeded(101, NOTHING_INSTALLED, true)).isFalse();
@@ -36,12 +36,12 @@ final class InstallRuleTest {
   }
 
   @Test
-  void aNewNodeIsNotToldWhileTheLogBeginsAtItsBeginning() {
+  void newNodeIsNotNotifiedWhileLogIsUnpurged() {
     assertThat(new InstallRule(0, 200).isNeeded(0, NOTHING_INSTALLED, false)).isFalse();
   }
 
   @Test
-  void anEmptyLogHasNothingForWhoeverIsBehind() {
+  void emptyLogRequiresSnapshotForLaggingFollower() {
     InstallRule rule = new InstallRule(-1, 200);
 
     assertThat(rule.isNeeded(150, NOTHING_INSTALLED, false)).isTrue();

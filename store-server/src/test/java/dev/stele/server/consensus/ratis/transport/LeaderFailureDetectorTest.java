@@ -78,7 +78,7 @@ final class LeaderFailureDetectorTest {
   }
 
   @Test
-  void aLeaderWhoseProcessHasEndedIsFollowedByAnElection() throws Exception {
+  void leaderProcessExitTriggersElection() throws Exception {
     electionTimeout = PATIENCE;
     start("n1", at1);
     start("n3", at3);
@@ -91,7 +91,7 @@ final class LeaderFailureDetectorTest {
   }
 
   @Test
-  void aLeaderThatStillListensIsLookedAtSomeTimesAndLeftAlone() throws Exception {
+  void listeningLeaderIsProbedButNotReplaced() throws Exception {
     AtomicInteger looks = new AtomicInteger();
     ServerSocket door = listening(at2, looks);
     start("n1", at1);
@@ -116,14 +116,14 @@ final class LeaderFailureDetectorTest {
   }
 
   @Test
-  void noElectionIsCalledThatNoMajorityAnswersTo() throws Exception {
+  void noElectionWithoutReachableQuorum() throws Exception {
     start("n1", at1);
     leader().close();
     nobodyCallsAnElection();
   }
 
   @Test
-  void whoHasAnEarlierLogThanAnotherSurvivorCallsNoElection() throws Exception {
+  void nodeWithOlderLogDoesNotStartElection() throws Exception {
     electionTimeout = PATIENCE;
     lastOfN3 = 8;
     start("n1", at1);
@@ -134,7 +134,7 @@ final class LeaderFailureDetectorTest {
   }
 
   @Test
-  void inTheMiddleOfAChangeOfTheVotersTheTimeoutsDecide() throws Exception {
+  void jointConsensusFallsBackToElectionTimeouts() throws Exception {
     inTheMiddleOfAChange = true;
     start("n1", at1);
     start("n3", at3);

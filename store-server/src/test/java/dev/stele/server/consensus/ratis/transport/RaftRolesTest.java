@@ -49,7 +49,7 @@ final class RaftRolesTest {
 
   /** Ratis alone would hang here: the promotion holds the lock that this thread waits for. */
   @Test
-  void aLearnerIsPromotedWhileItsThreadForElectionsWaitsForTheLock() throws IOException {
+  void learnerIsPromotedWhileElectionThreadAwaitsLock() throws IOException {
     try (RaftServer server = learner()) {
       server.start();
       RaftServer.Division division = server.getDivision(GROUP);

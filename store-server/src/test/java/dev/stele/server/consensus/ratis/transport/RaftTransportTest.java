@@ -111,7 +111,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aNodeAsksAnotherOne() throws Exception {
+  void nodeSendsRequestToPeer() throws Exception {
     RaftTransport n1 = started("n1", "secret", at1);
     started("n2", "secret", at2);
 
@@ -120,7 +120,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aNodeThatCameBackIsAskedAgain() throws Exception {
+  void restartedPeerIsReachedAgain() throws Exception {
     RaftTransport n1 = started("n1", "secret", at1);
     RaftTransport n2 = started("n2", "secret", at2);
     assertThat(n1.requestVote(vote("n1", "n2", 7)).getTerm()).isEqualTo(7);
@@ -136,7 +136,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aNodeIsAskedForItsTermOnAConnectionThatIsThere() throws Exception {
+  void termRequestUsesExistingConnection() throws Exception {
     RaftTransport n1 = started("n1", "secret", at1);
     started("n2", "secret", at2);
     assertThatThrownBy(() -> n1.askTerm("n2").get(20, TimeUnit.SECONDS))
@@ -175,7 +175,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void theLatestAddressOfTheLogCountsUnlessTheSettingsHaveOne() throws Exception {
+  void latestLoggedAddressIsUsedUnlessConfigured() throws Exception {
     RaftTransport transport = started("n1", "secret", at1);
     transport.addRaftPeers(List.of(peer("n3", "127.0.0.1:1")));
     transport.addRaftPeers(List.of(peer("n3", at2)));
@@ -187,7 +187,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aNodeWithAnotherSecretIsNeitherHeardNorAsked() throws Exception {
+  void peerWithWrongSecretIsRejectedInBothDirections() throws Exception {
     RaftTransport n1 = started("n1", "secret", at1);
     started("n2", "other", at2);
 
@@ -196,7 +196,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void whoAnswersMustProveTheSecretToo() throws Exception {
+  void responderMustAlsoProveSecret() throws Exception {
     RaftTransport n1 = started("n1", "secret", at1);
     HostPort address = HostPort.of(at2);
     try (ServerSocket pretender = new ServerSocket()) {
@@ -224,7 +224,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aStrangerWhoSpeaksAnotherProtocolIsPutOut() throws Exception {
+  void clientWithWrongProtocolIsDisconnected() throws Exception {
     started("n1", "secret", at1);
     RawPeer stranger = stranger();
     stranger.writeLength(
@@ -233,7 +233,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aStrangerWhoAsksIsPutOut() throws Exception {
+  void unauthenticatedRequestClosesConnection() throws Exception {
     started("n1", "secret", at1);
     RawPeer stranger = stranger();
     stranger.write(FrameKind.VOTE, 0, vote("n2", "n1", 7).toByteArray());
@@ -242,13 +242,13 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aStrangerWhoSaysNothingIsPutOutInTheEnd() throws Exception {
+  void silentUnauthenticatedConnectionTimesOut() throws Exception {
     started("n1", "secret", at1);
     assertThat(stranger().isEnded()).isTrue();
   }
 
   @Test
-  void aNodeMayAskOnlyWhatNodesAsk() throws Exception {
+  void peerMaySendOnlyPeerRequests() throws Exception {
     started("n1", "secret", at1);
     for (FrameKind kind : List.of(FrameKind.CLAIM, FrameKind.ANSWER, FrameKind.FAILURE)) {
       RawPeer node = node("n2");
@@ -259,7 +259,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aNodeSpeaksForItselfToThisOneInThisGroup() throws Exception {
+  void wrongSenderRecipientOrGroupClosesConnection() throws Exception {
     started("n1", "secret", at1);
     RequestVoteRequestProto right = vote("n2", "n1", 7);
     RaftGroupIdProto other =
@@ -280,7 +280,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void whatCanNotBeReadEndsTheConnection() throws Exception {
+  void malformedMessageClosesConnection() throws Exception {
     started("n1", "secret", at1);
     RawPeer node = node("n2");
     node.write(FrameKind.VOTE, 0, new byte[] {-1, -1, -1});
@@ -288,7 +288,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void nothingIsToldThatIsNotDurable() throws Exception {
+  void noMessageIsSentBeforeItsStateIsDurable() throws Exception {
     RaftTransport n1 = started("n1", "secret", at1);
     started("n2", "secret", at2);
     durable = false;
@@ -324,7 +324,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void anAppendThatIsNotOnTheDiskIsNotTaken() throws Exception {
+  void unsyncedAppendIsNotAcknowledged() throws Exception {
     appends.add(CompletableFuture.completedFuture(taken(5)));
     flushed = 4;
     started("n1", "secret", at1);
@@ -386,7 +386,7 @@ final class RaftTransportTest {
 
   /** It got hold of the secret, too. */
   @Test
-  void aClientWithAGoodCertificateIsNoNode(@TempDir Path folder) throws Exception {
+  void validClientCertificateDoesNotAuthenticatePeer(@TempDir Path folder) throws Exception {
     TestTls authority = new TestTls(folder, "test");
     tls = authority.node("n1", Mode.REQUIRE);
     started("n1", "secret", at1);
@@ -411,7 +411,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aNodeThatRequiresTlsCallsNobodyWithoutIt(@TempDir Path folder) throws Exception {
+  void requireModeNeverDialsPlaintext(@TempDir Path folder) throws Exception {
     started("n2", "secret", at2);
     tls = new TestTls(folder, "test").node("n1", Mode.REQUIRE);
     RaftTransport n1 = started("n1", "secret", at1);
@@ -421,7 +421,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aNodeThatAllowsTlsCallsTheOthersWithoutIt(@TempDir Path folder) throws Exception {
+  void allowModeDialsPeersInPlaintext(@TempDir Path folder) throws Exception {
     started("n2", "secret", at2);
     tls = new TestTls(folder, "test").node("n1", Mode.ALLOW);
     RaftTransport n1 = started("n1", "secret", at1);
@@ -429,7 +429,7 @@ final class RaftTransportTest {
   }
 
   @Test
-  void aDeniedNodeIsNeitherHeardNorAsked(@TempDir Path folder) throws Exception {
+  void deniedNodeIsRejectedInBothDirections(@TempDir Path folder) throws Exception {
     TestTls authority = new TestTls(folder, "test");
     for (Mode mode : Mode.values()) {
       denied.clear();
