@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 final class BenchCommandTest {
   @Test
-  void whatEarlierReleasesUnderstoodIsUnderstood() {
+  void releasedCommandsAndOptionsAreKept() {
     Released.assertKept(
         "commands.txt",
         Commands.describe(

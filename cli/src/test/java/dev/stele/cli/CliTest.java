@@ -59,7 +59,7 @@ final class CliTest {
   }
 
   @Test
-  void whatEarlierReleasesUnderstoodIsUnderstood() {
+  void releasedCommandsAndOptionsAreKept() {
     // Benchmarks and fault tests have tests of their own for this.
     Released.assertKept(
         "commands.txt",
@@ -68,7 +68,7 @@ final class CliTest {
   }
 
   @Test
-  void theHelpOfTheWholeNamesTheExitCodes() {
+  void topLevelHelpListsExitCodes() {
     assertThat(cli.run("--help").out()).contains("4  the write may have happened");
     assertThat(cli.run("help", "get").out()).contains("Usage: stele get");
     assertThat(cli.run("--version").out()).startsWith("stele ");
@@ -82,7 +82,7 @@ final class CliTest {
   }
 
   @Test
-  void aSlipIsAnsweredWithWhatIsNear() {
+  void typoGetsASuggestion() {
     assertThat(cli.run("histroy", "a/b").err()).contains("did you mean history");
   }
 
@@ -116,7 +116,7 @@ final class CliTest {
   }
 
   @Test
-  void theLaunchersVariablesAreNoSlipsOfTheConfigurations() {
+  void launcherVariablesAreNotReportedAsConfigTypos() {
     for (String name :
         List.of(
             "STELE_JAVA",
@@ -133,7 +133,7 @@ final class CliTest {
   }
 
   @Test
-  void aFaultOfTheProgramIsNotMistakenForARefusal() {
+  void internalErrorIsNotReportedAsARefusal() {
     // Nothing is prepared, so the scripted store throws something that no command expects.
     Result result = cli.run("get", "desired/a");
     assertThat(result.code()).isEqualTo(4);
@@ -141,7 +141,7 @@ final class CliTest {
   }
 
   @Test
-  void outputThatWasNotWrittenIsNoSuccess() {
+  void failedOutputWriteFailsTheCommand() {
     cli.fullDisk();
     cli.store.answer(new Got<>(Optional.of(ScriptedStore.fact("a/b", new byte[1])), INFO));
     for (String[] command :
@@ -159,12 +159,12 @@ final class CliTest {
   }
 
   @Test
-  void aReaderThatHasEnoughIsNoFailure() {
+  void brokenPipeIsNotAFailure() {
     assertThat(cli.brokenPipe().run("config", "print")).isEqualTo(new Result(0, "", ""));
   }
 
   @Test
-  void aWordThatBeginsWithAnAtSignIsAWord(@TempDir Path folder) throws IOException {
+  void atSignArgumentIsNotExpanded(@TempDir Path folder) throws IOException {
     Files.writeString(folder.resolve("words"), "--help");
     cli.store.answer(new Got<>(Optional.empty(), INFO));
     String word = "@" + folder.resolve("words");
@@ -177,7 +177,7 @@ final class CliTest {
   }
 
   @Test
-  void whatStandsBehindTwoDashesAsksForNothing() {
+  void outputOptionAfterDoubleDashIsIgnored() {
     assertThat(OutputFormat.askedBy(List.of("lease", "hold", "l", "--", "ls", "-o", "json")))
         .isEqualTo(OutputFormat.TABLE);
   }

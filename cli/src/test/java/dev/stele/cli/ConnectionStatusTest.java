@@ -23,7 +23,7 @@ final class ConnectionStatusTest {
   }
 
   @Test
-  void itNamesWhatIsWrong() throws InterruptedException {
+  void statusNamesTheConnectionProblem() throws InterruptedException {
     StoreClient client =
         StoreClient.builder()
             .endpoints(store.endpoints())

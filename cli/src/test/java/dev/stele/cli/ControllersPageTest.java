@@ -28,7 +28,7 @@ final class ControllersPageTest {
   @TempDir Path directory;
 
   @Test
-  void theControllerKeepsWhatIsWantedAndTheOtherLinesRun() throws Exception {
+  void exampleControllerReconcilesAndOtherSnippetsRun() throws Exception {
     PageCode code = new PageCode(directory);
     List<String> blocks = PageCode.blocks(PageCode.page("docs/guides/controllers.md"));
     String program = blocks.get(0);

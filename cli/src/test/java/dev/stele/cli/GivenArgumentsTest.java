@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 /** What a JVM makes of arguments in each locale, and what was given. */
 final class GivenArgumentsTest {
   @Test
-  void theyAreUtf8WhateverTheLocaleIs() {
+  void argumentsAreUtf8InAnyLocale() {
     for (Charset locale : List.of(US_ASCII, ISO_8859_1, UTF_8)) {
       assertThat(given(locale, "put", "js/é", "--json", "", "\"€ \uFFFD\""))
           .containsExactly("put", "js/é", "--json", "", "\"€ \uFFFD\"");
@@ -23,7 +23,7 @@ final class GivenArgumentsTest {
   }
 
   @Test
-  void whatIsNoUtf8IsRefused() {
+  void rejectsInvalidUtf8() {
     byte[] line = "java\0get\0js/latin\u00e9\0".getBytes(ISO_8859_1);
     for (Charset locale : List.of(US_ASCII, ISO_8859_1, UTF_8)) {
       String[] decoded = {"get", new String("js/latin\u00e9".getBytes(ISO_8859_1), locale)};
@@ -34,7 +34,7 @@ final class GivenArgumentsTest {
   }
 
   @Test
-  void withoutTheProcessesOwnBytesWhatWasReplacedIsRefused() {
+  void rejectsReplacementCharactersWithoutRawArguments() {
     String[] replaced = {"get", "js/\uFFFD\uFFFD"};
     assertThatThrownBy(() -> GivenArguments.of(replaced, new byte[0], US_ASCII))
         .isInstanceOf(CliException.class);

@@ -82,7 +82,7 @@ final class LauncherIT {
   }
 
   @Test
-  void anInstalledOneArchivesClassesOnceAlsoWhereItsFolderIsReadOnly() throws Exception {
+  void installedLauncherArchivesClassesOnceEvenIfReadOnly() throws Exception {
     write("home/lib/stele-cli-1.jar", "");
     date("home/lib/stele-cli-1.jar", 1_000);
     Files.createDirectories(folder.resolve("home/bin"));
@@ -104,7 +104,7 @@ final class LauncherIT {
   }
 
   @Test
-  void aTreeIsBuiltWhenItsContentChangesWhereverItLies() throws Exception {
+  void treeIsRebuiltOnContentChangeInAnyLocation() throws Exception {
     makeTree("tree");
     run("tree/stele", "C", "get");
     run("tree/stele", "C", "get");

@@ -53,7 +53,7 @@ final class LauncherTest {
   }
 
   @Test
-  void aReplicaHasRoomForAllFactsOfAKind() throws Exception {
+  void replicaHeapFitsAllFactsOfAKind() throws Exception {
     // Of several the last one counts.
     String heap =
         flags("replica", "run").stream()
@@ -66,7 +66,7 @@ final class LauncherTest {
   }
 
   @Test
-  void aNodeIsQuickAtOnce() throws Exception {
+  void nodeUsesOnlyTheC1CompilerByDefault() throws Exception {
     assertThat(flags("server")).contains("-XX:TieredStopAtLevel=1");
   }
 
@@ -97,7 +97,7 @@ final class LauncherTest {
   }
 
   @Test
-  void anotherLoadIsRefused() throws Exception {
+  void rejectsUnknownLoadSetting() throws Exception {
     variables.put("STELE_SERVER_LOAD", "light");
     assertThat(String.join("\n", said(ExitCode.USAGE, "server"))).contains("light", "heavy");
   }

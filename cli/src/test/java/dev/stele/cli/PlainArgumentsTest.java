@@ -42,7 +42,7 @@ final class PlainArgumentsTest {
   }
 
   @Test
-  void mistakesAndRareFormsArePicoclis() {
+  void mistakesAndRareFormsFallBackToPicocli() {
     for (String line :
         List.of(
             "get",

@@ -79,7 +79,7 @@ final class ClaimKillIT {
   }
 
   @Test
-  void eachClaimIsOwnedOnceAnEpochAndNeverByTheDead() {
+  void claimHasOneOwnerPerEpochAndNoDeadOwner() {
     store
         .claims()
         .define(POOL, new Pool(Pool.Loss.IDLE, 0, MAX_PER_OWNER, new Pool.Listed()))

@@ -85,7 +85,7 @@ final class ControllerFightIT {
   }
 
   @Test
-  void eachWishIsDoneOnceAndTheLastOneOfEachKeyIsDone() throws Exception {
+  void desiredStatesApplyOnceAndEachKeyConverges() throws Exception {
     Thread wishes = new Thread(this::wish, "wishes");
     wishes.start();
     try {

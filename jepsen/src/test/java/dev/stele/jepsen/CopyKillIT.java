@@ -97,7 +97,7 @@ public final class CopyKillIT {
   }
 
   @Test
-  void whoCopiesIsKilledAtAStepAndCopiesAgain() throws IOException {
+  void snapshotInstallRestartsAfterTheReceiverIsKilled() throws IOException {
     for (Failpoint step : few(STEPS_OF_WHO_COPIES)) {
       Node behind = follower(0);
       killAndWriteMoreThanTheLogKeeps(behind);
@@ -110,7 +110,7 @@ public final class CopyKillIT {
   }
 
   @Test
-  void whoGivesIsKilledAtAStepAndAnotherOneGives() throws IOException {
+  void anotherPeerSendsTheSnapshotAfterTheSenderIsKilled() throws IOException {
     for (Failpoint step : few(STEPS_OF_WHO_GIVES)) {
       Node behind = follower(0);
       Node gives = follower(1);

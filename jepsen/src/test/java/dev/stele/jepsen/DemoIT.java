@@ -40,7 +40,7 @@ final class DemoIT {
   }
 
   @Test
-  void itTellsItAllAndEveryPromiseIsKept() throws Exception {
+  void demoPrintsEveryStepAndAllGuaranteesHold() throws Exception {
     Finished demo = launcher().run(LONGEST, "demo");
     assertThat(demo.exitCode()).as("%s", demo).isZero();
     assertThat(demo.output()).contains("FENCED", "All guarantees held");

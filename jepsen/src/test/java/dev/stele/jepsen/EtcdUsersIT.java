@@ -57,7 +57,7 @@ final class EtcdUsersIT {
         "patroni",
         "patroni-tls"
       })
-  void theyWorkInHarderConditions(String scenario) throws IOException, InterruptedException {
+  void etcdUsersWorkInHarderScenarios(String scenario) throws IOException, InterruptedException {
     theyWork(scenario);
   }
 

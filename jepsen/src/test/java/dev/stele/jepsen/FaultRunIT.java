@@ -32,7 +32,7 @@ final class FaultRunIT {
   private final Launcher launcher = new Launcher(Path.of("..", "stele").toAbsolutePath());
 
   @Test
-  void aKilledLeaderBreaksNoPromiseAndTheMachineIsAsBefore() throws IOException {
+  void leaderKillViolatesNothingAndTheRunCleansUp() throws IOException {
     List<String> mounts = Files.readAllLines(Path.of("/proc/self/mounts"));
     List<String> links =
         Files.readAllLines(Path.of("/proc/self/net/dev")).stream()
@@ -57,7 +57,7 @@ final class FaultRunIT {
   }
 
   @Test
-  void whatIsNotThereIsAUsageErrorAndLeavesNothing() {
+  void unknownNameIsAUsageErrorAndLeavesNothing() {
     Path out = directory.resolve("nothing");
     assertThat(run(out, "--fault", "earthquake").exitCode()).isEqualTo(2);
     assertThat(run(out, "--workload", "poetry").exitCode()).isEqualTo(2);
@@ -66,7 +66,7 @@ final class FaultRunIT {
   }
 
   @Test
-  void withoutNamespacesNodesAreOnLoopbackAndCanBeCutOffAllTheSame() throws IOException {
+  void nodesOnLoopbackCanBePartitionedWithoutNamespaces() throws IOException {
     Path out = directory.resolve("loopback");
     Finished run =
         run(out, "--loopback", "--fault", "partition", "--workload", "register", "--seed", "4");
@@ -83,7 +83,7 @@ final class FaultRunIT {
   }
 
   @Test
-  void whoKillsARunOnLoopbackLeavesNothingOfIt() throws IOException {
+  void killedLoopbackRunLeavesNothingBehind() throws IOException {
     Path scratch = Files.createDirectories(directory.resolve("scratch"));
     Launcher.Running run =
         launcher

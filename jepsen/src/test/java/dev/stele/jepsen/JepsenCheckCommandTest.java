@@ -20,7 +20,7 @@ final class JepsenCheckCommandTest {
   private final CliRun cli = new CliRun(JepsenCommand::commands).in(HISTORIES);
 
   @Test
-  void aGoodHistoryEndsWithZero() {
+  void validHistoryExitsWithZero() {
     Result result = cli.run("jepsen", "check", "register-good.jsonl");
     assertThat(result.out())
         .isEqualTo("register-good.jsonl: valid; 7 operations, checked by register, revision\n");
@@ -28,7 +28,7 @@ final class JepsenCheckCommandTest {
   }
 
   @Test
-  void anomaliesAreToldWithTheirEvidence() {
+  void anomaliesAreReportedWithEvidence() {
     Result result = cli.run("jepsen", "check", "append-g2.jsonl", "set-unread.jsonl");
     assertThat(result.out())
         .startsWith(
@@ -43,7 +43,7 @@ final class JepsenCheckCommandTest {
   }
 
   @Test
-  void whatNobodyCanTellIsNoPass() {
+  void unknownVerdictDoesNotPass() {
     Result result = cli.run("jepsen", "check", "register-good.jsonl", "set-unread.jsonl");
     assertThat(result.out())
         .contains("  set: 2 acknowledged elements are covered by no later read\n");
@@ -54,7 +54,7 @@ final class JepsenCheckCommandTest {
   }
 
   @Test
-  void programsGetTheVerdictOfEachChecker() throws Exception {
+  void jsonHasEachCheckersVerdict() throws Exception {
     Result result =
         cli.run("jepsen", "check", "-o", "json", "register-stale-read.jsonl", "set-unread.jsonl");
     JsonNode files = Json.read(result.out()).get("files");
@@ -67,7 +67,7 @@ final class JepsenCheckCommandTest {
   }
 
   @Test
-  void aFolderIsAsGoodAsItsHistories(@TempDir Path folder) throws Exception {
+  void directoryVerdictCombinesItsHistories(@TempDir Path folder) throws Exception {
     Path report = Files.createDirectories(folder.resolve("report"));
     assertThat(cli.run("jepsen", "check", report.toString()).err()).contains("has no histories");
     Path histories = Files.createDirectories(report.resolve("histories"));
@@ -87,7 +87,7 @@ final class JepsenCheckCommandTest {
   }
 
   @Test
-  void whatIsNoWholeHistoryIsBadInputAndTheOthersAreChecked(@TempDir Path folder) throws Exception {
+  void incompleteHistoryIsBadInputAndOthersAreChecked(@TempDir Path folder) throws Exception {
     List<String> lines = Files.readAllLines(HISTORIES.resolve("register-good.jsonl"));
     Path cut = Files.write(folder.resolve("cut.jsonl"), lines.subList(0, 4));
     Path other = Files.writeString(folder.resolve("other.txt"), "hello");
@@ -102,7 +102,7 @@ final class JepsenCheckCommandTest {
   }
 
   @Test
-  void anUnknownModelIsAnsweredWithThoseThatThereAre() {
+  void unknownModelErrorListsValidModels() {
     Result result = cli.run("jepsen", "check", "hash-good.jsonl", "--model", "regster");
     assertThat(result.code()).isEqualTo(2);
     assertThat(result.err())

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 final class JepsenCommandTest {
   @Test
-  void whatEarlierReleasesUnderstoodIsUnderstood() {
+  void releasedCommandsAndOptionsAreKept() {
     Released.assertKept(
         "commands.txt",
         Commands.describe(

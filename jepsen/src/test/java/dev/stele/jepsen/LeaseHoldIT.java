@@ -56,7 +56,7 @@ final class LeaseHoldIT {
   }
 
   @Test
-  void aHolderThatIsKilledTakesItsCommandAlongAndTheNextWaitsForTheTtl() {
+  void killingTheHolderKillsItsCommandAndTheNextWaitsForTheTtl() {
     HeldCommand first = hold("first");
     long token = first.awaitFirst(LONG).token();
     HeldCommand second = hold("second");
@@ -86,7 +86,7 @@ final class LeaseHoldIT {
 
   @Tag("long")
   @Test
-  void aHolderThatStoodStillEndsItsCommandAtOnceAndIsFenced() throws Exception {
+  void pausedHolderStopsItsCommandAtOnceAndIsFenced() throws Exception {
     HeldCommand first = hold("first");
     Beat held = first.awaitFirst(LONG);
     HeldCommand second = hold("second");
@@ -115,7 +115,7 @@ final class LeaseHoldIT {
 
   @Tag("long")
   @Test
-  void whoStopsOnlyTheHolderDoesNotKeepTheCommandRunning() throws Exception {
+  void pausingOnlyTheHolderDoesNotKeepTheCommandRunning() throws Exception {
     HeldCommand first = hold("first");
     Beat held = first.awaitFirst(LONG);
     HeldCommand second = hold("second");

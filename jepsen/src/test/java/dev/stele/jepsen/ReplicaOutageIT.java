@@ -50,7 +50,7 @@ final class ReplicaOutageIT {
   private long awayNanos;
 
   @Test
-  void replicasStartWithTheStoreAwayAndComeBackWithoutAStampede() throws Exception {
+  void replicasStartDuringAnOutageAndReconnectWithoutAStampede() throws Exception {
     Launcher launcher = new Launcher(Path.of("..", "stele").toAbsolutePath());
     try (ProcessCluster cluster =
         new ProcessCluster(launcher, directory.resolve("data"), BASE_PORT)) {

@@ -70,7 +70,7 @@ final class RestoreIT {
   }
 
   @Test
-  void aLostClusterComesBackAndWhoKnewItBeginsAnew() throws Exception {
+  void lostClusterIsRestoredAndOldClientsStartOver() throws Exception {
     HeldCommand holder =
         HeldCommand.start(
             launcher, cluster.endpoints(), LEASE, Duration.ofMinutes(10), directory.resolve("run"));

@@ -50,7 +50,7 @@ final class RightsIT {
   private final HistoryRecorder recorder = new HistoryRecorder(new Clock(), new Leaders());
 
   @Test
-  void aRightThatWasTakenAwayIsGoneWhileLeadersFailAndNodesLag() throws Throwable {
+  void revokedPermissionStaysRevokedDuringFailoverAndLag() throws Throwable {
     try (LocalCluster cluster = LocalCluster.start(3, SECURE)) {
       permit(cluster);
       work(cluster, () -> fail(cluster));

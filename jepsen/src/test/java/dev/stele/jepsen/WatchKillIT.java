@@ -60,7 +60,7 @@ final class WatchKillIT {
   }
 
   @Test
-  void everyEventComesOnceInOrderWhileTheNodeThatItHangsOnIsKilledAgainAndAgain() {
+  void eventsArriveOnceInOrderAcrossRepeatedNodeKills() {
     Writer writer = new Writer(store);
     writer.write(30);
     Running watch =
@@ -105,7 +105,7 @@ final class WatchKillIT {
   }
 
   @Test
-  void everyNodeTellsTheSameAlsoOneThatLagsBehindWhereTheWatchBegins() throws Exception {
+  void allNodesSendTheSameEventsEvenIfBehindTheStartRevision() throws Exception {
     Writer writer = new Writer(store);
     writer.write(100);
     List<String> outputs = new ArrayList<>();

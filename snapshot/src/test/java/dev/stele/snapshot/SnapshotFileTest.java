@@ -31,7 +31,7 @@ final class SnapshotFileTest {
   @TempDir Path directory;
 
   @Test
-  void whatIsWrittenIsRead() throws IOException {
+  void snapshotRoundTrips() throws IOException {
     List<SnapshotFact> facts = SampleSnapshots.facts(5_000, 300);
     for (SnapshotHeader header :
         List.of(SampleSnapshots.header(9), SampleSnapshots.namedHeader(9))) {
@@ -68,7 +68,7 @@ final class SnapshotFileTest {
 
   /** Earlier releases read it. */
   @Test
-  void inFormatOneNothingTellsOfNames() throws IOException {
+  void formatOneOmitsCallerNames() throws IOException {
     SnapshotFact named =
         new SnapshotFact("config/a", new byte[9], 1, 1, 1, Optional.empty(), "alice");
     assertThat(SampleSnapshots.bytes(SampleSnapshots.header(1), List.of(named)))
@@ -112,7 +112,7 @@ final class SnapshotFileTest {
   }
 
   @Test
-  void whatIsNoSnapshotIsRefusedWithTheReason() throws IOException {
+  void rejectsNonSnapshotFileWithAReason() throws IOException {
     byte[] whole = SampleSnapshots.bytes(SampleSnapshots.header(3), SampleSnapshots.facts(10, 10));
     assertProblem(new byte[0], Problem.EMPTY);
     assertProblem("{\"facts\": []}".getBytes(StandardCharsets.UTF_8), Problem.FOREIGN);
@@ -148,7 +148,7 @@ final class SnapshotFileTest {
   }
 
   @Test
-  void theVerifierGoesOnBehindADamage() throws IOException {
+  void verifierContinuesPastCorruption() throws IOException {
     byte[] bytes =
         SampleSnapshots.bytes(SampleSnapshots.header(3), SampleSnapshots.facts(6_000, 300));
     int second = secondBlock(bytes);
@@ -166,7 +166,7 @@ final class SnapshotFileTest {
 
   /** Each is found by the verifier and by the reader, and neither breaks on it. */
   @Test
-  void randomDamagesAreFound() throws IOException {
+  void detectsRandomCorruption() throws IOException {
     List<byte[]> snapshots =
         List.of(
             SampleSnapshots.bytes(SampleSnapshots.header(5), SampleSnapshots.facts(300, 40)),

@@ -119,7 +119,7 @@ final class WholeFileTest {
   }
 
   @Test
-  void whatACrashLeftIsDeleted() throws IOException {
+  void deletesCrashLeftovers() throws IOException {
     for (String name : List.of("a.part", "a.0123456789abcdef.part", "a.mine.part")) {
       Files.createFile(folder.resolve(name));
     }
@@ -130,7 +130,7 @@ final class WholeFileTest {
   /** Some shared folders are of such file systems: nothing could be saved or published there. */
   @Test
   @EnabledOnOs(OS.LINUX)
-  void aFolderThatNoSystemCanSyncIsNoFailure() {
+  void unsupportedDirectorySyncIsNotAFailure() {
     assertThatCode(() -> WholeFile.sync(Path.of("/proc/self"))).doesNotThrowAnyException();
     assertThatThrownBy(() -> WholeFile.sync(folder.resolve("none")))
         .isInstanceOf(NoSuchFileException.class);

@@ -30,7 +30,7 @@ final class StoreClientBuilderTest {
         ",a:1,,b:1",
         "a:1, b:1 ,\n"
       })
-  void endpointsAreReadAsPeopleWriteThem(String endpoints) {
+  void parsesCommonEndpointFormats(String endpoints) {
     StoreClient.connect(endpoints).close();
   }
 
@@ -51,7 +51,7 @@ final class StoreClientBuilderTest {
         "https://a:1",
         "ftp://a:1"
       })
-  void otherEndpointsAreRefusedByName(String endpoints) {
+  void errorNamesTheInvalidEndpoint(String endpoints) {
     assertThatThrownBy(() -> StoreClient.connect(endpoints))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("endpoint");
@@ -75,7 +75,7 @@ final class StoreClientBuilderTest {
   }
 
   @Test
-  void timeoutsEndAtOneMinute() {
+  void timeoutsAreLimitedToOneMinute() {
     StoreClientBuilder builder = StoreClient.builder();
     builder.requestTimeout(Duration.ofSeconds(60)).connectTimeout(Duration.ofNanos(1));
     for (Duration wrong :

@@ -41,7 +41,7 @@ final class BenchCompareCommandTest {
   }
 
   @Test
-  void whereNothingCouldBeMeasuredTheCodeIsThreeAndTheReportSaysWhy() throws IOException {
+  void exitsWithThreeAndReportsWhyIfNothingIsMeasured() throws IOException {
     Result result = compare("--only", "put-64,put-512", "--out", "here");
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.out())
@@ -56,7 +56,7 @@ final class BenchCompareCommandTest {
   }
 
   @Test
-  void withTlsRunsOnlyWhoIsNamed() {
+  void tlsContendersRunOnlyWhenNamed() {
     assertThat(Contenders.all(Map.of()).stream().filter(Contenders::isUsual))
         .extracting(Contender::name)
         .containsExactly("stele", "stele (one RPC a call)", "stele (etcd protocol)", "etcd");
@@ -66,7 +66,7 @@ final class BenchCompareCommandTest {
   }
 
   @Test
-  void programsGetOneDocument() throws IOException {
+  void jsonOutputIsOneDocument() throws IOException {
     Result result = compare("-o", "json");
     assertThat(result.code()).isEqualTo(3);
     JsonNode document = Json.read(result.out());
@@ -77,7 +77,7 @@ final class BenchCompareCommandTest {
   }
 
   @Test
-  void whatIsOutOfRangeOrUnknownIsBadInput() {
+  void rejectsOutOfRangeOrUnknownOptions() {
     cli.in(folder);
     Map<String, List<String>> wrong =
         Map.of(

@@ -28,7 +28,7 @@ final class FirstSecondsTest {
           1);
 
   @Test
-  void aFigureIsTheMiddleOfAll() throws IOException {
+  void resultIsTheMedianOfAllSamples() throws IOException {
     Measured puts = observed.of(Row.FIRST_PUTS, DURATION);
     assertThat(puts.value()).isEqualTo(10);
     assertThat(puts.latency().p99Micros()).isEqualTo(30_000);
@@ -39,7 +39,7 @@ final class FirstSecondsTest {
   }
 
   @Test
-  void whatDidNotHappenHasNoFigure() {
+  void rowWithoutSamplesHasNoResult() {
     assertThatThrownBy(() -> observed.of(Row.FIRST_EVENTS, DURATION))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("watch");

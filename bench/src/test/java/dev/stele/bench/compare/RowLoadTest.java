@@ -66,7 +66,7 @@ final class RowLoadTest {
       value = Row.class,
       mode = EnumSource.Mode.MATCH_NONE,
       names = "(FIRST|LIGHT|KUBE|GC)_.*")
-  void everyRowHasAFigure(Row row) throws Exception {
+  void everyRowHasAResult(Row row) throws Exception {
     bench.warmUp(List.of(new Load(session, List.of(Row.PUT_64))), Duration.ofMillis(100));
     Measured measured = measure(row);
     assertThat(measured.value()).as("%s", measured).isNotNegative();
@@ -81,7 +81,7 @@ final class RowLoadTest {
   }
 
   @Test
-  void aPoolThatIsUsedUpIsFilledAgainForOthersUntilTheTimeIsOver() throws Exception {
+  void exhaustedPoolIsRefilledUntilTimeIsUp() throws Exception {
     cluster.poolItems = 40;
     Measured measured = measure(Row.CLAIMS);
     int fills = cluster.fills.get();
@@ -93,7 +93,7 @@ final class RowLoadTest {
   }
 
   @Test
-  void aRestOfTheTimeInWhichNothingIsClaimedIsTimeThatCounts() throws Exception {
+  void timeWithoutClaimsCountsTowardTheDuration() throws Exception {
     cluster.poolItems = 40;
     cluster.quickFills = 1;
     LoadClock clock =
@@ -114,14 +114,14 @@ final class RowLoadTest {
   }
 
   @Test
-  void inTheKinderRowClientsPickOneOfAHundred() throws Exception {
+  void spreadClaimsRowPicksAmongAHundredItems() throws Exception {
     Measured measured = measure(Row.CLAIMS_SPREAD);
     assertThat(measured.operations()).isPositive();
     assertThat(cluster.among).containsExactly(100);
   }
 
   @Test
-  void anItemThatIsGivenTwiceIsAnError() throws Exception {
+  void itemClaimedTwiceIsAnError() throws Exception {
     cluster.twice = true;
     Measured measured = measure(Row.CLAIMS);
     assertThat(measured.errors()).isPositive();
@@ -129,7 +129,7 @@ final class RowLoadTest {
   }
 
   @Test
-  void aPoolThatStaysEmptyGivesNoFigure() {
+  void emptyPoolGivesNoResult() {
     cluster.poolItems = 0;
     assertThatThrownBy(() -> bench.measure(session, Row.CLAIMS))
         .isInstanceOf(IOException.class)
@@ -159,7 +159,7 @@ final class RowLoadTest {
   }
 
   @Test
-  void aStoreThatRefusesEverythingGivesNoFigureButAReason() {
+  void storeThatRejectsEverythingGivesAReasonAndNoResult() {
     cluster.refusing = true;
     assertThatThrownBy(() -> bench.measure(session, Row.PUT_64))
         .isInstanceOf(IOException.class)
@@ -192,7 +192,7 @@ final class RowLoadTest {
   }
 
   @Test
-  void whatIsTooSlowForItsShareOfTheWarmUpIsNoFailure() throws Exception {
+  void loadTooSlowForItsWarmUpShareDoesNotFail() throws Exception {
     Load load = new Load(session, List.of(Row.GET_64));
     bench.warmUp(List.of(load), Duration.ofMillis(50));
     cluster.readMillis = 1_000;

@@ -134,7 +134,7 @@ final class RunnerTest {
   }
 
   @Test
-  void oneOfTwoWaysAloneStartsItsOwnCluster() {
+  void contenderThatCanShareAClusterStartsItsOwnWhenAlone() {
     Results results = run(1, List.of(Row.PUT_1), raw);
     assertThat(raw.started).hasSize(1);
     assertThat(results.samples()).extracting(Sample::contender).containsExactly(Names.STELE_RAW);
@@ -158,7 +158,7 @@ final class RunnerTest {
   }
 
   @Test
-  void whoCannotConnectFailsItsOwnRowsOnly() {
+  void connectFailureFailsOnlyThatContendersRows() {
     raw.connectFailure = "no node of Stele leads";
     Results results = run(1, List.of(Row.PUT_1, Row.GET_1), stele, raw);
     assertThat(results.samples())
@@ -174,7 +174,7 @@ final class RunnerTest {
   }
 
   @Test
-  void whereNobodyCanConnectNothingIsWarmedUp() {
+  void skipsWarmUpIfNoContenderConnects() {
     stele.connectFailure = "no leader";
     raw.connectFailure = "no leader either";
     Results results = run(1, List.of(Row.PUT_1), stele, raw);
@@ -186,7 +186,7 @@ final class RunnerTest {
   }
 
   @Test
-  void aDeathInTheRowsOfOneIsToldInThoseOfTheOther() {
+  void nodeCrashIsReportedForContendersSharingTheCluster() {
     bench.fault = (cluster, row) -> cluster.dead = row == Row.PUT_64;
     Results results = run(1, List.of(Row.PUT_1, Row.PUT_64, Row.GET_1), stele, raw);
     assertThat(results.samples())
@@ -201,7 +201,7 @@ final class RunnerTest {
   }
 
   @Test
-  void aDeathInTheWarmUpIsToldInAllRows() {
+  void nodeCrashDuringWarmUpIsReportedInAllRows() {
     bench.warmUpFault =
         cluster -> {
           cluster.dead = true;
@@ -215,7 +215,7 @@ final class RunnerTest {
   }
 
   @Test
-  void whatAContenderCannotDoIsLeftOut() {
+  void skipsRowsThatAContenderDoesNotSupport() {
     etcd.abilities = EnumSet.of(Ability.PUT);
     Results results = run(1, List.of(Row.PUT_1, Row.WATCH_DELAY), stele, etcd);
     assertThat(results.samples())
@@ -260,7 +260,7 @@ final class RunnerTest {
   }
 
   @Test
-  void aRowThatGivesNothingIsToldAndTheNextOneIsMeasured() {
+  void rowWithoutResultIsReportedAndTheNextRuns() {
     bench.fault =
         (cluster, row) -> {
           if (row == Row.PUT_1) {
@@ -290,7 +290,7 @@ final class RunnerTest {
   }
 
   @Test
-  void whatFailsBecauseEverythingIsBeingStoppedIsNoFigure() {
+  void failureDuringShutdownIsNotRecorded() {
     bench.fault =
         (cluster, row) -> {
           Thread.currentThread().interrupt();
@@ -304,7 +304,7 @@ final class RunnerTest {
   }
 
   @Test
-  void settingsAreAskedForOnceTheyAreKnown() {
+  void settingsAreReadAfterTheClusterStarts() {
     Results results = run(1, List.of(Row.PUT_1), stele);
     assertThat(results.columns().get(0).settings()).containsExactly("started 1 times");
   }

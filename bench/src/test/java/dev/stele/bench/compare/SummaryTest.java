@@ -80,7 +80,7 @@ final class SummaryTest {
   }
 
   @Test
-  void theMedianStandsWithTheLeastAndTheMost() {
+  void reportsMedianWithMinAndMax() {
     aRun();
     Figures figures = summary().figures(Row.PUT_512, Names.STELE).orElseThrow();
     assertThat(figures.median()).isEqualTo(60_000);
@@ -91,7 +91,7 @@ final class SummaryTest {
   }
 
   @Test
-  void aRoundThatFailedIsToldNextToTheOthers() {
+  void failedRoundIsReportedBesideTheOthers() {
     add(1, Names.ETCD, Row.GET_64, 9_000, 10_000);
     fail(2, Names.ETCD, Row.GET_64, "node 0 died");
     assertThat(Grid.figures(summary()).rows().get(3).get(3))
@@ -99,7 +99,7 @@ final class SummaryTest {
   }
 
   @Test
-  void ratiosAreMarkedByWhatTheyMustBe() {
+  void ratiosAreMarkedAgainstTheirGoals() {
     aRun();
     Ratio many = summary().ratio(Row.PUT_512, Names.STELE, Names.ETCD).orElseThrow();
     assertThat(many.value()).isBetween(3.52, 3.54);
@@ -112,7 +112,7 @@ final class SummaryTest {
   }
 
   @Test
-  void marksTurnExactlyAtTheirBounds() {
+  void marksChangeExactlyAtTheirThresholds() {
     Goal more = Goal.of(Row.PUT_512, Names.STELE, Names.ETCD).orElseThrow();
     assertThat(List.of(more.mark(2.499), more.mark(2.5), more.mark(3.999), more.mark(4)))
         .containsExactly(Mark.SHORT, Mark.REACHED, Mark.REACHED, Mark.AIM_REACHED);
@@ -122,7 +122,7 @@ final class SummaryTest {
   }
 
   @Test
-  void aVerdictIsTheWorstOfFigureAndTailNextToAllPeers() {
+  void verdictIsTheWorstOfResultAndTailAcrossPeers() {
     add(1, Names.STELE, Row.PUT_512, 50_000, 9_000);
     add(1, Names.ETCD, Row.PUT_512, 10_000, 9_000);
     assertThat(summary().verdict(Row.PUT_512, Names.STELE)).contains(Mark.AIM_REACHED);
@@ -151,7 +151,7 @@ final class SummaryTest {
   }
 
   @Test
-  void memoryIsJudgedBesideEtcdsToo() {
+  void memoryIsAlsoComparedWithEtcd() {
     add(1, Names.STELE, Row.MEMORY, 500, 0);
     add(1, Names.ETCD, Row.MEMORY, 200, 0);
     assertThat(summary().verdict(Row.MEMORY, Names.STELE)).contains(Mark.SHORT);
@@ -161,7 +161,7 @@ final class SummaryTest {
   }
 
   @Test
-  void whatFallsShortIsListed() {
+  void listsMissedGoals() {
     aRun();
     assertThat(summary().shortfalls())
         .containsExactly(
@@ -220,7 +220,7 @@ final class SummaryTest {
   }
 
   @Test
-  void everyLineOfTheCsvHasAsManyFieldsAsItsHead() {
+  void everyCsvLineHasAsManyFieldsAsTheHeader() {
     for (Row row : Row.values()) {
       add(1, Names.STELE, row, 1, 1);
     }
@@ -230,7 +230,7 @@ final class SummaryTest {
   }
 
   @Test
-  void linesThatAreToldBreakNoLineOfTheCsv() {
+  void multilineMessagesDoNotBreakCsvRows() {
     fail(1, Names.ETCD, Row.GET_64, "died:\r\nno space, it said\nalas");
     assertThat(Csv.of(summary().results()).lines())
         .hasSize(2)
@@ -240,7 +240,7 @@ final class SummaryTest {
   }
 
   @Test
-  void theRestartIsNamedByTheKeysThatItHas() {
+  void restartRowIsNamedByItsKeyCount() {
     assertThat(Row.RESTART.title(Times.FULL.restartKeys()))
         .isEqualTo("restart of one node with 200,000 keys");
     assertThat(Row.RESTART.title(Times.QUICK.restartKeys()))
@@ -249,7 +249,7 @@ final class SummaryTest {
   }
 
   @Test
-  void theFilesAreThereWithTheChart(@TempDir Path folder) throws IOException {
+  void writesReportFilesAndChart(@TempDir Path folder) throws IOException {
     aRun();
     assertThat(ReportFiles.write(summary(), "stele bench compare", folder)).isEmpty();
     assertThat(folder.resolve("results.csv")).isNotEmptyFile();
@@ -281,7 +281,7 @@ final class SummaryTest {
   }
 
   @Test
-  void noFigureIsNoZero() {
+  void missingResultIsNotReportedAsZero() {
     assertThat(summary().figures(Row.PUT_1, Names.ETCD).map(Figures::median)).isEmpty();
   }
 

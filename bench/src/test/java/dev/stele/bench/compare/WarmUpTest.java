@@ -52,7 +52,7 @@ final class WarmUpTest {
   }
 
   @Test
-  void manyClientsComeFirstAndTheSingleOneThatWritesLast() {
+  void concurrentLoadsRunFirstAndTheSingleWriterLast() {
     assertThat(WarmUp.steps(List.of(through(one, ALL)), WHOLE))
         .extracting(Step::row)
         .startsWith(Row.PUT_1000, Row.PUT_512)
@@ -61,7 +61,7 @@ final class WarmUpTest {
   }
 
   @Test
-  void allStepsTogetherTakeTheWholeAndWritesMoreThanHalfOfIt() {
+  void stepsFillTheWarmUpAndWritesTakeOverHalf() {
     List<Step> steps = WarmUp.steps(List.of(through(one, ALL)), WHOLE);
     assertThat(sum(steps)).isBetween(WHOLE.minusMillis(1), WHOLE);
     List<Step> writes = steps.stream().filter(step -> step.row().kind() == Row.Kind.PUT).toList();

@@ -34,7 +34,7 @@ final class BenchGrowthCommandTest {
   }
 
   @Test
-  void peopleReadATable() {
+  void textOutputIsATable() {
     assertThat(BenchGrowthCommand.table(FINDINGS).lines())
         .anyMatch(line -> line.matches("put +3 +10,000 +– +9,000 +ops/s +5.00 +20.00 +"))
         .anyMatch(
@@ -42,7 +42,7 @@ final class BenchGrowthCommandTest {
   }
 
   @Test
-  void aClusterThatDoesNotStartIsTold() throws IOException {
+  void reportsClusterStartFailure() throws IOException {
     Path launcher = folder.resolve("stele");
     Files.writeString(launcher, "#!/bin/sh\necho 'stele: no such disk' >&2\nexit 3\n");
     assertThat(launcher.toFile().setExecutable(true)).isTrue();
@@ -55,7 +55,7 @@ final class BenchGrowthCommandTest {
   }
 
   @Test
-  void whatIsOutOfRangeIsBadInput() {
+  void rejectsOutOfRangeOptions() {
     cli.in(folder);
     assertThat(cli.run("bench", "growth", "--nodes", "1,x").err()).contains("'1,x' is not a list");
     assertThat(cli.run("bench", "growth", "--nodes", "10").code()).isEqualTo(2);

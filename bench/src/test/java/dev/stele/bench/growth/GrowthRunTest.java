@@ -125,7 +125,7 @@ final class GrowthRunTest {
   }
 
   @Test
-  void aFigureThatFailsIsToldAndTheRestIsMeasured() {
+  void failedMeasurementIsReportedAndTheRestRun() {
     failing = Measure.GET;
     List<Finding> findings = run(List.of(), List.of(3), List.of());
     assertThat(findings)
@@ -148,7 +148,7 @@ final class GrowthRunTest {
   }
 
   @Test
-  void whatIsOutOfRangeIsNamed() {
+  void errorNamesTheOutOfRangeOption() {
     assertThatThrownBy(() -> run(List.of(9_999), List.of(), List.of()))
         .hasMessage("facts must be between 10000 and 1000000, but is 9999");
     assertThatThrownBy(() -> run(List.of(), List.of(10), List.of()))

@@ -34,7 +34,7 @@ final class SteleClustersIT {
   }
 
   @Test
-  void aClusterIsFilledMeasuredRestartedAndTakenAway() throws Exception {
+  void clusterIsFilledMeasuredRestartedAndRemoved() throws Exception {
     Map<String, String> environment = new HashMap<>(System.getenv());
     Path data = folder.resolve("data");
     SteleClusters clusters =

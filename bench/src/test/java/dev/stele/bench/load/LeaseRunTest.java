@@ -120,7 +120,7 @@ final class LeaseRunTest {
   }
 
   @Test
-  void whatIsHeldIsCountedAndReleased() throws Exception {
+  void heldLeasesAreCountedAndReleased() throws Exception {
     AtomicInteger number = new AtomicInteger();
     Leases leases =
         pretend(
@@ -141,7 +141,7 @@ final class LeaseRunTest {
   }
 
   @Test
-  void eachWaiterGetsItsTurnAgainAndAgain() throws Exception {
+  void eachWaiterAcquiresTheLeaseRepeatedly() throws Exception {
     WaitReport report = waits(1);
     assertThat(report.handOvers()).isGreaterThan(10);
     assertThat(report.failures()).isEmpty();
@@ -150,7 +150,7 @@ final class LeaseRunTest {
   }
 
   @Test
-  void aTokenThatFallsIsFoundOut() throws Exception {
+  void detectsDecreasingFencingToken() throws Exception {
     assertThat(waits(-1).tokensGrew()).isFalse();
   }
 
@@ -194,7 +194,7 @@ final class LeaseRunTest {
   }
 
   @Test
-  void moreLeasesThanAStoreHoldsAreNoOptions() {
+  void rejectsMoreLeasesThanTheStoreLimit() {
     assertThat(options(HoldOptions.LEASES_MAX).leases()).isEqualTo(100_000);
     assertThatIllegalArgumentException().isThrownBy(() -> options(HoldOptions.LEASES_MAX + 1));
     assertThatIllegalArgumentException().isThrownBy(() -> options(0));

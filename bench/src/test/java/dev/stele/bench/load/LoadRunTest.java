@@ -37,7 +37,7 @@ final class LoadRunTest {
   }
 
   @Test
-  void eachClientHasOneOperationUnderWayAtATime() throws Exception {
+  void eachClientHasOneOperationInFlight() throws Exception {
     FakeDriver driver = new FakeDriver(pool, Fault.NONE);
     LoadReport report = run(driver, options(LoadOperation.PUT, 8, 16, false));
     assertThat(driver.mostUnderWay.get()).isBetween(1, 8);
@@ -50,7 +50,7 @@ final class LoadRunTest {
   }
 
   @Test
-  void aDriverThatCompletesAtOnceCostsNoStack() throws Exception {
+  void synchronousDriverDoesNotOverflowTheStack() throws Exception {
     int calls =
         ClosedLoop.forEach(
             0,
@@ -64,7 +64,7 @@ final class LoadRunTest {
   }
 
   @Test
-  void allThatWasAcknowledgedIsFoundAgain() throws Exception {
+  void verificationFindsAllAcknowledgedWrites() throws Exception {
     Verification found = verification(count -> Kind.OK);
     assertThat(found.holds()).isTrue();
     assertThat(found.acknowledged()).isPositive();
@@ -72,7 +72,7 @@ final class LoadRunTest {
   }
 
   @Test
-  void fewHistoriesAreAskedForAtOnce() throws Exception {
+  void limitsConcurrentHistoryReads() throws Exception {
     Executor slow = CompletableFuture.delayedExecutor(10, TimeUnit.MILLISECONDS, pool);
     FakeDriver driver = new FakeDriver(slow, Fault.NONE);
     Verification found = run(driver, options(LoadOperation.PUT, 4, 200, true)).verification();
@@ -112,7 +112,7 @@ final class LoadRunTest {
   }
 
   @Test
-  void whatSomebodyElseWroteMeanwhileIsForeign() throws Exception {
+  void writeByAnotherClientCountsAsForeign() throws Exception {
     FakeDriver driver = new FakeDriver(pool, Fault.NONE);
     driver.put("config/bench/000000", new byte[64]).join();
     assertThat(run(driver, options(LoadOperation.PUT, 4, 8, true)).verification().holds())
@@ -126,7 +126,7 @@ final class LoadRunTest {
   }
 
   @Test
-  void aWriteThatWasReportedAsNotDoneAndIsThereIsAPhantom() throws Exception {
+  void appliedWriteReportedAsFailedIsAPhantom() throws Exception {
     Verification found = verification(count -> Kind.DONE_REFUSED);
     assertThat(found.phantoms()).isEqualTo(8);
     assertThat(found.holds()).isFalse();
@@ -142,7 +142,7 @@ final class LoadRunTest {
   }
 
   @Test
-  void theEndDeletesWhatTheRunWroteAndNothingElse() throws Exception {
+  void cleanupDeletesOnlyTheRunsKeys() throws Exception {
     FakeDriver driver = new FakeDriver(pool, Fault.NONE);
     driver.put("config/bench/letter", new byte[64]).join();
     for (LoadOperation operation : LoadOperation.values()) {
@@ -187,7 +187,7 @@ final class LoadRunTest {
 
   /** One client of a driver that takes 10 ms each time, and is asked for five times as much. */
   @Test
-  void aLoadByRateCountsAllThatWasDueHoweverLateItBegins() throws Exception {
+  void fixedRateLoadCountsAllDueOperationsDespiteALateStart() throws Exception {
     // The driver goes by the real clock. A busy machine makes it slower still, which does no harm.
     clock = System::nanoTime;
     Executor slow = CompletableFuture.delayedExecutor(10, TimeUnit.MILLISECONDS, pool);
@@ -202,7 +202,7 @@ final class LoadRunTest {
   }
 
   @Test
-  void aLoadByRateAsksForNoMoreThanThat() throws Exception {
+  void fixedRateLoadDoesNotExceedItsRate() throws Exception {
     FakeDriver driver = new FakeDriver(pool, Fault.NONE);
     LoadReport report = run(driver, byRate(4, Duration.ofMillis(500), 100));
     assertThat(report.operations()).isBetween(10L, 55L);

@@ -43,7 +43,7 @@ final class LoadTextTest {
   }
 
   @Test
-  void peopleReadItInMilliseconds() {
+  void textOutputUsesMilliseconds() {
     assertThat(LoadText.table(report(0)))
         .contains("  operations   12,345, 1,235/s\n")
         .contains("p50 1.50 ms, p90 2.00 ms, p99 12 ms, p99.9 20 ms, max 1,300 ms\n")
@@ -52,14 +52,14 @@ final class LoadTextTest {
   }
 
   @Test
-  void aLossIsNotToBeOverlooked() {
+  void textOutputHighlightsLostWrites() {
     assertThat(LoadText.table(report(2)))
         .contains("FAILED: of 1,000 keys 2 lost, 0 twice")
         .contains("               config/bench/000001 LOST\n");
   }
 
   @Test
-  void optionsOutOfRangeEndWithTwo() {
+  void outOfRangeOptionsExitWithTwo() {
     CliRun cli = new CliRun(BenchCommand::commands);
     String[][] wrong = {
       {"bench", "put", "--clients", "0"},

@@ -131,7 +131,7 @@ final class MemberRunTest {
   }
 
   @Test
-  void allReportOnceASecondInRequestsOfAThousand() throws Exception {
+  void membersReportEverySecondInBatchesOfAThousand() throws Exception {
     MemberRunReport report = run(2_500);
     assertThat(registered).hasSize(2_500);
     assertThat(registered.get(7).name()).isEqualTo("bench/7");
@@ -146,7 +146,7 @@ final class MemberRunTest {
   }
 
   @Test
-  void reportsChangeEachRoundAndStayNearWhatIsWritten() {
+  void capacityChangesEachRoundButStaysNearTheStoredValue() {
     for (int member = 0; member < 1_000; member++) {
       for (int round = 0; round < 100; round++) {
         long capacity = MemberRun.capacity(member, round);
@@ -157,7 +157,7 @@ final class MemberRunTest {
   }
 
   @Test
-  void aLogThatGrewIsNotAsItMustBe() throws Exception {
+  void logGrowthFailsTheCheck() throws Exception {
     growth = 3;
     MemberRunReport report = run(10);
     assertThat(report.entries()).isEqualTo(3);
@@ -165,7 +165,7 @@ final class MemberRunTest {
   }
 
   @Test
-  void aMemberThatWasLostIsNotAsItMustBe() throws Exception {
+  void lostMemberFailsTheCheck() throws Exception {
     state = LeaseState.LOST;
     MemberRunReport report = run(10);
     assertThat(report.lost()).isEqualTo(10);
@@ -173,7 +173,7 @@ final class MemberRunTest {
   }
 
   @Test
-  void whatFailsIsCountedAndIsNoReport() throws Exception {
+  void failedReportsCountAsErrorsOnly() throws Exception {
     failing = true;
     MemberRunReport report = run(10);
     assertThat(report.reports()).isZero();
@@ -182,7 +182,7 @@ final class MemberRunTest {
   }
 
   @Test
-  void moreMembersThanLeasesAreNoOptions() {
+  void rejectsMoreMembersThanTheLeaseLimit() {
     Duration second = Duration.ofSeconds(1);
     assertThat(new MemberOptions(MemberOptions.MEMBERS_MAX, second, second, "").members())
         .isEqualTo(100_000);

@@ -31,7 +31,7 @@ final class MemberTextTest {
   }
 
   @Test
-  void peopleSeeWhatWasReportedAndThatTheLogStayedAsItWas() {
+  void textOutputShowsReportsAndUnchangedLog() {
     assertThat(MemberText.table(report(0)))
         .contains("10,000 members with a TTL of 10,000 ms")
         .contains("300,000, 10,000/s")
@@ -46,7 +46,7 @@ final class MemberTextTest {
   }
 
   @Test
-  void programsSeeTheSame() {
+  void jsonOutputHasTheSameResults() {
     ObjectNode document = MemberText.json(report(7));
     assertThat(document.get("operation").asText()).isEqualTo("member");
     assertThat(document.get("reportsPerSecond").asDouble()).isEqualTo(10_000);

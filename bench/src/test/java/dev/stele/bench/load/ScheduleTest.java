@@ -21,7 +21,7 @@ final class ScheduleTest {
   private final AtomicLong nanos = new AtomicLong(5_000_000_000_000L);
 
   @Test
-  void operationsAreDueAtEvenDistances() {
+  void operationsAreDueAtEvenIntervals() {
     Schedule schedule = new Schedule(1_000, 200);
     assertThat(schedule.dueNanos(0)).isEqualTo(1_000);
     assertThat(schedule.dueNanos(1)).isEqualTo(1_000 + 5 * MILLI);
@@ -50,7 +50,7 @@ final class ScheduleTest {
   }
 
   @Test
-  void anOpenLoopMakesUpForWhatIsLateAndTellsWhenItWasDue() {
+  void openLoopCatchesUpAndReturnsScheduledTimes() {
     List<Long> due = new ArrayList<>();
     long began = nanos.get();
     OpenLoop loop =
@@ -63,7 +63,7 @@ final class ScheduleTest {
   }
 
   @Test
-  void aStallShowsInTheLatenciesOfAllThatWasDueMeanwhile() {
+  void stallShowsInLatencyOfAllOperationsDueDuringIt() {
     Histogram latencies = stalled(new Pacer.Steady(1_000, nanos::get));
     // One call took 100 ms; the 99 that were due behind it waited for 99, 98, … 1 ms.
     assertThat(latencies.getTotalCount()).isEqualTo(200);
@@ -72,7 +72,7 @@ final class ScheduleTest {
   }
 
   @Test
-  void whatWasDueBeforeTheEndBeginsAfterItOrIsTold() {
+  void overdueOperationsStartAfterTheEndOrAreReported() {
     Pacer.Steady pacer = new Pacer.Steady(1_000, nanos::get);
     long began = nanos.get();
     nanos.addAndGet(5 * MILLI);

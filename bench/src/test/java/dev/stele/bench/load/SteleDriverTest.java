@@ -31,24 +31,24 @@ final class SteleDriverTest {
   private final List<Found> found = new ArrayList<>();
 
   @Test
-  void aHistoryToItsBeginningIsShown() {
+  void returnsCompleteHistory() {
     driver(List.of(change(9, 4, 2), change(4, 0, 1))).history(KEY, found::add).join();
     assertThat(found).extracting(Found::revision).containsExactly(9L, 4L);
   }
 
   @Test
-  void aKeyWithoutHistoryHasNothingToShow() {
+  void keyWithoutHistoryReturnsNothing() {
     driver(List.of()).history(KEY, found::add).join();
     assertThat(found).isEmpty();
   }
 
   @Test
-  void aHistoryThatWasCompactedIsNoWholeOne() {
+  void compactedHistoryIsIncomplete() {
     assertNotWhole(change(9, 4, 2));
   }
 
   @Test
-  void whatStoodAtTheFloorIsNoBeginningThoughItNamesNothingBeforeIt() {
+  void historyStartingAboveVersionOneIsIncomplete() {
     assertNotWhole(change(9, 0, 2));
   }
 

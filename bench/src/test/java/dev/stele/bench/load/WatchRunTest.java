@@ -45,7 +45,7 @@ final class WatchRunTest {
   }
 
   @Test
-  void aWatchThatBeginsInThePastSeesItAll() throws Exception {
+  void watchFromAPastRevisionSeesAllEvents() throws Exception {
     WatchReport report = run(options(2, 0, false, 1));
     assertThat(report.past()).isPresent();
     assertThat(report.past().orElseThrow().events()).isPositive();
@@ -78,7 +78,7 @@ final class WatchRunTest {
   }
 
   @Test
-  void whatIsOutOfRangeIsNamed() {
+  void errorNamesTheOutOfRangeOption() {
     assertThatThrownBy(() -> options(0, 0, false, 0))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessage("watchers must be between 1 and 100000, but is 0");

@@ -44,7 +44,7 @@ final class WatchTextTest {
   }
 
   @Test
-  void peopleReadItInMilliseconds() {
+  void textOutputUsesMilliseconds() {
     assertThat(WatchText.table(report(0)))
         .contains("watch: 1,000 watches of one prefix, 100 connections, 200 writes/s")
         .contains("  events       2,000,000, 200,000/s\n")
@@ -56,13 +56,13 @@ final class WatchTextTest {
   }
 
   @Test
-  void aLossIsNotToBeOverlooked() {
+  void textOutputHighlightsLostEvents() {
     assertThat(WatchText.table(report(3)))
         .contains("FAILED: 3 watches lack events, 0 were out of order, 0 ended");
   }
 
   @Test
-  void whatIsOutOfRangeIsBadInput() {
+  void rejectsOutOfRangeOptions() {
     CliRun.Result result =
         new CliRun(BenchCommand::commands).run("bench", "watch", "--watchers", "0");
     assertThat(result.code()).isEqualTo(2);

@@ -45,7 +45,7 @@ final class WriteVerifierTest {
   }
 
   @Test
-  void itGoesOnWhileAnyKeyIsRead() throws Exception {
+  void verificationSurvivesATransientReadFailure() throws Exception {
     AtomicBoolean once = new AtomicBoolean(true);
     Verification found = verify(key -> key.equals(OPTIONS.key(KEYS / 2)) && once.getAndSet(false));
     assertThat(once).isFalse();

@@ -74,7 +74,7 @@ final class OlderLibrariesIT {
   }
 
   @Test
-  void whatCameWithSlf4j2IsCalledInOnePlace() throws IOException {
+  void slf4j2ApiIsCalledInOnePlace() throws IOException {
     assertThat(classesWith(Pattern.compile("org/slf4j/spi/LoggingEventBuilder")))
         .isNotEmpty()
         .allMatch(name -> name.startsWith("Log"));

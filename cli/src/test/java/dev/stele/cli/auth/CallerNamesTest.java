@@ -38,20 +38,20 @@ final class CallerNamesTest {
     "anonymous, anonymous",
     "*, *"
   })
-  void aNameWithoutASchemeIsAClientsOfTheCluster(String given, String whole) {
+  void nameWithoutSchemeExpandsToAClusterClient(String given, String whole) {
     assertThat(names.whole(given)).isEqualTo(whole);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"", "a b", "a/b", "a*b", "**"})
-  void whatNoCertificateCanHaveIsRefused(String wrong) {
+  void rejectsNamesInvalidInACertificate(String wrong) {
     assertThatThrownBy(() -> names.whole(wrong))
         .isInstanceOf(CliException.class)
         .hasMessageContaining("A-Z, a-z, 0-9");
   }
 
   @Test
-  void whatMayBeTwoCallersIsRefused() {
+  void rejectsAmbiguousCallerName() {
     assertThatThrownBy(() -> names.whole("ci"))
         .hasMessageContainingAll("token:ci", "spiffe://prod/client/ci");
     assertThatThrownBy(() -> new CallerNames(FACTS, "").whole("alice"))

@@ -56,7 +56,7 @@ final class GrantsTest {
   }
 
   @Test
-  void whatSomebodyWroteInAnotherWayLosesJustThisRoleOfJustThisName() {
+  void revokingFromHandWrittenGrantsRemovesOnlyThatRoleAndName() {
     AuthFacts facts =
         facts(
             Map.of(
@@ -72,7 +72,7 @@ final class GrantsTest {
   }
 
   @Test
-  void takingARoleNeverChangesALimit() {
+  void revokingARoleNeverChangesALimit() {
     Map<String, List<String>> stored =
         Map.of(
             "grant/robots",
@@ -100,7 +100,7 @@ final class GrantsTest {
   }
 
   @Test
-  void theGreatestOfSeveralLimitsCounts() {
+  void highestOfSeveralLimitsApplies() {
     Grants grants =
         new Grants(
             facts(
@@ -113,7 +113,7 @@ final class GrantsTest {
   }
 
   @Test
-  void aRoleThatManyHaveIsStillTheirs() {
+  void roleGrantedByWildcardIsNotRevoked() {
     Grants grants =
         new Grants(
             facts(Map.of("grant/read", List.of("role read", "name spiffe://prod/*", "name *"))));

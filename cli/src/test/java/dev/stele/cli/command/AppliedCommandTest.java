@@ -44,7 +44,7 @@ final class AppliedCommandTest {
   }
 
   @Test
-  void theTableNamesWhoLagsAndWhy() {
+  void tableNamesLaggingWatchersAndWhy() {
     prepare(Outcome.LAGGING, List.of(), READY, LATE, MUTE, NO, GONE, NOBODY);
     String out = cli.run("applied", "--revision", "12").out();
     assertThat(out).startsWith("revision 12: lagging; 1 of 6 watchers have applied it\n");
@@ -78,14 +78,14 @@ final class AppliedCommandTest {
   }
 
   @Test
-  void withoutMoreAllThatAreKnownMustHaveAppliedIt() {
+  void defaultsToAllKnownWatchers() {
     prepare(Outcome.APPLIED, List.of(), READY);
     cli.run("applied", "--revision", "12");
     assertThat(asked()).isEqualTo(AppliedQuery.of(12));
   }
 
   @Test
-  void optionsMakeTheQuestion() {
+  void optionsReachTheRequest() {
     prepare(Outcome.APPLIED, List.of(), READY);
     cli.run(
         "applied",
@@ -109,7 +109,7 @@ final class AppliedCommandTest {
   }
 
   @Test
-  void theQuestionCanBeAboutOneFact() {
+  void requestCanTargetOneFact() {
     prepare(Outcome.APPLIED, List.of(), READY);
     cli.run("applied", "--revision", "12", "--key", "config/a");
     assertThat(asked()).isEqualTo(AppliedQuery.of(12).selector(Selector.key(Keys.config("a"))));
@@ -134,7 +134,7 @@ final class AppliedCommandTest {
     "1, 101%, --wait",
     "1, -1, --wait",
   })
-  void whatIsWrongIsNamed(String revision, String need, String option) {
+  void errorNamesTheInvalidArgument(String revision, String need, String option) {
     CliRun.Result result = cli.run("applied", "--revision=" + revision, "--wait=" + need);
     assertThat(result.code()).isEqualTo(2);
     assertThat(result.err()).contains(option);

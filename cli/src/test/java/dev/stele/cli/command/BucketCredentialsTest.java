@@ -90,7 +90,7 @@ final class BucketCredentialsTest {
   }
 
   @Test
-  void theRoleOfAServiceAccount() throws IOException {
+  void usesTheServiceAccountsWebIdentityRole() throws IOException {
     Path token = Files.writeString(directory.resolve("token"), "signed by the cluster");
     System.setProperty("aws.webIdentityTokenFile", token.toString());
     System.setProperty("aws.roleArn", "arn:aws:iam::123456789012:role/backups");
@@ -117,7 +117,7 @@ final class BucketCredentialsTest {
         """,
         "login_session = arn:aws:iam::123456789012:user/somebody"
       })
-  void whoHasNotLoggedInIsToldSo(String profile) throws IOException {
+  void reportsMissingLogin(String profile) throws IOException {
     Files.writeString(directory.resolve("config"), "[default]\n" + profile);
     Result result = list();
     assertThat(result.code()).isEqualTo(3);

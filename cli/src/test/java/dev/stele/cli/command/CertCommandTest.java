@@ -59,7 +59,7 @@ final class CertCommandTest {
   }
 
   @Test
-  void makesWhatANodeAndAClientNeed() throws Exception {
+  void createsNodeAndClientCertificates() throws Exception {
     assertThat(cert("ca", "--cluster", "prod").code()).isZero();
     assertThat(cert("node", "n0", "--host", "10.0.0.1", "--host", "n0.test").out())
         .contains("spiffe://prod/node/n0, until 20");
@@ -74,7 +74,7 @@ final class CertCommandTest {
   }
 
   @Test
-  void refusesBadInputAndReplacesNothingUnasked() {
+  void rejectsBadInputAndDoesNotOverwriteByDefault() {
     assertThat(cert("node", "n0", "--host", "a").err()).contains("there is no file", "ca.crt");
     assertThat(cert("ca", "--cluster", "a/b").err()).contains("\"a/b\" is not a valid name");
     assertThat(cert("ca", "--cluster", "prod", "--days", "0").err()).contains("--days");

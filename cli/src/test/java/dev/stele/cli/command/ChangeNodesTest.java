@@ -20,7 +20,7 @@ final class ChangeNodesTest {
   private final CliRun cli = new CliRun();
 
   @Test
-  void addSaysWhatItWaitsForAndAsksAgainUntilItIsDone() {
+  void addReportsProgressAndRetriesUntilDone() {
     cli.store.answer(change(false, "n3 is catching up", 70_000));
     cli.store.answer(change(true, "", 0));
     CliRun.Result result =
@@ -41,7 +41,7 @@ final class ChangeNodesTest {
   }
 
   @Test
-  void aChangeThatWouldLoseTheMajorityEndsWithCodeOne() {
+  void changeThatWouldLoseQuorumExitsWithOne() {
     cli.store.fail(new UnsafeChangeException("n0 is the last voter", "id"));
     CliRun.Result result = cli.run("cluster", "remove", "n0");
     assertThat(result.code()).isEqualTo(1);
@@ -49,7 +49,7 @@ final class ChangeNodesTest {
   }
 
   @Test
-  void whatIsNotDoneInTimeMayStillHappen() {
+  void timedOutChangeMayStillComplete() {
     cli.store.answer(change(false, "n3 does not answer", 0));
     CliRun.Result result = cli.run("cluster", "promote", "n3", "--wait", "0s");
     assertThat(result.code()).isEqualTo(4);
@@ -59,7 +59,7 @@ final class ChangeNodesTest {
   }
 
   @Test
-  void replaceRefusesAnOldNodeThatIsNone() {
+  void replaceRejectsUnknownOldNode() {
     cli.store.answer(new ClusterStatus(1, 1, List.of(), ScriptedStore.info()));
     CliRun.Result result =
         cli.run("cluster", "replace", "n9", "--with", "n3", "--api", "h:3", "--raft", "h:4");

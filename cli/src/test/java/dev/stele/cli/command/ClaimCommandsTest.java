@@ -33,7 +33,7 @@ final class ClaimCommandsTest {
   }
 
   @Test
-  void whatIsTakenIsShownForPeopleAndForPrograms() {
+  void acquiredClaimIsShownAsTextAndJson() {
     cli.store.answer(GRANT);
     assertThat(cli.run("claim", "next", "p/shards", "--lease", "member/a:41"))
         .isEqualTo(new Result(0, "claim/p/shards/7 is owned by a at epoch 4\nrevision 50\n", ""));
@@ -65,7 +65,7 @@ final class ClaimCommandsTest {
   }
 
   @Test
-  void whoIsAliveIsNotTakenOverFrom() {
+  void takeoverFromALiveOwnerIsRefused() {
     cli.store.fail(new LeaseHeldException("b owns it and is alive", null, "b", 40));
     String[] line = {"claim", "takeover", "shards/7", "--epoch", "3", "--lease", "member/a:41"};
     Result result = cli.run(line);
@@ -89,7 +89,7 @@ final class ClaimCommandsTest {
   }
 
   @Test
-  void aDrainMayBeForTheOwnerAtOneEpochOnly() {
+  void drainCanBeConditionalOnTheClaimEpoch() {
     cli.store.answer(60L);
     cli.run("claim", "drain", "shards/7", "--epoch", "4", "--deadline", "30s");
     assertThat(cli.store.argumentsOf("drain"))
@@ -117,7 +117,7 @@ final class ClaimCommandsTest {
   }
 
   @Test
-  void whatIsAddedIsCountedAndNamedOnce() {
+  void addedItemsAreCountedAndNamedOnce() {
     cli.store.answer(2);
     assertThat(cli.run("claim", "add", "shards", "a", "b", "c", "a").out())
         .isEqualTo("2 added, 1 already present\n");
@@ -190,7 +190,7 @@ final class ClaimCommandsTest {
     "'list shards --state busy',--state",
     "'add shards',ITEM"
   })
-  void wrongArgumentsAreNamedBeforeAnythingIsAsked(String line, String named) {
+  void invalidArgumentsFailBeforeAnyRequest(String line, String named) {
     Result result = cli.run(("claim " + line).split(" "));
     assertThat(result.code()).isEqualTo(2);
     assertThat(result.err()).contains(named);
@@ -199,7 +199,7 @@ final class ClaimCommandsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"claim", "member"})
-  void aGroupAsksForItsCommand(String group) {
+  void commandGroupRequiresASubcommand(String group) {
     assertThat(cli.run(group).err()).contains("Commands:", "a subcommand is required");
   }
 }

@@ -42,7 +42,7 @@ final class ClaimPoolCommandTest {
   }
 
   @Test
-  void aNewPoolHasDefaultsForWhatNoOptionNames() {
+  void newPoolUsesDefaultsForOmittedOptions() {
     nothingStands();
     cli.store.answer(fact(Pool.listed()));
     assertThat(cli.run("claim", "pool", "ports", "--on-loss", "idle"))
@@ -51,7 +51,7 @@ final class ClaimPoolCommandTest {
   }
 
   @Test
-  void whatStandsStaysAndNobodysChangeInBetweenIsOverwritten() {
+  void updateKeepsOtherFieldsAndIsConditionalOnRevision() {
     stands(PORTS);
     cli.store.answer(fact(PORTS));
     assertThat(cli.run("claim", "pool", "ports", "--max-owned", "0", "-o", "json").out())
@@ -65,7 +65,7 @@ final class ClaimPoolCommandTest {
     "--addresses,10.0.0.10-10.0.0.99",
     "--subnets,10.0.0.0/16/24"
   })
-  void aRangeIsWrittenAsPeopleWriteIt(String option, String text) {
+  void parsesRangeNotation(String option, String text) {
     nothingStands();
     cli.store.answer(fact(PORTS));
     assertThat(cli.run("claim", "pool", "ports", option, text, "--on-loss", "RETIRE").code())
@@ -106,7 +106,7 @@ final class ClaimPoolCommandTest {
         "subnets;\"subnets\":{\"network\":\"10.0.0.0/16\",\"prefixLength\":24},",
         "listed;''"
       })
-  void aPoolForProgramsIsOneDocument(String range, String json) {
+  void poolAsJsonIsOneDocument(String range, String json) {
     Pool.Range items =
         switch (range) {
           case "numbers" -> new Pool.Numbers(8_000, 8_999);
@@ -123,7 +123,7 @@ final class ClaimPoolCommandTest {
   }
 
   @Test
-  void aPoolThatThereIsNotIsNotFound() {
+  void missingPoolIsNotFound() {
     nothingStands();
     Result result = cli.run("claim", "pool", "ports");
     assertThat(result.code()).isEqualTo(1);
@@ -131,7 +131,7 @@ final class ClaimPoolCommandTest {
   }
 
   @Test
-  void whatTheStoreRefusesIsToldWithItsField() {
+  void storeRejectionIsReportedWithItsField() {
     nothingStands();
     cli.store.fail(
         new InvalidRequestException(
@@ -152,7 +152,7 @@ final class ClaimPoolCommandTest {
     "--max-owned-per-owner x,--max-owned-per-owner",
     "--on-loss keep,--on-loss"
   })
-  void wrongArgumentsAreNamedBeforeAnythingIsAsked(String options, String named) {
+  void invalidArgumentsFailBeforeAnyRequest(String options, String named) {
     Result result = cli.run(("claim pool ports " + options).split(" "));
     assertThat(result.code()).isEqualTo(2);
     assertThat(result.err()).contains(named);

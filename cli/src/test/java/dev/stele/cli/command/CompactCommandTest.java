@@ -10,7 +10,7 @@ final class CompactCommandTest {
   private final CliRun cli = new CliRun();
 
   @Test
-  void theFloorIsPrinted() {
+  void printsTheCompactionRevision() {
     cli.store.answer(120L);
     CliRun.Result json = cli.run("compact", "100", "-o", "json");
     assertThat(json.code()).isZero();
@@ -21,7 +21,7 @@ final class CompactCommandTest {
   }
 
   @Test
-  void whatIsNoRevisionIsBadInput() {
+  void rejectsInvalidRevision() {
     assertThat(cli.run("compact", "0").code()).isEqualTo(2);
     assertThat(cli.run("compact", "ten").code()).isEqualTo(2);
     assertThat(cli.run("compact").code()).isEqualTo(2);

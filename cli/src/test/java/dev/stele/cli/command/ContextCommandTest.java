@@ -59,7 +59,7 @@ final class ContextCommandTest {
   }
 
   @Test
-  void whichClusterIsAskedIsEasyToSee() {
+  void showsWhichClusterIsTargeted() {
     assertThat(ok("context", "list"))
         .isEqualTo(
             "commands connect to 127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420 (the default)\n");
@@ -112,7 +112,7 @@ final class ContextCommandTest {
   }
 
   @Test
-  void theFileIsItsOwnersAndKeepsWhatANewerReleaseWrote() throws IOException {
+  void fileIsOwnerOnlyAndKeepsUnknownFields() throws IOException {
     cli.environment.put("XDG_CONFIG_HOME", home.resolve("config").toString());
     ok("context", "add", "prod", "--endpoints", "a:1");
     Path file = home.resolve("config/stele/contexts");
@@ -131,7 +131,7 @@ final class ContextCommandTest {
   }
 
   @Test
-  void aBrokenFileIsNamedAndInNobodysWayWhoSaysWhereToGo() throws IOException {
+  void corruptFileIsReportedButExplicitEndpointsWork() throws IOException {
     Path file = home.resolve(".config/stele/contexts");
     Files.createDirectories(file.getParent());
     Files.writeString(file, "# mine\nprod.endpoints = a:1\nwhat is this\n");
@@ -143,7 +143,7 @@ final class ContextCommandTest {
   }
 
   @Test
-  void withoutAHomeThereIsNoPlaceForContexts() {
+  void contextsNeedAHomeDirectory() {
     cli.environment.remove("HOME");
     assertThat(endpoints()).startsWith("127.0.0.1:7400,");
     assertThat(refused("context", "add", "x", "--endpoints", "b:1")).contains("HOME");

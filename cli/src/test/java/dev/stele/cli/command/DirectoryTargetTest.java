@@ -81,7 +81,7 @@ final class DirectoryTargetTest {
   }
 
   @Test
-  void whatAChangeThatWasCutOffHadWrittenGoesWithTheNext() throws IOException {
+  void nextChangeRemovesLeftoversOfAnInterruptedOne() throws IOException {
     DirectoryTarget target = DirectoryTarget.open(directory);
     target.show(Facts.of(1, "settings/a"));
     Path inTheWay = directory.resolve("settings/z");
@@ -97,7 +97,7 @@ final class DirectoryTargetTest {
   }
 
   @Test
-  void aKeyThatIsCalledLikeWhatIsBeingWrittenBlocksNothing() throws IOException {
+  void keyNamedLikeATemporaryFileBlocksNothing() throws IOException {
     String odd = "settings/a.json.part/b";
     DirectoryTarget target = DirectoryTarget.open(directory);
     target.show(Facts.of(1, odd));
@@ -127,7 +127,7 @@ final class DirectoryTargetTest {
 
   /** As earlier releases have left it when they were killed. */
   @Test
-  void aFileThatIsLeftWhereAFolderIsNeededGoes() throws IOException {
+  void staleFileIsRemovedWhereADirectoryIsNeeded() throws IOException {
     DirectoryTarget.open(directory).show(Facts.of(1, "settings/a"));
     Files.createFile(directory.resolve("settings/a.json.part"));
     DirectoryTarget.open(directory).show(Facts.of(2, "settings/a.json.part/b"));
@@ -136,7 +136,7 @@ final class DirectoryTargetTest {
   }
 
   @Test
-  void aFolderOfAnotherProgramThatHasAStatusTooIsLeftAlone() throws IOException {
+  void foreignDirectoryWithAStatusFileIsLeftAlone() throws IOException {
     Files.writeString(directory.resolve("status.json"), "{\"build\":\"green\"}");
     assertThatThrownBy(() -> DirectoryTarget.open(directory))
         .isInstanceOf(CliException.class)

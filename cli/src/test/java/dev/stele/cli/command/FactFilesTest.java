@@ -17,13 +17,13 @@ final class FactFilesTest {
   private static final Path FOLDER = Path.of("/folder");
 
   @Test
-  void ordinaryKeysLookAsTheyAre() {
+  void ordinaryKeysAreNotEscaped() {
     assertThat(FactFiles.path("desired/prod/web")).hasToString("desired/prod/web.json");
     assertThat(FactFiles.path("config/a_b-c.v2")).hasToString("config/a_b-c.v2.json");
   }
 
   @Test
-  void whatAFileSystemWouldTakeForSomethingElseIsWrittenInFull() {
+  void specialPathCharactersArePercentEncoded() {
     assertThat(FactFiles.path("desired/../../etc/passwd"))
         .hasToString("desired/%2E./%2E./etc/passwd.json");
     assertThat(FactFiles.path("desired/.")).hasToString("desired/%2E.json");
@@ -38,7 +38,7 @@ final class FactFilesTest {
   }
 
   @Test
-  void noKeyLeavesTheFolderNorSharesAFile() {
+  void noKeyEscapesTheDirectoryOrSharesAFile() {
     Random random = new Random(1);
     String[] parts = {"..", ".", "", "a", "a.json", "%", "%2E", "~", "-", "\0", "x".repeat(400)};
     Map<Path, String> keys = new HashMap<>();

@@ -15,7 +15,7 @@ final class HashCommandTest {
   private final CliRun cli = new CliRun();
 
   @Test
-  void equalNodesEndWithZero() {
+  void equalHashesExitWithZero() {
     prepare(true, node("n0", 255), node("n1", 255));
     assertThat(cli.run("hash", "-o", "json").out())
         .isEqualTo(
@@ -29,7 +29,7 @@ final class HashCommandTest {
   }
 
   @Test
-  void aDifferenceEndsWithOneEvenWhenANodeIsSilent() {
+  void mismatchExitsWithOneEvenIfANodeIsUnreachable() {
     prepare(false, node("n0", 255), node("n1", -1), silent("n2"));
     CliRun.Result table = cli.run("hash");
     assertThat(table.code()).isEqualTo(1);
@@ -37,7 +37,7 @@ final class HashCommandTest {
   }
 
   @Test
-  void aSilentNodeEndsWithThree() {
+  void unreachableNodeExitsWithThree() {
     prepare(false, node("n0", 255), node("n1", 255), silent("n2"));
     CliRun.Result table = cli.run("hash");
     assertThat(table.code()).isEqualTo(3);

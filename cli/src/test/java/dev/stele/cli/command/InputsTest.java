@@ -34,7 +34,7 @@ final class InputsTest {
   private final CliRun cli = new CliRun();
 
   @Test
-  void aByteOrderMarkIsNoPartOfABody() throws IOException {
+  void byteOrderMarkIsStrippedFromABody() throws IOException {
     Files.writeString(folder.resolve("web.json"), MARK + "{\r\n\"replicas\": 2}\r\n");
     for (String key : List.of("desired/web", "deploys/web")) {
       for (String option : List.of("--json", "--file")) {
@@ -54,7 +54,7 @@ final class InputsTest {
   }
 
   @Test
-  void bytesStayWhatTheyAre() throws IOException {
+  void binaryInputIsUnchanged() throws IOException {
     byte[] bytes = (MARK + "x").getBytes(UTF_16);
     Files.write(folder.resolve("blob"), bytes);
     cli.store.answer(policy(KindPolicy.bytes()));
@@ -94,7 +94,7 @@ final class InputsTest {
   }
 
   @Test
-  void aFileThatIsNotThereIsNamedInWords() {
+  void missingFileGetsAReadableError() {
     assertThat(cli.in(folder).run("txn", "--file", "none.json").err())
         .contains("cannot read " + folder.resolve("none.json") + ": no such file");
   }

@@ -56,7 +56,7 @@ final class KindCommandsTest {
   }
 
   @Test
-  void aNewKindHasDefaultsForWhatNoOptionNames() {
+  void newKindUsesDefaultsForOmittedOptions() {
     nothingStands();
     cli.store.answer(standing(KindPolicy.json()));
     assertThat(cli.run("kind", "set", "deploys", "--type", "json"))
@@ -83,7 +83,7 @@ final class KindCommandsTest {
   }
 
   @Test
-  void whatStandsStaysAndNobodysChangeInBetweenIsOverwritten() {
+  void updateKeepsOtherFieldsAndIsConditionalOnRevision() {
     KindPolicy before =
         KindPolicy.json().withMaxFacts(9).withBudget(new WriteBudget(3, 4)).withJsonSchema("{}");
     stands(before);
@@ -135,7 +135,7 @@ final class KindCommandsTest {
 
   @ParameterizedTest
   @CsvSource({"mark-lost,MARK_LOST", "retire,RETIRE", "IDLE,IDLE", "Mark-Lost,MARK_LOST"})
-  void whatBecomesOfFactsWhenTheirLeaseEndsIsSetByItsWord(String word, LeaseLoss loss) {
+  void setsLeaseEndPolicyByName(String word, LeaseLoss loss) {
     stands(KindPolicy.builtIn());
     cli.store.answer(standing(KindPolicy.builtIn()));
     assertThat(cli.run("kind", "set", "claim", "--on-lease-loss", word).code()).isZero();
@@ -143,7 +143,7 @@ final class KindCommandsTest {
   }
 
   @Test
-  void aBudgetAndASchemaAreTakenAway() {
+  void budgetAndSchemaCanBeRemoved() {
     stands(KindPolicy.json().withBudget(WriteBudget.perSecond(3)).withJsonSchema("{}"));
     cli.store.answer(standing(KindPolicy.json()));
     assertThat(cli.run("kind", "set", "deploys", "--no-budget", "--no-schema").code()).isZero();
@@ -164,13 +164,13 @@ final class KindCommandsTest {
         "kind delete",
         "kind list extra"
       })
-  void wrongUsageEndsWithTwoBeforeAnythingIsAsked(String line) {
+  void usageErrorExitsWithTwoBeforeAnyRequest(String line) {
     assertThat(cli.run(line.split(" ")).code()).isEqualTo(2);
     assertThat(cli.store.asked).isEmpty();
   }
 
   @Test
-  void whatTheStoreRefusesIsToldWithItsField() {
+  void storeRejectionIsReportedWithItsField() {
     stands(KindPolicy.json());
     cli.store.fail(
         new InvalidRequestException(
@@ -239,7 +239,7 @@ final class KindCommandsTest {
   }
 
   @Test
-  void aBodyIsShownEvenIfItsKindCantBeAskedFor() {
+  void bodyIsShownEvenIfTheKindLookupFails() {
     cli.store.answer(fact("deploys/web", "{\"a\":1}"));
     cli.store.fail(new UnavailableException(Reason.NO_QUORUM, "gone", null, null));
     assertThat(cli.run("get", "deploys/web").out()).startsWith("{\"a\":1}\n");

@@ -50,7 +50,7 @@ final class LeaseCommandsTest {
   }
 
   @Test
-  void anAcquisitionForProgramsIsOneDocument() {
+  void acquireAsJsonIsOneDocument() {
     cli.store.answer(new LeaseGrant(A, Duration.ofSeconds(30), true));
     Result result =
         cli.run(
@@ -77,7 +77,7 @@ final class LeaseCommandsTest {
   }
 
   @Test
-  void aLeaseThatSomebodyElseHasIsARefusal() {
+  void acquiringAHeldLeaseIsRefused() {
     cli.store.fail(new LeaseHeldException("h-2 has it", null, "h-2", 40));
     Result result = cli.run("lease", "acquire", "a", "--ttl", "30s", "-o", "json");
     assertThat(result.code()).isEqualTo(1);
@@ -85,7 +85,7 @@ final class LeaseCommandsTest {
   }
 
   @Test
-  void aRenewalSaysForHowLong() {
+  void renewPrintsTheTtl() {
     cli.store.answer(Duration.ofSeconds(30));
     assertThat(cli.run("lease", "renew", "controllers/a", "--token", "41").out())
         .isEqualTo("renewed for 30 s\n");
@@ -119,7 +119,7 @@ final class LeaseCommandsTest {
   }
 
   @Test
-  void aLeaseIsShownForPeopleAndForPrograms() {
+  void leaseIsShownAsTextAndJson() {
     cli.store.answer(Optional.of(info("controllers/a")));
     assertThat(cli.run("lease", "show", "controllers/a").out())
         .contains("holder       h-1", "token        41", "remaining    7.3 s")
@@ -174,7 +174,7 @@ final class LeaseCommandsTest {
         "hold a --ttl 5s",
         "hold a -- true"
       })
-  void wrongArgumentsAreFoundBeforeAnythingIsAsked(String line) {
+  void invalidArgumentsFailBeforeAnyRequest(String line) {
     String[] args = ("lease " + line).split(" ", -1);
     assertThat(cli.run(args).code()).isEqualTo(2);
     assertThat(cli.store.asked).isEmpty();

@@ -36,7 +36,7 @@ final class LeaseHoldCommandTest {
   }
 
   @Test
-  void theCommandKnowsItsLeaseAndItsExitCodeIsPassedOn() throws Exception {
+  void commandReceivesItsLeaseAndItsExitCodeIsReturned() throws Exception {
     Path seen = folder.resolve("seen");
     Result result = hold("echo $STELE_LEASE $STELE_TOKEN >" + seen + "; exit 7");
     assertThat(result).isEqualTo(new Result(7, "", ""));
@@ -47,7 +47,7 @@ final class LeaseHoldCommandTest {
   }
 
   @Test
-  void optionsBehindTheDashesAreTheCommands() {
+  void optionsAfterDoubleDashGoToTheCommand() {
     cli.store.answer(lease);
     String[] line = {
       "lease", "hold", "a", "--ttl", "5s", "--", "sh", "-c", "exit $#", "sh", "--ttl", "-o"
@@ -57,7 +57,7 @@ final class LeaseHoldCommandTest {
   }
 
   @Test
-  void whatSomebodyElseHasIsARefusalAndNothingRuns() {
+  void heldLeaseIsRefusedAndTheCommandDoesNotRun() {
     cli.store.fail(new LeaseHeldException("h-2 has it", null, "h-2", 40));
     Path seen = folder.resolve("seen");
     Result result = cli.run("lease", "hold", "a", "--ttl", "5s", "--", "touch", seen.toString());
@@ -67,7 +67,7 @@ final class LeaseHoldCommandTest {
   }
 
   @Test
-  void aCommandWhoseLeaseIsLostIsEndedAtOnceAndTheCodeIsOne() {
+  void leaseLossStopsTheCommandAndExitsWithOne() {
     lease.takenAwayAtLook = 4;
     Result result = hold("sleep 600");
     assertThat(result.code()).isEqualTo(1);
@@ -76,7 +76,7 @@ final class LeaseHoldCommandTest {
   }
 
   @Test
-  void aCommandIsEndedAtTheDeadlineWhenNothingMoreIsHeard() {
+  void commandIsStoppedAtTheDeadlineWithoutRenewals() {
     lease.remaining = Duration.ofMillis(1);
     Result result = hold("trap '' TERM; sleep 600");
     assertThat(result.code()).isEqualTo(1);
@@ -85,7 +85,7 @@ final class LeaseHoldCommandTest {
 
   /** The shared case 03: what is asked to end shortly before the deadline may do so in order. */
   @Test
-  void aCommandThatEndsWellBecauseItsLeaseCannotBeRenewedIsNoSuccess() {
+  void cleanExitAfterFailedRenewalIsAFailure() {
     // SIGTERM comes 5 s before that.
     lease.endIn(Duration.ofSeconds(6));
     Result result = hold("trap 'exit 0' TERM; while :; do sleep 0.05; done");
@@ -106,7 +106,7 @@ final class LeaseHoldCommandTest {
   }
 
   @Test
-  void aReleaseThatNobodyServesTakesNothingFromTheCommandsSuccess() {
+  void unavailableReleaseDoesNotFailASuccessfulCommand() {
     lease.answer =
         CompletableFuture.failedFuture(
             new UnavailableException(Reason.NO_QUORUM, "no node", null, null));
@@ -116,7 +116,7 @@ final class LeaseHoldCommandTest {
   }
 
   @Test
-  void aCommandThatThereIsNotHasTheShellsCode() {
+  void missingCommandUsesTheShellsExitCode() {
     cli.store.answer(lease);
     assertThat(cli.run("lease", "hold", "a", "--ttl", "5s", "--", "/nonexistent/x").code())
         .isEqualTo(127);

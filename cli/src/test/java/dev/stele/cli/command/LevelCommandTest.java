@@ -47,7 +47,7 @@ final class LevelCommandTest {
   }
 
   @Test
-  void whoHoldsTheNextLevelBackIsNamed() {
+  void namesNodesThatBlockTheNextLevel() {
     knowing(2, 1, 0);
     Result shown = cli.run("cluster", "level");
     assertThat(shown.code()).isZero();
@@ -60,7 +60,7 @@ final class LevelCommandTest {
   }
 
   @Test
-  void whatEveryNodeKnowsIsSwitchedOnWhenAskedTo() {
+  void raisesToTheLevelAllNodesSupportOnRequest() {
     knowing(2, 2);
     assertThat(cli.run("cluster", "level").out())
         .startsWith("feature level 1: every node supports 2; --raise enables it permanently\n");
@@ -82,7 +82,7 @@ final class LevelCommandTest {
   }
 
   @Test
-  void aNodeThatWentBackMeanwhileHoldsItBackToo() {
+  void nodeDowngradedMeanwhileBlocksTheRaise() {
     knowing(2, 2);
     cli.store.fail(new CompareFailedException("node n1 supports levels up to 1", "to", 0));
     Result refused = cli.run("cluster", "level", "--raise");

@@ -61,7 +61,7 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void aListReadsAllPagesBehindTheLastNameThatWasLookedAt() {
+  void listPaginatesFromTheLastScannedName() {
     cli.store.answer(new MemberPage(7, List.of(info("a")), true, "c"));
     cli.store.answer(new MemberPage(8, List.of(lost("d")), false, ""));
     Result result =
@@ -88,14 +88,14 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void aListForProgramsStopsAtItsLimitAndSaysThatThereIsMore() {
+  void jsonListStopsAtItsLimitAndReportsMore() {
     cli.store.answer(new MemberPage(7, List.of(info("a")), true, "a"));
     assertThat(cli.run("member", "list", "--limit", "1", "-o", "json").out())
         .isEqualTo("{\"revision\":7,\"members\":[" + A + "],\"more\":true}\n");
   }
 
   @Test
-  void aMemberIsShownForPeopleAndForPrograms() {
+  void memberIsShownAsTextAndJson() {
     Fact<Member> fact = new Fact<>(Keys.member("a"), body(), 2, 7, 4, Optional.of(LEASE));
     cli.store.answer(new Got<>(Optional.of(fact), ScriptedStore.info()));
     assertThat(cli.run("member", "show", "a").out())
@@ -106,7 +106,7 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void aMemberThatThereIsNotIsNotFound() {
+  void missingMemberIsNotFound() {
     cli.store.answer(new Got<>(Optional.empty(), ScriptedStore.info()));
     Result result = cli.run("member", "show", "a");
     assertThat(result.code()).isEqualTo(1);
@@ -114,7 +114,7 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void whoAwaitsAMemberGetsItAndNotItsNeighbours() {
+  void awaitByNameReturnsOnlyThatMember() {
     cli.store.answer(List.of(info("a"), info("ab")));
     assertThat(cli.run("member", "await", "a", "--timeout", "30s", "-o", "json").out())
         .isEqualTo(A + "\n");
@@ -129,7 +129,7 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void whoAwaitsMembersByLabelGetsAtLeastAsManyAsWereAskedFor() {
+  void awaitByLabelReturnsAtLeastTheRequestedCount() {
     cli.store.answer(List.of(info("a"), info("b")));
     String[] line = {"member", "await", "--label", "zone", "--count", "2", "--wait", "10m"};
     assertThat(cli.run(line).out()).contains("\na  ", "\nb  ");
@@ -143,7 +143,7 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void whoAwaitsInVainIsToldWhatIsMissing() {
+  void awaitTimeoutReportsWhatIsMissing() {
     cli.store.fail(new TimeoutException());
     cli.store.answer(List.of(info("a")));
     Result result = cli.run("member", "await", "--count", "2", "--health", "healthy,degraded");
@@ -156,14 +156,14 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void aStoreThatIsAwayIsNotAMemberThatIs() {
+  void awaitExitsWithThreeIfTheStoreIsUnavailable() {
     cli.store.fail(new TimeoutException());
     cli.store.fail(new UnavailableException(Reason.NO_QUORUM, "no node", null, null));
     assertThat(cli.run("member", "await", "a").code()).isEqualTo(3);
   }
 
   @Test
-  void aReportSaysWhatItsOptionsSayAndNoMore() {
+  void reportSendsOnlyTheGivenOptions() {
     cli.store.answer(List.of(new ReportOutcome.Written(17)));
     String[] line = {"member", "report", "a", "--token", "41", "--capacity", "slots=3"};
     assertThat(cli.run(line)).isEqualTo(new Result(0, "revision 17\n", ""));
@@ -171,7 +171,7 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void aReportThatIsNotWorthAWriteIsNoFailure() {
+  void unchangedReportIsNotAFailure() {
     cli.store.answer(List.of(new ReportOutcome.Unchanged()));
     String[] line = {
       "member",
@@ -197,7 +197,7 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void whatBecameOfAReportIsItsExitCode() {
+  void reportOutcomeSetsTheExitCode() {
     assertThat(reportedWith(new ReportOutcome.Lost("over")).code()).isEqualTo(1);
     assertThat(reportedWith(new ReportOutcome.Deferred(Duration.ofMillis(300))).err())
         .contains("\"reason\":\"OVER_BUDGET\"", "retry after 300 ms");
@@ -213,7 +213,7 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void aDrainIsAReportOfHealthAlone() {
+  void drainReportsOnlyHealth() {
     cli.store.answer(List.of(new ReportOutcome.Written(17)));
     assertThat(cli.run("member", "drain", "a", "--token", "41", "-o", "json").out())
         .isEqualTo("{\"name\":\"a\",\"outcome\":\"WRITTEN\",\"revision\":17}\n");
@@ -224,7 +224,7 @@ final class MemberCommandsTest {
   }
 
   @Test
-  void aLifeIsEndedByItsToken() {
+  void deregistersByFencingToken() {
     cli.store.answer(new LeaseChange(LEASE, 50, true));
     assertThat(cli.run("member", "deregister", "a", "--token", "41", "-o", "json").out())
         .isEqualTo("{\"revision\":50,\"key\":\"member/a\",\"duplicate\":true}\n");
@@ -257,7 +257,7 @@ final class MemberCommandsTest {
         "drain a",
         "deregister a --token 0"
       })
-  void wrongArgumentsAreFoundBeforeAnythingIsAsked(String line) {
+  void invalidArgumentsFailBeforeAnyRequest(String line) {
     Result result = cli.run(("member " + line).split(" "));
     assertThat(result.code()).as(result.err()).isEqualTo(2);
     assertThat(cli.store.asked).isEmpty();

@@ -55,7 +55,7 @@ final class MemberRegisterCommandTest {
 
   @Test
   @EnabledOnOs(OS.LINUX)
-  void theCommandKnowsItsLifeAndTheMemberIsDeregisteredBehindIt() throws Exception {
+  void commandReceivesItsRegistrationAndMemberDeregistersAfter() throws Exception {
     cli.store.answer(new ScriptedMember(lease));
     Path seen = folder.resolve("seen");
     String script = "echo $STELE_LEASE $STELE_TOKEN $STELE_INCARNATION >" + seen + "; exit 7";
@@ -66,7 +66,7 @@ final class MemberRegisterCommandTest {
 
   @Test
   @EnabledOnOs(OS.LINUX)
-  void aCommandWhoseLifeIsOverIsEnded() {
+  void commandIsStoppedWhenTheRegistrationIsLost() {
     lease.takenAwayAtLook = 4;
     cli.store.answer(new ScriptedMember(lease));
     Result result = register("--", "sleep", "600");
@@ -78,7 +78,7 @@ final class MemberRegisterCommandTest {
 
   @Test
   @EnabledOnOs(OS.LINUX)
-  void aCommandThatWasAskedToEndBecauseOfTheLeaseIsNoSuccess() {
+  void commandStoppedBecauseOfTheLeaseIsAFailure() {
     // SIGTERM comes 5 s before the end.
     lease.remaining = Duration.ofSeconds(5);
     cli.store.answer(new ScriptedMember(lease));
@@ -88,7 +88,7 @@ final class MemberRegisterCommandTest {
   }
 
   @Test
-  void withoutACommandTheLifeIsToldAndLastsUntilItIsLost() {
+  void withoutACommandPrintsAndHoldsTheRegistrationUntilLost() {
     lease.takeAway();
     cli.store.answer(new ScriptedMember(lease));
     Result result = register();
@@ -101,7 +101,7 @@ final class MemberRegisterCommandTest {
   }
 
   @Test
-  void aLifeForProgramsIsOneDocument() {
+  void registrationAsJsonIsOneDocument() {
     lease.takeAway();
     cli.store.answer(new ScriptedMember(lease));
     assertThat(register("-o", "json").out())
@@ -149,14 +149,14 @@ final class MemberRegisterCommandTest {
   }
 
   @Test
-  void withoutOptionsAMemberIsHealthyAndItsIncarnationTheStores() {
+  void defaultsToHealthyWithAStoreAssignedIncarnation() {
     cli.store.fail(fenced());
     register();
     assertThat(asked()).isEqualTo(Registration.of("rack1/node7", "h:1"));
   }
 
   @Test
-  void aLifeThatIsAliveIsWaitedForIfThatIsWanted() {
+  void waitsForALiveRegistrationToEndOnRequest() {
     cli.store.fail(fenced());
     cli.store.answer(List.of());
     lease.takeAway();
@@ -183,7 +183,7 @@ final class MemberRegisterCommandTest {
   }
 
   @Test
-  void whoWaitsTooLongIsToldThatTheLifeIsAlive() {
+  void waitTimeoutReportsThatTheMemberIsAlive() {
     cli.store.fail(fenced());
     cli.store.fail(new TimeoutException());
     Result result = register("--incarnation", "12", "--wait", "1s");
@@ -192,7 +192,7 @@ final class MemberRegisterCommandTest {
   }
 
   @Test
-  void whoDoesNotWaitIsRefusedAtOnce() {
+  void liveMemberIsRefusedImmediatelyWithoutWait() {
     cli.store.fail(fenced());
     assertThat(register("--incarnation", "12").code()).isEqualTo(1);
     assertThat(cli.store.asked).noneMatch(call -> call.get(0).equals("await"));
@@ -216,7 +216,7 @@ final class MemberRegisterCommandTest {
         "register a --address h:1 --label zone",
         "register a --address h:1 --endpoint web"
       })
-  void wrongArgumentsAreFoundBeforeAnythingIsAsked(String line) {
+  void invalidArgumentsFailBeforeAnyRequest(String line) {
     Result result = cli.run(("member " + line).split(" "));
     assertThat(result.code()).as(result.err()).isEqualTo(2);
     assertThat(cli.store.asked).isEmpty();

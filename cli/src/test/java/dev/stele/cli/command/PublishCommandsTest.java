@@ -59,7 +59,7 @@ final class PublishCommandsTest {
   }
 
   @Test
-  void whatIsPublishedOnceIsListedAsTheLatest() {
+  void publishedSnapshotIsListedAsLatest() {
     Result published = publish();
     assertThat(published.err()).isEmpty();
     assertThat(published.code()).isZero();
@@ -73,7 +73,7 @@ final class PublishCommandsTest {
   }
 
   @Test
-  void programsGetALineAnEventAndOneDocumentForTheList() {
+  void jsonHasOneLinePerEventAndOneDocumentPerList() {
     assertThat(publish("-o", "json").out().lines())
         .hasSize(2)
         .anyMatch(line -> line.startsWith("{\"event\":\"TOOK_OVER\""))
@@ -85,7 +85,7 @@ final class PublishCommandsTest {
   }
 
   @Test
-  void onlyTheNewestStay() {
+  void keepsOnlyTheNewestSnapshots() {
     for (int i = 0; i < 4; i++) {
       assertThat(publish("--keep", "2").code()).isZero();
     }
@@ -93,7 +93,7 @@ final class PublishCommandsTest {
   }
 
   @Test
-  void whileAnotherPublishesItIsRefused() {
+  void concurrentPublisherIsRefused() {
     cli.store.fail(new LeaseHeldException("h-2 has it", null, "h-2", 40));
     Result result = cli.run("snapshot", "publish", "backups", "--once");
     assertThat(result.code()).isEqualTo(1);
@@ -102,7 +102,7 @@ final class PublishCommandsTest {
   }
 
   @Test
-  void aStoreThatDoesNotAnswerIsToldAndNothingIsPublished() {
+  void unavailableStoreIsReportedAndNothingIsPublished() {
     cli.store.answer(lease);
     cli.store.fail(new UnavailableException(Reason.NO_QUORUM, "no node", null, null));
     Result result = cli.run("snapshot", "publish", "backups", "--once");
@@ -112,7 +112,7 @@ final class PublishCommandsTest {
   }
 
   @Test
-  void aFolderWhoseParentIsNotThereIsNotMade() {
+  void directoryWithMissingParentIsNotCreated() {
     cli.store.answer(lease);
     cli.store.answer(new Page<>(7, List.of(), Optional.empty(), ScriptedStore.info()));
     cli.store.answer(new ClusterStatus(1, 2, List.of(), ScriptedStore.info()));
@@ -133,7 +133,7 @@ final class PublishCommandsTest {
     "backups, --after-revisions, -1, --after-revisions",
     "backups, --keep-age, 87841h, --keep-age"
   })
-  void whatIsOutOfRangeIsNamedBeforeAnybodyIsAsked(
+  void outOfRangeOptionsFailBeforeAnyRequest(
       String place, String option, String value, String named) {
     Result result = cli.run("snapshot", "publish", place, "--once", option, value);
     assertThat(result.code()).isEqualTo(2);
@@ -142,7 +142,7 @@ final class PublishCommandsTest {
   }
 
   @Test
-  void aPointerToNothingIsToldByTheList() throws IOException {
+  void listReportsADanglingPointer() throws IOException {
     publish();
     Files.writeString(
         directory.resolve("backups/latest"),
@@ -155,7 +155,7 @@ final class PublishCommandsTest {
   }
 
   @Test
-  void aPlaceThatIsNotThereCantBeListed() {
+  void listFailsForAMissingLocation() {
     Result result = cli.run("snapshot", "list", "nowhere");
     assertThat(result.code()).isEqualTo(3);
     assertThat(result.err()).contains("nowhere");

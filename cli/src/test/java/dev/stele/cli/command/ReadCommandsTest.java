@@ -53,7 +53,7 @@ final class ReadCommandsTest {
   }
 
   @Test
-  void aFactForPeopleIsItsBodyAndWhereItStands() {
+  void factAsTextShowsBodyAndRevision() {
     cli.store.answer(got("desired/web"));
     assertThat(cli.run("get", "desired/web"))
         .isEqualTo(
@@ -67,7 +67,7 @@ final class ReadCommandsTest {
   }
 
   @Test
-  void aLocalReadTellsItsAge() {
+  void localReadShowsItsStaleness() {
     cli.store.answer(got("desired/web"));
     assertThat(cli.run("get", "desired/web", "--local").out())
         .endsWith("as of revision 7 of node n0, which was up to date 250 ms ago\n");
@@ -93,7 +93,7 @@ final class ReadCommandsTest {
   }
 
   @Test
-  void whatIsNotThereEndsWithOne() {
+  void missingFactExitsWithOne() {
     cli.store.answer(new Got<>(Optional.empty(), ScriptedStore.info()));
     assertThat(cli.run("get", "desired/web", "-o", "json"))
         .isEqualTo(
@@ -153,7 +153,7 @@ final class ReadCommandsTest {
   }
 
   @Test
-  void aLimitAboveAPageIsSharedOutOverPages() {
+  void limitAbovePageSizeSpansPages() {
     PageToken token = PageToken.of(new byte[] {1}, 7);
     cli.store.answer(page(Collections.nCopies(1_000, fact("desired/a")), Optional.of(token)));
     cli.store.answer(page(List.of(fact("desired/b")), Optional.of(token)));
@@ -197,7 +197,7 @@ final class ReadCommandsTest {
   }
 
   @Test
-  void whoMadeAChangeIsSaidWhereItIsKnown() {
+  void showsTheAuthorOfAChangeIfKnown() {
     String alice = "spiffe://prod/client/alice";
     Fact<byte[]> fact = new Fact<>(Keys.raw("desired/a"), THREE, 2, 7, 4, Optional.empty(), alice);
     cli.store.answer(new Got<>(Optional.of(fact), ScriptedStore.info()));

@@ -105,7 +105,7 @@ final class ReplicaRunCommandTest {
   }
 
   @Test
-  void eachFactHasAFileThatGoesWithIt() throws IOException {
+  void eachFactHasAFileThatIsDeletedWithIt() throws IOException {
     publish(10, "settings/a", "settings/b/c", "other/x");
     assertThat(run("--to-dir", "facts").out()).isEqualTo("revision 10: 2 facts\n");
     assertThat(files("facts"))
@@ -121,14 +121,14 @@ final class ReplicaRunCommandTest {
   }
 
   @Test
-  void oneKeyIsNotWhatBeginsLikeIt() throws IOException {
+  void singleKeyIsNotTreatedAsAPrefix() throws IOException {
     publish(10, "settings/a", "settings/ab");
     assertThat(run("--to-dir", "facts", "--key", "settings/a").code()).isZero();
     assertThat(files("facts")).containsExactly("settings/a.json", "status.json");
   }
 
   @Test
-  void aFolderWithSomethingElseIsLeftAlone() throws IOException {
+  void directoryWithForeignFilesIsLeftAlone() throws IOException {
     publish(10, "settings/a");
     Files.writeString(Files.createDirectory(directory.resolve("mine")).resolve("letter"), "dear");
     Result result = run("--to-dir", "mine");
@@ -138,7 +138,7 @@ final class ReplicaRunCommandTest {
   }
 
   @Test
-  void nothingIsWrittenBehindALink() throws IOException {
+  void doesNotWriteThroughSymlinks() throws IOException {
     publish(10, "settings/a");
     assertThat(run("--to-dir", "facts").code()).isZero();
     Files.delete(directory.resolve("facts/settings/a.json"));
@@ -164,7 +164,7 @@ final class ReplicaRunCommandTest {
   }
 
   @Test
-  void whatTheCheckRefusesIsNotWritten() throws IOException {
+  void stateRejectedByTheCheckIsNotWritten() throws IOException {
     publish(10, "settings/a");
     publish(11, "settings/a", "settings/bad");
     String check =

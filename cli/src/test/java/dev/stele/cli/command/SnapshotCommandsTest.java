@@ -57,7 +57,7 @@ final class SnapshotCommandsTest {
   }
 
   @Test
-  void whatIsSavedIsSound() {
+  void savedSnapshotIsValid() {
     answerPage(Optional.of(PageToken.of(BODY, 7)), "config/a", "config/b");
     answerStatus();
     answerPage(Optional.empty(), "desired/a");
@@ -71,7 +71,7 @@ final class SnapshotCommandsTest {
   }
 
   @Test
-  void whatOneNodeHasIsSavedWhereThatIsAskedFor() {
+  void localOptionSavesWithLocalReads() {
     answerPage(Optional.empty(), "config/a");
     answerStatus();
     assertThat(cli.run("snapshot", "save", "a.snapshot", "--local").code()).isZero();
@@ -80,7 +80,7 @@ final class SnapshotCommandsTest {
   }
 
   @Test
-  void permissionsAreSavedInTheirPlaceAndMakeAFileOfFormatTwo() throws IOException {
+  void permissionsAreSavedInKeyOrderInFormatTwo() throws IOException {
     answerPage(Optional.of(PageToken.of(BODY, 7)), "config/a");
     cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info()));
     answerPage(Optional.empty(), "zone/a", "zone/b");
@@ -99,7 +99,7 @@ final class SnapshotCommandsTest {
   }
 
   @Test
-  void permissionsBehindAllOtherFactsAreSavedToo() {
+  void permissionsThatSortLastAreSaved() {
     answerPage(Optional.empty(), "config/a");
     cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info()));
     answerPage(Optional.empty(), "stele-auth/mode");
@@ -118,7 +118,7 @@ final class SnapshotCommandsTest {
   }
 
   @Test
-  void aRestoreTellsOfPermissionsThatAreBack() throws IOException {
+  void restoreReportsRestoredPermissions() throws IOException {
     SnapshotHeader header =
         new SnapshotHeader("c-1", 0, 7, 0, 3, Instant.EPOCH, List.of(), "test", 2);
     byte[] enforce = "enforce".getBytes(StandardCharsets.UTF_8);
@@ -136,7 +136,7 @@ final class SnapshotCommandsTest {
   }
 
   @Test
-  void damageIsShownWithItsPlace() throws IOException {
+  void corruptionIsReportedWithItsLocation() throws IOException {
     answerPage(Optional.empty(), "config/a");
     answerStatus();
     cli.run("snapshot", "save", "a.snapshot");
@@ -149,7 +149,7 @@ final class SnapshotCommandsTest {
   }
 
   @Test
-  void historyThatWasCompactedMeanwhileCostsAnotherTry() {
+  void saveRetriesAfterCompaction() {
     answerPage(Optional.of(PageToken.of(BODY, 7)), "config/a");
     answerStatus();
     cli.store.fail(new CompactedException("compacted", null, 8));
@@ -159,7 +159,7 @@ final class SnapshotCommandsTest {
   }
 
   @Test
-  void aStoreThatKeepsTooLittleHistoryIsToldAndTheOldFileStays() throws IOException {
+  void tooShortHistoryIsReportedAndTheOldFileIsKept() throws IOException {
     Files.write(file, BODY);
     for (int i = 0; i < 3; i++) {
       cli.store.fail(new CompactedException("compacted", null, 8));
@@ -172,7 +172,7 @@ final class SnapshotCommandsTest {
   }
 
   @Test
-  void aFileThatCannotBeIsRefusedBeforeAnybodyIsAsked() {
+  void invalidPathFailsBeforeAnyRequest() {
     Result result = cli.run("snapshot", "save", "nowhere/a.snapshot");
     assertThat(result.code()).isEqualTo(2);
     assertThat(result.err()).contains("nowhere");

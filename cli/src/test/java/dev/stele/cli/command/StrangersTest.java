@@ -58,8 +58,7 @@ final class StrangersTest {
 
   @Test
   @Tag("long")
-  void aNodeOfTheLostClusterThatComesBackIsNotLetInAndANewOneIs()
-      throws IOException, InterruptedException {
+  void lostClustersNodeIsRejectedAndANewNodeJoins() throws IOException, InterruptedException {
     try (LostCluster cluster = cluster()) {
       cluster.nodes.kill(2);
       for (int node = 0; node < 2; node++) {
@@ -90,8 +89,7 @@ final class StrangersTest {
   }
 
   @Test
-  void nodesThatWereStartedWithNothingFormAClusterOfTheirOwnOrNone()
-      throws IOException, InterruptedException {
+  void emptyNodesFormTheirOwnClusterOrNone() throws IOException, InterruptedException {
     try (LostCluster cluster = cluster()) {
       cluster.lose();
       cluster.restore(0, snapshot, OptionalLong.empty());

@@ -119,7 +119,7 @@ final class TxnCommandTest {
         "{\"compares\":[{\"key\":\"a/b\",\"exists\":true,\"relation\":\"LESS\"}]};compares[0].exists: supports only",
         "{\"guards\":[{\"name\":\"l\"}]};guards[0].token: is missing",
       })
-  void whatIsWrongIsNamedByItsPath(String file, String message) {
+  void errorNamesTheJsonPath(String file, String message) {
     assertThatThrownBy(() -> TxnFile.parse(file))
         .isInstanceOf(CliException.class)
         .hasMessageContaining(message.split(";", -1)[0]);
@@ -178,7 +178,7 @@ final class TxnCommandTest {
   }
 
   @Test
-  void jsonIsComparedByWhatItSaysAndOnlyWhereItStillStands() {
+  void jsonIsComparedByValueAndGuardedByRevision() {
     var key = Keys.raw("deploys/a");
     var unchanged = Compare.modRevision(key, Relation.EQUAL, 7);
     cli.stdin(
@@ -193,7 +193,7 @@ final class TxnCommandTest {
   }
 
   @Test
-  void whatIsNotTheSameRunsTheElseBranchWhereItStillStands() {
+  void differentJsonRunsTheElseBranch() {
     cli.stdin(
         "{\"compares\":[{\"key\":\"deploys/a\",\"body\":{\"v\":2}},"
             + "{\"key\":\"deploys/a\",\"version\":4}],"
@@ -203,7 +203,7 @@ final class TxnCommandTest {
   }
 
   @Test
-  void whereAnotherCompareDoesNotHoldTheElseBranchRunsUnderThatOne() {
+  void elseBranchIsGuardedByTheOtherFailedCompare() {
     var version = Compare.version(Keys.raw("deploys/a"), Relation.EQUAL, 5);
     cli.stdin(
         "{\"compares\":[{\"key\":\"deploys/a\",\"body\":{\"v\":1}},"
@@ -215,7 +215,7 @@ final class TxnCommandTest {
   }
 
   @Test
-  void aWrongFileEndsWithTwoAndItsPathIsTheField() {
+  void invalidFileExitsWithTwoAndNamesThePathAsField() {
     Result result = cli.stdin("{\"then\":[{}]}").run("txn", "--file", "-", "-o", "json");
     assertThat(result.code()).isEqualTo(2);
     assertThat(result.err()).contains("\"field\":\"then[0]\"");

@@ -85,7 +85,7 @@ final class WatchCommandTest {
   }
 
   @Test
-  void eventsForPeopleAreRowsAndStatesAreSaidBeside() {
+  void textOutputHasEventRowsAndSeparateStateMessages() {
     cli.store.watch(
         listener -> {
           live(listener);
@@ -105,7 +105,7 @@ final class WatchCommandTest {
   }
 
   @Test
-  void whoMadeAChangeIsSaidWhereItIsKnown() {
+  void showsTheAuthorOfAChangeIfKnown() {
     String alice = "spiffe://prod/client/alice";
     Fact<byte[]> first =
         new Fact<>(Keys.raw("desired/a"), FIVE, 2, 9, 4, Optional.empty(), "token:ci");
@@ -138,7 +138,7 @@ final class WatchCommandTest {
   }
 
   @Test
-  void firstFactsAreHeldUntilTheyAreComplete() {
+  void initialStateIsBufferedUntilComplete() {
     cli.store.watch(
         listener -> {
           live(listener);
@@ -214,7 +214,7 @@ final class WatchCommandTest {
   }
 
   @Test
-  void compactedEndsWithOneAndSaysTheFloor() {
+  void compactedExitsWithOneAndShowsTheCompactionRevision() {
     cli.store.watch(
         listener -> {
           throw new CompactedException("below the floor", "create.from_revision", 40);
@@ -227,7 +227,7 @@ final class WatchCommandTest {
   }
 
   @Test
-  void badInputEndsWithTwo() {
+  void badInputExitsWithTwo() {
     assertThat(cli.run("watch", "--from", "0").code()).isEqualTo(2);
     assertThat(cli.run("watch", "--from", "3", "--initial").code()).isEqualTo(2);
     assertThat(cli.run("watch", "--count", "0").code()).isEqualTo(2);
@@ -242,7 +242,7 @@ final class WatchCommandTest {
   }
 
   @Test
-  void whatNoNodeBeginsInTimeEndsWithThree() {
+  void watchStartTimeoutExitsWithThree() {
     cli.store.watch(
         listener ->
             listener.onStatus(
@@ -257,7 +257,7 @@ final class WatchCommandTest {
   }
 
   @Test
-  void aReaderThatGoesAwayEndsItQuietly() {
+  void brokenPipeEndsTheWatchQuietly() {
     cli.store.watch(
         listener -> {
           live(listener);
@@ -267,7 +267,7 @@ final class WatchCommandTest {
   }
 
   @Test
-  void firstFactsTooLargeToBeHeldArePrintedAsTheyComeAndALossIsTheEnd() {
+  void oversizedInitialStateIsStreamedAndAnInterruptionIsFatal() {
     byte[] large = new byte[(int) WatchPrinter.MAX_HELD_BYTES / 2 + 1];
     cli.store.watch(
         listener -> {

@@ -111,7 +111,7 @@ final class WatchdogTest {
   }
 
   @Test
-  void nothingRunsBeforeADeadlineIsTold() throws Exception {
+  void commandDoesNotStartBeforeADeadlineIsSet() throws Exception {
     try (Watchdog watchdog = start("echo $$ >$PIDS")) {
       watchdog.abandon();
       assertThat(watchdog.awaitEnd(LONG)).isTrue();
@@ -133,7 +133,7 @@ final class WatchdogTest {
   }
 
   @Test
-  void whatHasLeftTheGroupIsKilledAtTheDeadlineToo() throws Exception {
+  void processOutsideTheGroupIsKilledAtTheDeadline() throws Exception {
     String inner =
         "trap \"\" TERM; echo $$ $PPID >$PIDS.new; mv $PIDS.new $PIDS; sleep 600; sleep 600";
     // Each timeout makes a group of its own, and setsid a session.
@@ -147,7 +147,7 @@ final class WatchdogTest {
   }
 
   @Test
-  void whatHasLeftTheGroupStartsNothingWhileItIsKilled() throws Exception {
+  void processOutsideTheGroupCannotForkWhileBeingKilled() throws Exception {
     // Has another child every moment, in a session of its own.
     String inner =
         "while :; do setsid sleep 600 & kill -9 $old; wait ${old:-0}; old=$!; : >$PIDS; done";
@@ -174,7 +174,7 @@ final class WatchdogTest {
 
   /** With a sudo that makes another user, but not root, of this one. */
   @Test
-  void whatRunsAsAnotherUserIsEndedBySudo() throws Exception {
+  void processOfAnotherUserIsStoppedWithSudo() throws Exception {
     OtherUsers users = OtherUsers.in(folder);
     Path fifo = folder.resolve("pipe");
     assertThat(new ProcessBuilder("mkfifo", "-m", "666", fifo.toString()).start().waitFor())
@@ -211,7 +211,7 @@ final class WatchdogTest {
   }
 
   @Test
-  void aLaterDeadlineCountsAndAnEarlierOneTakesNothingAway() throws Exception {
+  void deadlineCanBeExtendedButNotShortened() throws Exception {
     try (Watchdog watchdog = start(STUBBORN)) {
       long first = Watchdog.bootMillis() + ONCE_IT_RUNS.toMillis();
       watchdog.until(first);
@@ -247,7 +247,7 @@ final class WatchdogTest {
   }
 
   @Test
-  void whatTheCommandLeavesBehindIsEndedWithIt() throws Exception {
+  void leftoverProcessesAreStoppedWithTheCommand() throws Exception {
     try (Watchdog watchdog = start("sleep 600 & echo $! >$PIDS; exit 3")) {
       watchdog.until(Watchdog.bootMillis() + 600_000);
       assertThat(watchdog.awaitEnd(LONG)).isTrue();
@@ -258,7 +258,7 @@ final class WatchdogTest {
   }
 
   @Test
-  void whenEverybodyWasStoppedPastTheDeadlineTheCommandIsKilledAtOnce() throws Exception {
+  void commandIsKilledAtOnceAfterAPausePastTheDeadline() throws Exception {
     try (Watchdog watchdog = start(STUBBORN)) {
       long deadline = Watchdog.bootMillis() + ONCE_IT_RUNS.toMillis();
       watchdog.until(deadline);
@@ -300,7 +300,7 @@ final class WatchdogTest {
   }
 
   @Test
-  void theWholeGroupIsKilledWhenTheHolderIs() throws Exception {
+  void processGroupIsKilledWhenTheHolderIsKilled() throws Exception {
     Process holder =
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),

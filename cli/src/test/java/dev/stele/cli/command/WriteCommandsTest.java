@@ -101,7 +101,7 @@ final class WriteCommandsTest {
   }
 
   @Test
-  void badInputEndsWithTwoBeforeAnythingIsConnected() {
+  void badInputExitsWithTwoBeforeConnecting() {
     String[][] wrong = {
       {"put", "desired/web"},
       {"put", "desired/web", "--json", "{"},
@@ -150,7 +150,7 @@ final class WriteCommandsTest {
   }
 
   @Test
-  void aRefusalEndsWithOneAndSaysWhatToDo() {
+  void refusalExitsWithOneAndGivesAdvice() {
     cli.store.fail(
         new CompareFailedException("the fact stands at revision 7, not 5", "if_revision", 7));
     Result result = cli.run("put", "desired/web", "--replicas", "1", "--if-revision", "5");
@@ -190,7 +190,7 @@ final class WriteCommandsTest {
   @EnumSource(
       value = Reason.class,
       names = {"SESSION_EXPIRED", "SEQUENCE_TOO_OLD"})
-  void anExpiredSessionShowsAsWhatItIs(Reason reason) {
+  void expiredSessionIsReportedAsExpired(Reason reason) {
     cli.store.fail(
         new SessionExpiredException(reason, "used too long ago", "header.session", null));
     assertThat(cli.run("delete", "desired/a"))
@@ -226,13 +226,13 @@ final class WriteCommandsTest {
   }
 
   @Test
-  void withoutAMajorityTheCodeIsThree() {
+  void noQuorumExitsWithThree() {
     cli.store.fail(new UnavailableException(Reason.NO_QUORUM, "no majority", null, null));
     assertThat(cli.run("put", "desired/a", "--replicas", "1").code()).isEqualTo(3);
   }
 
   @Test
-  void aDeleteSaysHowMuchIsGone() {
+  void deletePrintsTheDeletedCount() {
     cli.store.answer(new Deleted(9, 2, false, ScriptedStore.info()));
     Result many = cli.run("delete", "desired/prod/", "--prefix", "-o", "json");
     assertThat(many.out())
@@ -249,7 +249,7 @@ final class WriteCommandsTest {
   }
 
   @Test
-  void theEndpointsAreTheOptionsThenTheVariablesThenThoseOfALocalCluster() {
+  void endpointPrecedenceIsOptionThenVariableThenLocalCluster() {
     for (int i = 0; i < 3; i++) {
       cli.store.answer(written());
     }

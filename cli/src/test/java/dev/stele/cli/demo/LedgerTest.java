@@ -17,7 +17,7 @@ final class LedgerTest {
   }
 
   @Test
-  void whoWasDeposedIsRefusedOnceTheNextLeaderHasBeenThere() {
+  void deposedLeaderIsFencedAfterItsSuccessorsFirstAccess() {
     assertThat(write(5, "web", 6)).isEqualTo(Answer.YES);
     assertThat(ledger.look(9, "web7")).isEqualTo(Answer.NO);
     assertThat(write(5, "web", 7)).isEqualTo(Answer.REFUSED);
@@ -28,7 +28,7 @@ final class LedgerTest {
   }
 
   @Test
-  void whatWasDoneTwiceOrNotAtAllIsFound() {
+  void detectsDuplicateAndMissingActions() {
     write(5, "web", 6);
     write(9, "web", 6);
     assertThat(ledger.problems(Map.of("web", 8L, "api", 3L)))

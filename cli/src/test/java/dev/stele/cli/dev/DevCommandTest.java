@@ -54,7 +54,7 @@ final class DevCommandTest {
   }
 
   @Test
-  void aNodeThatEndsWhileItStartsShowsTheEndOfItsLogAndLeavesNothing() throws IOException {
+  void startupCrashShowsTheLogTailAndCleansUp() throws IOException {
     launcher(
         """
         #!/bin/sh
@@ -84,7 +84,7 @@ final class DevCommandTest {
   }
 
   @Test
-  void aStrangersDirectoryIsNeitherUsedNorWiped() throws IOException {
+  void foreignDirectoryIsNeitherUsedNorWiped() throws IOException {
     Files.createDirectories(folder.resolve("mine"));
     Files.writeString(folder.resolve("mine/letter.txt"), "dear");
     Result result = cli.run("dev", "--fresh", "--data", "mine");
@@ -102,7 +102,7 @@ final class DevCommandTest {
   }
 
   @Test
-  void whatTheClusterDidNotWriteOutlivesFresh() throws IOException {
+  void freshKeepsForeignFiles() throws IOException {
     Path data = folder.resolve(".stele/dev");
     DevPlan.create(data, 1, port).save();
     Files.writeString(data.resolve("dev.lock"), "");
@@ -128,7 +128,7 @@ final class DevCommandTest {
   }
 
   @Test
-  void otherOptionsThanThoseOfTheDataAreRefused() throws IOException {
+  void rejectsOptionsThatConflictWithExistingData() throws IOException {
     DevPlan.create(folder.resolve(".stele/dev"), 3, port).save();
     Files.writeString(folder.resolve(".stele/dev/dev.lock"), "");
     assertThat(cli.run("dev", "--detach", "--nodes", "5").err()).contains("has 3 nodes");
@@ -190,7 +190,7 @@ final class DevCommandTest {
   }
 
   @Test
-  void aNodeIsToldTheSettingsThatItIsStartedWith() throws Exception {
+  void nodeReceivesItsStartupSettings() throws Exception {
     Path script = folder.resolve("told.sh");
     Files.writeString(script, "#!/bin/sh\necho \"$@\" > told.tmp && mv told.tmp told\n");
     assertThat(script.toFile().setExecutable(true)).isTrue();
@@ -206,7 +206,7 @@ final class DevCommandTest {
   }
 
   @Test
-  void readinessIsWhatHealthSays() {
+  void readinessFollowsTheHealthCheck() {
     int[] status = {503};
     health.createContext(
         "/readyz",

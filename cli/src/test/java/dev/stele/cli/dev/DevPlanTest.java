@@ -24,7 +24,7 @@ final class DevPlanTest {
   @TempDir private Path folder;
 
   @Test
-  void whatIsSavedIsFoundAgain() throws IOException {
+  void savedPlanRoundTrips() throws IOException {
     DevPlan plan = DevPlan.create(folder.resolve("dev"), 5, 8400);
     plan.save();
     assertThat(DevPlan.load(folder.resolve("dev"))).contains(plan);
@@ -70,7 +70,7 @@ final class DevPlanTest {
   }
 
   @Test
-  void theSecretIsForItsOwnerOnlyAndInNoText() throws IOException {
+  void secretIsOwnerOnlyAndAbsentFromText() throws IOException {
     DevPlan plan = DevPlan.create(folder, 1, 8400);
     plan.save();
     for (Path file :

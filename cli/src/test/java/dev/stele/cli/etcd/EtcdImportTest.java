@@ -90,7 +90,7 @@ final class EtcdImportTest {
   }
 
   @Test
-  void aLeaseThatEndsIsNoWriteButAnyOtherChangeIs() throws Exception {
+  void leaseRevocationDoesNotCountAsAClientWrite() throws Exception {
     try (RealEtcd etcd = RealEtcd.start(folder)) {
       EtcdClient client = etcd.client;
       client.put(bytes("/a"), bytes("v"), client.grant(1, 600));

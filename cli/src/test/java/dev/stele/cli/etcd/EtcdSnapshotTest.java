@@ -113,7 +113,7 @@ final class EtcdSnapshotTest {
   }
 
   @Test
-  void keysRevisionsAndLeasesSurviveTheWayToSteleAndBack() throws Exception {
+  void keysRevisionsAndLeasesRoundTripThroughStele() throws Exception {
     List<KeyValue> original;
     Path fromEtcd;
     try (RealEtcd etcd = RealEtcd.start(folder)) {
@@ -193,7 +193,7 @@ final class EtcdSnapshotTest {
 
   @Test
   @Tag("long")
-  void aSnapshotIsOfOneRevisionWhateverHappensWhileItIsSent() throws Exception {
+  void snapshotHasOneRevisionDespiteConcurrentChanges() throws Exception {
     try (LocalCluster stele = LocalCluster.start(1, SETTINGS);
         EtcdClient client = connect(stele)) {
       String endpoint = stele.etcdEndpoints().get(0);

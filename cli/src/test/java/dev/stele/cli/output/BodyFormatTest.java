@@ -31,7 +31,7 @@ final class BodyFormatTest {
   }
 
   @Test
-  void whatIsWrittenIsShownAgain() throws Exception {
+  void bodiesRoundTrip() throws Exception {
     String[][] bodies = {
       {"desired", "{\"replicas\":4294967295,\"paused\":true,\"specDigest\":\"sha256:00\"}"},
       {
@@ -72,7 +72,7 @@ final class BodyFormatTest {
 
   /** Who misses a count takes it for 1, and never scales to none. */
   @Test
-  void whatIsZeroOrEmptyIsShownToo() {
+  void zeroAndEmptyFieldsAreShown() {
     assertThat(Json.write(BodyFormat.decode("desired", BodyFormat.replicas(0))))
         .isEqualTo("{\"replicas\":0,\"paused\":false,\"specDigest\":\"\",\"specLocation\":\"\"}");
     for (Descriptor type : Kinds.getDescriptor().getMessageTypes()) {
@@ -136,7 +136,7 @@ final class BodyFormatTest {
   }
 
   @Test
-  void bodiesAreTheSameWhenTheySayTheSame() {
+  void bodiesAreComparedByValue() {
     byte[] written = utf8("{ \"b\": [1, 2.50],\n  \"a\": 1e2 }");
     assertThat(BodyFormat.isSame("custom", written, utf8("{\"a\":100,\"b\":[1.0,2.5]}"))).isTrue();
     assertThat(BodyFormat.isSame("custom", written, utf8("{\"a\":100,\"b\":[2.5,1]}"))).isFalse();
@@ -186,7 +186,7 @@ final class BodyFormatTest {
   }
 
   @Test
-  void whatCannotBeReadIsShownAsBytes() {
+  void undecodableBodyIsShownAsBytes() {
     assertThat(Json.write(BodyFormat.decode("desired", new byte[] {(byte) 0xff})))
         .isEqualTo("{\"base64\":\"/w==\"}");
     assertThat(Json.write(BodyFormat.decode("custom", new byte[] {(byte) 0xff})))
@@ -210,7 +210,7 @@ final class BodyFormatTest {
   }
 
   @Test
-  void permissionsAreShownAsTheTextThatTheyAre() {
+  void permissionsAreShownAsText() {
     byte[] rules = "read desired/\nwrite /".getBytes(StandardCharsets.UTF_8);
     assertThat(BodyFormat.decode("stele-auth", rules)).hasToString("\"read desired/\\nwrite /\"");
     assertThat(BodyFormat.decode("stele-auth", new byte[] {-1}))

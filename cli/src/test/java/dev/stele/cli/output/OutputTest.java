@@ -17,7 +17,7 @@ final class OutputTest {
   }
 
   @Test
-  void aRowOfAnotherLengthIsAMistake() {
+  void rejectsRowOfWrongLength() {
     assertThatThrownBy(() -> new Table("A").row(1, 2)).isInstanceOf(IllegalArgumentException.class);
   }
 
@@ -56,7 +56,7 @@ final class OutputTest {
   }
 
   @Test
-  void theFormatIsFoundInArgumentsThatAreWrongOtherwise() {
+  void outputFormatIsDetectedInInvalidArguments() {
     assertThat(OutputFormat.askedBy(List.of("get", "-o", "json", "--nonsense")))
         .isEqualTo(OutputFormat.JSON);
     assertThat(OutputFormat.askedBy(List.of("get", "-oJSON"))).isEqualTo(OutputFormat.JSON);

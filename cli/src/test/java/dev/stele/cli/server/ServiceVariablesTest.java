@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 final class ServiceVariablesTest {
   @Test
-  void theyApplyToTheConfigurationOfTheServiceOnly(@TempDir Path etc) throws IOException {
+  void variablesApplyOnlyToTheServicesConfiguration(@TempDir Path etc) throws IOException {
     Path config = Files.createFile(etc.resolve("server.yaml"));
     String text =
         """

@@ -25,7 +25,7 @@ final class LinearizationSearchTest {
 
   /** Leaves out what {@link LinearizationSearch} leaves out for speed: it tries every order. */
   @Property(tries = 5_000)
-  void agreesWithTryingEveryOrder(@ForAll long seed) {
+  void agreesWithBruteForceSearch(@ForAll long seed) {
     List<Operation> history = anyHistory(new Random(seed));
     boolean isLinearizable = hasOrder(history, MODEL.initial());
     Statistics.collect(isLinearizable);
@@ -133,7 +133,7 @@ final class LinearizationSearchTest {
   }
 
   @Test
-  void capsOfTimeAndMemoryGiveNoPass() {
+  void hittingATimeOrMemoryLimitDoesNotPass() {
     List<Operation> history = new ArrayList<>();
     for (int i = 0; i < 5_000; i++) {
       history.add(Operation.ok(i, i, i + 30, 0, new Action.Write("k", "v" + i)));

@@ -98,7 +98,7 @@ final class MutatedHistoriesTest {
   }
 
   @Property(tries = 600)
-  void eachIsObjectedTo(@ForAll Mutant mutant, @ForAll long seed) {
+  void checkerRejectsEachMutatedHistory(@ForAll Mutant mutant, @ForAll long seed) {
     List<Operation> history = mutant.change.apply(new ArrayList<>(mutant.good(seed)));
     Verdict verdict = Checkers.check("", history, LIMITS).verdicts().get(mutant.judge);
     assertThat(verdict).isInstanceOf(Verdict.Anomalies.class);

@@ -39,14 +39,14 @@ final class RecoveryCheckerTest {
   }
 
   @Test
-  void aFaultThatIsOverAndFollowedByAWriteIsNone() {
+  void healedFaultFollowedByAWriteIsNoAnomaly() {
     Operation over = Operation.ok(9, 1, 5, 0, new Action.Fault("power"));
     assertThat(new RecoveryChecker().check(List.of(over, WRITTEN), Limits.defaults()).isValid())
         .isTrue();
   }
 
   @Test
-  void aDeleteThatFoundNothingShowsThatWritesGoOn() {
+  void noOpDeleteCountsAsWriteProgress() {
     Operation over = Operation.ok(9, 1, 5, 0, new Action.Fault("kill"));
     Operation deleted =
         Operation.ok(1, seconds(6) - 1, seconds(6), 1, new Action.Write("key", null));

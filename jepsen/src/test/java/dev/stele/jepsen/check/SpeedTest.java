@@ -32,7 +32,7 @@ final class SpeedTest {
   /** Without revisions a search has to find out by values alone what came first. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void aLongHistoryIsJudgedInTime(boolean revisions, @TempDir Path folder) throws Exception {
+  void longHistoryIsCheckedInTime(boolean revisions, @TempDir Path folder) throws Exception {
     Simulation simulation = new Simulation(7, CLIENTS, OPERATIONS, UNKNOWN_PERCENT);
     List<Operation> history = GoodHistories.register(simulation, KEYS, revisions);
     Path file = folder.resolve("history.jsonl");

@@ -72,7 +72,7 @@ final class ClaimCheckerTest {
   }
 
   @Test
-  void aGoodHistoryIsGoodAndItsTakingsAreCounted() {
+  void validHistoryPassesAndAcquisitionsAreCounted() {
     good();
     ClaimChecker checker = new ClaimChecker(KEYS, 2);
     assertThat(checker.problems(new ClaimHistory(claims, leases))).isEmpty();
@@ -80,7 +80,7 @@ final class ClaimCheckerTest {
   }
 
   @Test
-  void theOrderInWhichRowsAreReadIsOfNoMatter() {
+  void rowOrderDoesNotMatter() {
     good();
     Collections.reverse(claims);
     Collections.reverse(leases);

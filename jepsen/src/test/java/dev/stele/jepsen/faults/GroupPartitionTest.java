@@ -35,7 +35,7 @@ final class GroupPartitionTest {
 
   @ParameterizedTest
   @ValueSource(ints = {3, 5, 9})
-  void inARingEachHearsOneOther(int size) {
+  void eachNodeInARingReceivesFromOneOther(int size) {
     for (int node = 0; node < size; node++) {
       int to = node;
       assertThat(

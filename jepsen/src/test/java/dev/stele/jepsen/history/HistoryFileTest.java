@@ -62,7 +62,7 @@ final class HistoryFileTest {
   @TempDir private Path folder;
 
   @Test
-  void everyActionComesBackAsItWas() throws Exception {
+  void everyActionRoundTrips() throws Exception {
     assertThat(EVERY_ACTION)
         .extracting(action -> (Object) action.getClass())
         .containsAll(
@@ -86,7 +86,7 @@ final class HistoryFileTest {
   }
 
   @Test
-  void aFileThatWasCutShortAnywhereIsNotTakenForWhole() throws Exception {
+  void detectsTruncationAtAnyOffset() throws Exception {
     byte[] whole = Files.readAllBytes(write(twoOperations(), true));
     int header = new String(whole, StandardCharsets.UTF_8).indexOf('\n') + 1;
     Path cut = folder.resolve("cut");

@@ -60,7 +60,7 @@ final class MutantRulesTest {
   }
 
   @Test
-  void aRuleThatHasRottedIsFound() {
+  void detectsStaleRule() {
     String rule =
         """
         RULE rotten

@@ -24,7 +24,7 @@ final class MutantTest {
   private static final Path PLANTS = Path.of("src/main/resources/dev/stele/jepsen/mutants");
 
   @Test
-  void eachHasAFileThatPlantsItAndNoFileIsLeftOver() throws IOException {
+  void mutantsAndRuleFilesMatchOneToOne() throws IOException {
     try (Stream<Path> files = Files.list(PLANTS)) {
       assertThat(files.map(file -> file.getFileName().toString().replaceFirst("\\.(btm|c)$", "")))
           .containsExactlyInAnyOrderElementsOf(
@@ -33,7 +33,7 @@ final class MutantTest {
   }
 
   @Test
-  void anUnknownNameIsAnsweredWithThoseThatThereAre() {
+  void unknownNameErrorListsValidMutants() {
     assertThat(Mutant.named("guard-ignored")).isEqualTo(Mutant.GUARD_IGNORED);
     assertThatThrownBy(() -> Mutant.named("none")).hasMessageContaining("guard-ignored");
   }
@@ -48,7 +48,7 @@ final class MutantTest {
   }
 
   @Test
-  void onlyABugThatHadAnEffectAndWasObjectedToEachTimeIsCaught() {
+  void mutantIsCaughtOnlyIfItHadAnEffectAndWasAlwaysDetected() {
     CellResult found = cell(Verdict.ANOMALIES, 4.5, "stale: 7 is missing for a while\n  1. …");
     CellResult missed = cell(Verdict.VALID, -1);
     assertThat(new MutantResult(Mutant.SYNC_SKIPPED, true, List.of(found, found)).isCaught())

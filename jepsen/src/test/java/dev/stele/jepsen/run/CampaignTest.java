@@ -27,25 +27,25 @@ final class CampaignTest {
   private final List<String> progress = new ArrayList<>();
 
   @Test
-  void whatThisBuildHasRunIsNotRunAgain() throws Exception {
+  void skipsRunsCompletedByThisBuild() throws Exception {
     assertThat(resume(BuildDigest.own()).problems()).isEmpty();
     assertThat(progress.get(0)).endsWith(": was run before");
   }
 
   @Test
-  void whatAnotherBuildHasRunIsRunAgain() throws Exception {
+  void repeatsRunsOfAnotherBuild() throws Exception {
     assertThat(resume("another").problems()).hasSize(1);
     assertThat(progress.get(0)).endsWith(": was run by another build before");
   }
 
   @Test
-  void whatAnUnknownBuildHasRunIsRunAgain() throws Exception {
+  void repeatsRunsOfAnUnknownBuild() throws Exception {
     assertThat(resume(null).problems()).hasSize(1);
   }
 
   /** A build is another one when the bytes of a class are, wherever it lies. */
   @Test
-  void aBuildIsKnownByWhatIsInIt() throws Exception {
+  void buildIsIdentifiedByItsContent() throws Exception {
     Path one = Files.createDirectories(folder.resolve("one"));
     Path other = Files.createDirectories(folder.resolve("other"));
     Files.writeString(one.resolve("A.class"), "a");

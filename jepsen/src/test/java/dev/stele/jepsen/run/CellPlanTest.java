@@ -27,7 +27,7 @@ final class CellPlanTest {
   }
 
   @Test
-  void aCellThroughOneFollowerHasItsOwnNameAndSurvivesItsWord() {
+  void planThroughOneFollowerHasItsOwnNameAndRoundTrips() {
     CellPlan direct = new CellPlan(3, List.of(Workloads.KEEPALIVE), Faults.KILL, CellPlan.MIN, 1);
     CellPlan tunnelled = direct.throughOneFollower();
     assertThat(CellPlan.parse(tunnelled.word())).isEqualTo(tunnelled).isNotEqualTo(direct);
@@ -35,7 +35,7 @@ final class CellPlanTest {
   }
 
   @Test
-  void aCellThroughEtcdsProtocolHasItsOwnNameAndCluster() {
+  void planOverEtcdProtocolHasItsOwnNameAndCluster() {
     CellPlan own = new CellPlan(3, List.of(Workloads.WATCH), Faults.KILL, CellPlan.MIN, 1);
     CellPlan etcd = own.through(Protocol.ETCD);
     assertThat(CellPlan.parse(etcd.word())).isEqualTo(etcd).isNotEqualTo(own);
@@ -44,7 +44,7 @@ final class CellPlanTest {
   }
 
   @Test
-  void whatEtcdsProtocolCannotCarryIsRefused() {
+  void rejectsPlansTheEtcdProtocolCannotRun() {
     assertThatThrownBy(() -> cell(3).through(Protocol.ETCD))
         .hasMessage(
             "--protocol etcd cannot be combined with the workload set; its workloads are register,"
@@ -57,7 +57,7 @@ final class CellPlanTest {
   }
 
   @Test
-  void aCellIsReadAsItWasWritten() {
+  void planRoundTrips() {
     assertThat(CellPlan.parse(cell(5).word())).isEqualTo(cell(5));
     assertThatThrownBy(() -> CellPlan.parse("register/kill/30/7"))
         .hasMessage("no cell: register/kill/30/7");

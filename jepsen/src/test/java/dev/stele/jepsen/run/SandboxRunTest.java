@@ -27,7 +27,7 @@ final class SandboxRunTest {
 
   /** That node may take 8 s to miss a leader, and a recovery may take 10. */
   @Test
-  void noOtherFaultMeetsTheStubbornNodeOfAnIsolation() {
+  void isolationRunsShareNoClusterWithOtherFaults() {
     List<CellPlan> cells =
         cells(Faults.PAUSE, Faults.ISOLATION, Faults.ISOLATION, Faults.PARTITION);
     assertThat(SandboxRun.together(cells)).isEqualTo(cells.subList(0, 1));

@@ -16,7 +16,7 @@ final class PublishedSnapshotTest {
   /** Some languages have digits of their own, in which nobody would look for it. */
   @ParameterizedTest
   @ValueSource(strings = {"en-US", "ar-EG", "fa-IR", "tr-TR"})
-  void itHasTheSameNameWhateverTheMachineSpeaks(String language) {
+  void nameIsIndependentOfLocale(String language) {
     Locale before = Locale.getDefault();
     Locale.setDefault(Locale.forLanguageTag(language));
     try {
@@ -29,7 +29,7 @@ final class PublishedSnapshotTest {
   }
 
   @Test
-  void whatIsNoSnapshotHasNoPlaceInAList() {
+  void nonSnapshotNamesAreNotListed() {
     assertThat(PublishedSnapshot.parse("stele-7-1234-1767225600000.snapshot")).isEmpty();
   }
 }

@@ -81,7 +81,7 @@ final class PublisherKilledTest {
   }
 
   @Test
-  void killedAtAnyStepItLeavesAPointerToAWholeSnapshot() throws Exception {
+  void pointerNamesACompleteSnapshotAfterAKillAtAnyStep() throws Exception {
     for (End end : End.values()) {
       int step = 0;
       while (dies(end, step)) {

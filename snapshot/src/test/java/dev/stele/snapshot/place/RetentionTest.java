@@ -38,23 +38,23 @@ final class RetentionTest {
   }
 
   @Test
-  void whatIsYoungerThanTheAgeStaysBeyondTheCount() {
+  void keepsRecentSnapshotsBeyondTheCount() {
     assertThat(expired(1, 3, all(1, 2, 3, 4), old(1))).isEqualTo(all(4, 3));
   }
 
   @Test
-  void whatIsOlderThanTheAgeStaysWithinTheCount() {
+  void keepsOldSnapshotsWithinTheCount() {
     assertThat(expired(2, 1, all(10, 20, 30), old(10))).containsExactly(old(30));
   }
 
   @Test
-  void theNewestAndWhatThePointerNamesAlwaysStay() {
+  void alwaysKeepsTheNewestAndThePointersTarget() {
     assertThat(expired(1, 0, all(10, 20, 30), old(30))).containsExactly(old(20));
     assertThat(new Retention(1, Duration.ZERO).expired(all(10), Optional.empty(), NOW)).isEmpty();
   }
 
   @Test
-  void aClusterThatWasMadeAnewDoesNotLoseItsSnapshotsToTheOldOnes() {
+  void oldClustersSnapshotsDoNotEvictARecreatedClusters() {
     PublishedSnapshot fresh = new PublishedSnapshot(0, 3, NOW);
     List<PublishedSnapshot> published = List.of(old(5), old(6), fresh);
     assertThat(expired(1, 0, published, fresh)).isEqualTo(all(6, 5));
@@ -62,7 +62,7 @@ final class RetentionTest {
 
   /** The clock of who publishes was four hours ahead for a while; since then it is right again. */
   @Test
-  void snapshotsFromTheFutureDoNotDriveOutThoseThatFollowedThem() {
+  void futureDatedSnapshotsDoNotEvictLaterOnes() {
     List<PublishedSnapshot> ahead =
         LongStream.of(4, 3)
             .mapToObj(hours -> labelled(hours, NOW.plusSeconds(60 - hours)))
@@ -88,7 +88,7 @@ final class RetentionTest {
   /** Each of them was compared with each other one. */
   @Test
   @Timeout(20)
-  void aHundredThousandFromTheFutureAreSortedOutAtOnce() {
+  void handlesAHundredThousandFutureDatedSnapshotsQuickly() {
     List<PublishedSnapshot> published =
         LongStream.range(0, 100_000)
             .mapToObj(i -> new PublishedSnapshot(0, i, NOW.plusSeconds(i + 1)))

@@ -71,7 +71,7 @@ final class SnapshotCatalogueTest {
   }
 
   @Test
-  void theOneThatThePointerNamesIsCopiedByteByByte() throws IOException {
+  void copiesThePointersTargetExactly() throws IOException {
     place.point(published(2));
     assertThat(fetched(place)).contains(2L);
     assertThat(copy).hasSameBinaryContentAs(fileOf(2));
@@ -80,7 +80,7 @@ final class SnapshotCatalogueTest {
   }
 
   @Test
-  void oneThatIsOnlyReadIsCheckedAsWellAndTheReaderMayTurnItDown() throws IOException {
+  void readWithoutCopyIsVerifiedAndTheReaderMayReject() throws IOException {
     byte[] sound = Files.readAllBytes(fileOf(3));
     sound[sound.length - 1] ^= 1;
     Files.write(fileOf(3), sound);
@@ -105,7 +105,7 @@ final class SnapshotCatalogueTest {
   }
 
   @Test
-  void aPointerToNothingMeansTheNewestThatIsThere() throws IOException {
+  void danglingPointerFallsBackToTheNewest() throws IOException {
     Files.delete(fileOf(3));
     assertThat(fetched(place)).contains(2L);
     assertThat(reasons()).containsExactly(Why.MISSING);
@@ -119,7 +119,7 @@ final class SnapshotCatalogueTest {
   }
 
   @Test
-  void aDamagedPointerIsToldAndTheNewestIsTaken() throws IOException {
+  void corruptPointerIsReportedAndTheNewestIsUsed() throws IOException {
     for (String pointer : List.of("", "stele-0000", "../../etc/passwd", "x".repeat(100_000))) {
       passedOver.clear();
       Files.writeString(folder.resolve("latest"), pointer);
@@ -130,7 +130,7 @@ final class SnapshotCatalogueTest {
   }
 
   @Test
-  void emptyTruncatedDamagedForeignNewerAndMistakenOnesArePassedOver() throws IOException {
+  void skipsUnusableSnapshots() throws IOException {
     byte[] sound = Files.readAllBytes(fileOf(3));
     byte[] flipped = sound.clone();
     flipped[sound.length / 2] ^= 1;
@@ -156,7 +156,7 @@ final class SnapshotCatalogueTest {
   }
 
   @Test
-  void whatTheCallerDoesNotWantIsLeftAfterItsHeader() throws IOException {
+  void unwantedSnapshotIsSkippedAfterItsHeader() throws IOException {
     SnapshotCatalogue catalogue = new SnapshotCatalogue(place, passedOver::add);
     Optional<Fetched> fetched = catalogue.fetchNewest(copy, header -> header.revision() < 2);
     assertThat(fetched).map(Fetched::header).map(SnapshotHeader::revision).contains(1L);
@@ -177,13 +177,13 @@ final class SnapshotCatalogueTest {
   }
 
   @Test
-  void aPlaceThatIsNotThereIsToldAndGivesNothing() throws IOException {
+  void missingLocationIsReportedAndReturnsNothing() throws IOException {
     assertThat(fetched(new DirectoryPlace(temporary.resolve("nowhere")))).isEmpty();
     assertThat(reasons()).containsExactly(Why.UNREADABLE);
   }
 
   @Test
-  void aCopyThatCantBeWrittenIsTheCallersFailure() {
+  void copyWriteFailureIsThrownToTheCaller() {
     copy = temporary.resolve("no-folder/copy");
     assertThatThrownBy(() -> fetched(place))
         .isInstanceOf(IOException.class)
@@ -192,7 +192,7 @@ final class SnapshotCatalogueTest {
   }
 
   @Test
-  void oneThatComesTooSlowlyIsGivenUpAndTheNextOneTaken() throws IOException {
+  void slowDownloadIsAbandonedForTheNextSnapshot() throws IOException {
     AtomicLong nanos = new AtomicLong();
     SnapshotPlace slow =
         new ForwardingPlace(place) {
@@ -219,7 +219,7 @@ final class SnapshotCatalogueTest {
   }
 
   @Test
-  void soManyAreTriedAndNoMore() throws IOException {
+  void limitsTheNumberOfSnapshotsTried() throws IOException {
     List<PublishedSnapshot> many = new ArrayList<>();
     for (int revision = 100; revision < 200; revision++) {
       many.add(published(revision));

@@ -18,7 +18,7 @@ final class SnapshotPlacesTest {
   @TempDir private Path temporary;
 
   @Test
-  void foldersAndBucketsAreOpenedByHowTheyAreWritten() {
+  void opensDirectoryOrBucketByLocationSyntax() {
     try (SnapshotPlace path = SnapshotPlaces.open(temporary.toString());
         SnapshotPlace file = SnapshotPlaces.open(temporary.toUri().toString());
         SnapshotPlace bucket =
@@ -53,7 +53,7 @@ final class SnapshotPlacesTest {
         "s3://bucket?path-style=yes             | 'yes'",
         "s3://bucket?checksum=crc32             | 'crc32'"
       })
-  void whatIsWrongWithAPlaceIsNamed(String location, String named) {
+  void errorExplainsAnInvalidLocation(String location, String named) {
     assertThatThrownBy(() -> SnapshotPlaces.open(location))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining(named)
@@ -68,7 +68,7 @@ final class SnapshotPlacesTest {
     "http://minio-a:9000, http://minio-b:9000,  false",
     "http://minio-a:9000, http://minio-a:9001,  false"
   })
-  void aBucketIsTheSameInTheSameStoreOnly(String one, String other, boolean same) {
+  void bucketIdentityIncludesItsObjectStore(String one, String other, boolean same) {
     try (SnapshotPlace first = SnapshotPlaces.open("s3://backups?endpoint=" + one);
         SnapshotPlace second = SnapshotPlaces.open("s3://backups?endpoint=" + other)) {
       assertThat(first.toString().equals(second.toString())).isEqualTo(same);
@@ -76,7 +76,7 @@ final class SnapshotPlacesTest {
   }
 
   @Test
-  void aPrefixMayBeSoLongAndNoLonger() {
+  void prefixLengthIsLimited() {
     String longest = "p".repeat(900);
     try (SnapshotPlace place = SnapshotPlaces.open("s3://bucket/" + longest + "?region=eu")) {
       assertThat(place.toString()).endsWith(longest + "/");

@@ -125,7 +125,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void itPublishesEarlierAfterSoManyRevisions() throws Exception {
+  void publishesEarlyAtTheRevisionThreshold() throws Exception {
     publisher.work();
     revision = 149;
     publisher.work();
@@ -136,7 +136,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void withoutANumberOfRevisionsItSleepsUntilTheIntervalIsOver() throws Exception {
+  void sleepsTheFullIntervalWithoutARevisionThreshold() throws Exception {
     publisher = publisher(place, 0);
     assertThat(publisher.work()).isEqualTo(EVERY);
     revision = 1_000_000;
@@ -146,7 +146,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void oneThatIsStartedAgainWaitsForTheRestOfTheInterval() throws Exception {
+  void restartedPublisherWaitsOutTheInterval() throws Exception {
     publisher.work();
     pass(Duration.ofMinutes(2));
     publisher = publisher(place, 0);
@@ -155,7 +155,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void aStoreThatWasMadeAnewIsPublishedAtOnce() throws Exception {
+  void recreatedStoreIsPublishedImmediately() throws Exception {
     publisher.work();
     revision = 3;
     publisher.work();
@@ -164,7 +164,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void whileAnotherHasTheLockItStandsByAndSaysSoOnce() throws Exception {
+  void standsByAndReportsOnceWhileTheLockIsHeld() throws Exception {
     lockIsFree = false;
     publisher.work();
     publisher.work();
@@ -176,7 +176,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void itWaitsLongerAfterEachFailureAndGoesOnAfterwards() throws Exception {
+  void backsOffAfterFailuresAndRecovers() throws Exception {
     publisher.work();
     storeIsAway = true;
     pass(EVERY);
@@ -196,7 +196,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void whatIsNotToBeKeptIsDeletedAfterThePointerHasMoved() throws Exception {
+  void retentionDeletesOnlyAfterThePointerMoves() throws Exception {
     for (int i = 0; i < 4; i++) {
       publisher.work();
       revision++;
@@ -207,7 +207,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void nobodyIsSentToASnapshotThatThePlaceDoesNotGiveBack() throws Exception {
+  void pointerNeverNamesAnUnreadableSnapshot() throws Exception {
     publisher.work();
     revision = 200;
     SnapshotPlace lying =
@@ -227,7 +227,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void oneThatLostTheLockMeanwhileDoesNotMoveThePointer() throws Exception {
+  void publisherThatLostTheLockDoesNotMoveThePointer() throws Exception {
     publisher.work();
     revision = 200;
     SnapshotPlace slow =
@@ -245,7 +245,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void aDamagedPointerIsToldAndPutRight() throws Exception {
+  void corruptPointerIsReportedAndRepaired() throws Exception {
     publisher.work();
     Files.writeString(temporary.resolve("published/latest"), "?");
     revision = 200;
@@ -256,7 +256,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void filesOfOthersStayAndWhatAKilledPublisherLeftGoes() throws Exception {
+  void keepsForeignFilesAndDeletesCrashLeftovers() throws Exception {
     Path folder = temporary.resolve("published");
     publisher.work();
     Path left = folder.resolve(".stele-00000000-0000-0000-0000-000000000000.part");

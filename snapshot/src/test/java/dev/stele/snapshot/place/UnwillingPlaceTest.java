@@ -88,7 +88,7 @@ final class UnwillingPlaceTest {
   }
 
   @Test
-  void whileThePointerStaysOneIsAddedAnIntervalAndOldOnesGo() throws Exception {
+  void stuckPointerKeepsPublishIntervalAndRetention() throws Exception {
     SnapshotPlace place =
         new ForwardingPlace(new DirectoryPlace(folder())) {
           @Override
@@ -113,7 +113,7 @@ final class UnwillingPlaceTest {
   }
 
   @Test
-  void oneAtATimeAddsNoMoreThanAreKept() throws Exception {
+  void publishOnceAppliesRetentionDespiteAStuckPointer() throws Exception {
     SnapshotPlace place =
         new ForwardingPlace(new DirectoryPlace(folder())) {
           @Override
@@ -130,7 +130,7 @@ final class UnwillingPlaceTest {
   }
 
   @Test
-  void whatAFailingFolderMayLoseIsTakenBack() throws Exception {
+  void snapshotIsRemovedIfDirectorySyncFails() throws Exception {
     FileOperations failing =
         new FileOperations() {
           @Override
@@ -147,7 +147,7 @@ final class UnwillingPlaceTest {
   }
 
   @Test
-  void whatCanNeitherBeReadNorDeletedIsAddedOnceAnInterval() throws Exception {
+  void unreadableUndeletableSnapshotsAreAddedOncePerInterval() throws Exception {
     SnapshotPlace writeOnly =
         new ForwardingPlace(new DirectoryPlace(folder())) {
           @Override
@@ -166,7 +166,7 @@ final class UnwillingPlaceTest {
   }
 
   @Test
-  void oneThatIsLockedKeepsNoOthers() throws Exception {
+  void lockedSnapshotDoesNotBlockDeletingOthers() throws Exception {
     SnapshotPlace place =
         new ForwardingPlace(new DirectoryPlace(folder())) {
           @Override
@@ -185,7 +185,7 @@ final class UnwillingPlaceTest {
   }
 
   @Test
-  void deletingWhatHasGatheredLeavesTimeToPublish() throws Exception {
+  void deletingABacklogLeavesTimeToPublish() throws Exception {
     SnapshotPlace slow =
         new ForwardingPlace(new DirectoryPlace(folder())) {
           @Override

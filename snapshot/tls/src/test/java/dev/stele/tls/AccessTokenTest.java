@@ -11,7 +11,7 @@ final class AccessTokenTest {
   private static final String TEXT = "stele_4Zk-_9";
 
   @Test
-  void goesThroughTheHeader() {
+  void tokenRoundTripsThroughTheHeader() {
     AccessToken token = AccessToken.of(TEXT).orElseThrow();
     assertThat(token.headerValue()).isEqualTo("Bearer " + TEXT);
     assertThat(AccessToken.ofHeader(token.headerValue())).contains(token);
@@ -22,7 +22,7 @@ final class AccessTokenTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"", " ", "a b", "a\nb", "é", "=", "a=b"})
-  void whatNoHeaderCanHaveIsNone(String text) {
+  void rejectsTokenInvalidInAHeader(String text) {
     assertThat(AccessToken.of(text)).isEmpty();
     assertThat(AccessToken.ofHeader("Bearer " + text)).isEmpty();
   }

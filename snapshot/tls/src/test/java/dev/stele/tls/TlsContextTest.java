@@ -67,7 +67,7 @@ final class TlsContextTest {
   }
 
   @Test
-  void oldClientsGetSuitesThatKeepRecordsSecret() throws Exception {
+  void tls12RequiresForwardSecretGcmSuites() throws Exception {
     SSLEngine caller = client(anonymous(prod), "a.test");
     caller.setEnabledProtocols(new String[] {"TLSv1.2"});
     connect(caller, n0.serverEngine());
@@ -79,20 +79,20 @@ final class TlsContextTest {
   }
 
   @Test
-  void theWrongHostIsTold() throws IOException {
+  void reportsHostnameMismatch() throws IOException {
     assertRefused(
         client(anonymous(prod), "10.0.0.9"), n0, "10.0.0.9 presents", "a.test, 127.0.0.1");
   }
 
   @Test
-  void anUnknownAuthorityIsTold() throws Exception {
+  void reportsUnknownCa() throws Exception {
     TestAuthority test = new TestAuthority(folder, "test");
     assertRefused(client(anonymous(test), "a.test"), n0, "issued by \"CN=prod CA", "\"CN=test CA");
     assertRefused(client(test.client("eve"), "a.test", prod), n0, "spiffe://test/client/eve");
   }
 
   @Test
-  void aClientIsNoNodeAndANodeIsNoOther() throws Exception {
+  void clientOrOtherNodeCannotImpersonateANode() throws Exception {
     TlsContext n1 = TlsContext.ofNode(prod.node("n1"), "prod", "n1", NOW);
     assertRefused(n1.engineTo("n2"), n0, "is for spiffe://prod/node/n0", "spiffe://prod/node/n2");
     TlsFiles alice = prod.client("alice");
@@ -105,7 +105,7 @@ final class TlsContextTest {
   }
 
   @Test
-  void anAuthorityForClientsMakesNoNodes() throws Exception {
+  void clientCaCannotIssueNodeCertificates() throws Exception {
     TestAuthority people = new TestAuthority(folder, "people");
     TlsFiles own = prod.node("n0");
     TlsFiles both =
@@ -121,7 +121,7 @@ final class TlsContextTest {
   }
 
   @Test
-  void anExpiredCertificateIsToldWithTheTime() throws IOException {
+  void reportsExpiredCertificateWithItsExpiryTime() throws IOException {
     Instant before = Instant.now().minus(Duration.ofDays(3));
     TlsFiles old = prod.node("n0", before, Duration.ofDays(1));
     assertThatThrownBy(() -> TlsContext.ofNode(old, "prod", "n0", NOW))
@@ -130,7 +130,7 @@ final class TlsContextTest {
   }
 
   @Test
-  void aCertificateMayExpireWhileTheNodeRuns() throws Exception {
+  void detectsCertificateExpiryAtRuntime() throws Exception {
     AtomicReference<Instant> now = new AtomicReference<>(Instant.now());
     Clock clock = new MovedClock(now);
     TlsContext node = TlsContext.ofNode(prod.node("n0"), "prod", "n0", clock);
@@ -140,7 +140,7 @@ final class TlsContextTest {
   }
 
   @Test
-  void filesThatDontFitAreTold() throws IOException {
+  void reportsMismatchedFiles() throws IOException {
     TlsFiles n0Files = prod.node("n0");
     TlsFiles n1Files = prod.node("n1");
     TlsFiles mixed =
@@ -155,7 +155,7 @@ final class TlsContextTest {
   }
 
   @Test
-  void newFilesAreTakenOnceTheyFitTogether() throws Exception {
+  void reloadsFilesOnceTheyMatch() throws Exception {
     assertThat(n0.refresh()).isFalse();
     Path key = prod.node("n0").key().orElseThrow();
     assertThat(n0.refresh()).isTrue();
@@ -221,12 +221,12 @@ final class TlsContextTest {
     "(bad_record_mac) Received fatal alert: bad_record_mac, false",
     "Connection reset, false"
   })
-  void onlyARefusedHandshakeIsLastingInTheWordsOfEachJdk(String message, boolean lasting) {
+  void onlyARejectedHandshakeIsPermanentOnEachJdk(String message, boolean lasting) {
     assertThat(CertificateProblem.isLasting(new SSLException(message))).isEqualTo(lasting);
   }
 
   @Test
-  void aKeyThatEverybodyMayReadIsAWarning() throws Exception {
+  void warnsAboutWorldReadableKey() throws Exception {
     assertThat(n0.warning()).isEmpty();
     Path key = folder.resolve("prod-n0.key");
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));

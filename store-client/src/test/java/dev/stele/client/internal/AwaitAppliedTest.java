@@ -40,7 +40,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void theQuestionGoesOutAsItWasPut() {
+  void requestCarriesAllOptions() {
     assertThat(asked(AppliedQuery.of(7)))
         .isEqualTo(AwaitAppliedRequest.newBuilder().setRevision(7).build());
     assertThat(asked(AppliedQuery.of(7).expecting("a", "b").count(1)))
@@ -76,7 +76,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void theReportSaysWhatTheAnswerSays() {
+  void reportMatchesTheResponse() {
     cluster.a.answers(
         AwaitAppliedResponse.newBuilder()
             .setHeader(cluster.a.header)
@@ -125,7 +125,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void anOutcomeOfAnotherVersionIsNotGuessedAt() {
+  void unknownOutcomeValueIsNotGuessed() {
     cluster.a.answers(
         AwaitAppliedResponse.newBuilder().setHeader(cluster.a.header).setOutcomeValue(99).build());
     assertThat(cluster.client("a:1").cluster().awaitApplied(AppliedQuery.of(6)))
@@ -135,7 +135,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void oneAttemptMayHaveAllTheTimeThatIsGiven() {
+  void oneAttemptMayUseTheWholeTimeout() {
     cluster.a.isSilent();
     CompletableFuture<AppliedReport> report =
         cluster
@@ -148,7 +148,7 @@ final class AwaitAppliedTest {
   }
 
   @Test
-  void aQuestionThatIsWrongIsRefusedHere() {
+  void invalidRequestIsRejectedLocally() {
     assertThatIllegalArgumentException().isThrownBy(() -> AppliedQuery.of(0));
     assertThatIllegalArgumentException().isThrownBy(() -> AppliedQuery.of(1).count(0));
     assertThatIllegalArgumentException().isThrownBy(() -> AppliedQuery.of(1).percent(0));

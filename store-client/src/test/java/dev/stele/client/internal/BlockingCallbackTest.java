@@ -60,7 +60,7 @@ final class BlockingCallbackTest {
   }
 
   @Test
-  void whoWaitsForARequestInACallbackOfAnotherGetsItsAnswer() throws Exception {
+  void callbackMayBlockOnAnotherRequest() throws Exception {
     try (StoreClient client = client(Duration.ofSeconds(60))) {
       List<CompletableFuture<?>> all = new ArrayList<>();
       for (int i = 0; i < MANY; i++) {

@@ -15,7 +15,7 @@ final class ClaimSimulationTest {
   private static final int STEPS = 120;
 
   @Test
-  void aHandleIsNeverAheadOfTheStoreAndIsToldAllOfItAtLast() {
+  void handleNeverLeadsTheStoreAndEventuallyConverges() {
     Map<ClaimHandle.State, Integer> ends = new EnumMap<>(ClaimHandle.State.class);
     int gaps = 0;
     long first = Long.getLong("claim.seed", new Random().nextInt(Integer.MAX_VALUE));

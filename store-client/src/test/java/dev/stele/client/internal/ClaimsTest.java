@@ -75,7 +75,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void theFirstIdleClaimIsAskedForUnderASession() {
+  void nextClaimIsRequestedUnderASession() {
     StoreClient client = cluster.client("a:1");
     ClaimGrant grant = client.claims().next("shards", REF).join();
     assertThat(grant).isEqualTo(new ClaimGrant(ONE, "w", 1, 101));
@@ -89,7 +89,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aPoolWithoutAnIdleClaimSaysWhenToComeAgain() {
+  void exhaustedPoolReturnsARetryDelay() {
     cluster.a.fails(
         Errors.of(
             Status.Code.RESOURCE_EXHAUSTED,
@@ -119,7 +119,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aDrainSaysItsDeadlineWhateverItIs() {
+  void drainSendsAClampedDeadline() {
     StoreClient client = cluster.client("a:1");
     assertThat(client.claims().drain(ONE, Duration.ofSeconds(3)).join()).isEqualTo(90);
     client.claims().drain(ONE, Duration.ofSeconds(-3)).join();
@@ -136,7 +136,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aReleaseSaysWhetherItIsForEver() {
+  void releaseSendsTheRetireFlag() {
     StoreClient client = cluster.client("a:1");
     client.claims().release(ONE, 2, REF, true).join();
     assertThat(client.claims().release(ONE, 2, REF, false).join()).isEqualTo(91);
@@ -148,7 +148,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void oneWatchFromBehindTheFirstGrantServesAllClaimsOfAPool() {
+  void oneWatchAfterTheFirstGrantServesAllClaimsOfAPool() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = lease(client);
     ClaimHandle one = client.claims().next("shards", lease).join();
@@ -173,7 +173,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whoIsSlowToGiveOneBackKeepsNoOtherFromHearing() {
+  void slowCallbackDoesNotBlockOtherWaiters() {
     Queue<Runnable> handed = new ArrayDeque<>();
     AtomicBoolean later = new AtomicBoolean();
     cluster.callbacks =
@@ -198,7 +198,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aClaimIsLostWhenItIsAnothersOrNobodys() {
+  void claimIsLostWhenReassignedOrUnowned() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = lease(client);
     List<ClaimHandle> claims =
@@ -242,7 +242,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatItsOwnerGivesBackIsLostBeforeItIsSaid() {
+  void releaseMarksTheClaimLostBeforeTheResponse() {
     StoreClient client = cluster.client("a:1");
     ClaimHandle claim = client.claims().next("shards", lease(client)).join();
     cluster.a.isSilent();
@@ -265,14 +265,14 @@ final class ClaimsTest {
   }
 
   @Test
-  void itsComparisonIsOfTheChangeThatMadeItOwned() {
+  void stillOwnedComparesTheGrantRevision() {
     StoreClient client = cluster.client("a:1");
     ClaimHandle claim = client.claims().next("shards", lease(client)).join();
     assertThat(claim.stillOwned()).isEqualTo(Compare.modRevision(ONE, Compare.Relation.EQUAL, 101));
   }
 
   @Test
-  void aPoolIsFollowedForAWhileAfterItsLastClaim() {
+  void poolWatchLingersAfterItsLastClaim() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = lease(client);
     client.claims().next("shards", lease).join().close();
@@ -294,7 +294,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatHappenedBetweenTheGrantAndItsAnswerIsRemembered() {
+  void replaysEventsBetweenGrantAndResponse() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = lease(client);
     client.claims().next("shards", lease).join();
@@ -308,7 +308,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatNobodyRemembersIsRead() {
+  void readsTheClaimWhenTheEventBufferOverflowed() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = lease(client);
     client.claims().next("shards", lease).join();
@@ -338,7 +338,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aDrainThatBeganUnseenMayBeOverAlready() {
+  void drainDeadlineExcludesTimeTheWatchWasBehind() {
     StoreClient client = cluster.client("a:1", "b:1");
     ClaimHandle claim = client.claims().next("shards", lease(client)).join();
     FakeWatches.Stream stream = cluster.a.watches.last().begins();
@@ -356,7 +356,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatIsGoneAfterAGapIsLost() {
+  void claimMissingAfterAWatchGapIsLost() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = lease(client);
     ClaimHandle gone = client.claims().next("shards", lease).join();
@@ -374,7 +374,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatIsTakenBetweenTwoPagesIsNotLostForStandingOnTheFirst() {
+  void claimGrantedBetweenRelistPagesIsNotLost() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = lease(client);
     ClaimHandle first = client.claims().next("shards", lease).join();
@@ -401,7 +401,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aWatchThatFailsBeginsAnewAsLongAsClaimsAreOwned() {
+  void failedWatchRestartsWhileClaimsAreOwned() {
     StoreClient client = cluster.client("a:1");
     ClaimHandle claim = client.claims().next("shards", lease(client)).join();
     cluster.a.watches.last().refuses(FakeWatches.problem("LIMIT_REACHED"));
@@ -414,7 +414,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void anotherHistoryLosesAllClaims() {
+  void newClusterEpochLosesAllClaims() {
     StoreClient client = cluster.client("a:1");
     ClaimHandle claim = client.claims().next("shards", lease(client)).join();
     cluster.a.watches.last().refuses(FakeWatches.problem("WRONG_EPOCH"));
@@ -433,7 +433,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatIsGrantedToSomebodyWhoHasLeftIsGivenBack() throws InterruptedException {
+  void claimGrantedAfterCancellationIsReleased() throws InterruptedException {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = lease(client);
     cluster.a.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
@@ -446,7 +446,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void soIsWhatWasToBeKeptBySomebodyElse() {
+  void claimGrantedToALeaseRefAfterCancellationIsReleased() {
     StoreClient client = cluster.client("a:1");
     client.facts().put(Keys.pool("shards"), Pool.listed()).join();
     cluster.a.isSilent();
@@ -468,7 +468,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void itemsAreAddedAsManyAtATimeAsATransactionTakes() {
+  void itemsAreAddedInTransactionSizedBatches() {
     StoreClient client = cluster.client("a:1");
     List<String> items = IntStream.range(0, 129).mapToObj(Integer::toString).toList();
     assertThat(client.claims().add("p", items).join()).isEqualTo(129);
@@ -481,7 +481,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void whatIsThereAlreadyStaysAsItIs() {
+  void addLeavesExistingItemsUnchanged() {
     StoreClient client = cluster.client("a:1");
     cluster.a.answers(TxnResponse.newBuilder().setHeader(cluster.a.header).build());
     cluster.a.fails(Errors.of(Status.Code.ALREADY_EXISTS, Reason.ALREADY_EXISTS));
@@ -491,7 +491,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void anItemOfAnotherPoolIsNone() {
+  void rejectsEmptyOrNestedItemName() {
     StoreClient client = cluster.client("a:1");
     assertThatIllegalArgumentException()
         .isThrownBy(() -> client.claims().add("p", List.of("a/b")))
@@ -501,7 +501,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aListLeavesTheClaimsOfPoolsBelowOut() {
+  void listExcludesClaimsOfNestedPools() {
     cluster.a.answers(
         ListResponse.newBuilder()
             .setHeader(cluster.a.header)

@@ -135,7 +135,7 @@ final class ClientRecoveryTest {
   }
 
   @Test
-  void blockedLeaseListenerQueuesOnlySoManyRenewals() {
+  void blockedLeaseListenerHasABoundedRenewalQueue() {
     LeaseHandle lease = acquire(cluster.client("a:1"), "a", 3_000);
     CompletableFuture<Void> unblocked = new CompletableFuture<>();
     CompletableFuture<Integer> heardBeforeLoss = new CompletableFuture<>();
@@ -181,7 +181,7 @@ final class ClientRecoveryTest {
   }
 
   @Test
-  void newLeaseIsRenewedAlthoughATimerStoodStillDuringASuspend() {
+  void newLeaseIsRenewedAfterASuspendStalledTheTimer() {
     StoreClient client = cluster.client("a:1");
     acquire(client, "long", 600_000);
     cluster.time.suspend(Duration.ofSeconds(60));
@@ -279,7 +279,7 @@ final class ClientRecoveryTest {
   }
 
   @Test
-  void messagesBufferedDuringASuspendDoNotMakeAReplicaYoung() {
+  void messagesBufferedDuringASuspendDoNotResetReplicaAge() {
     try (Replica replica = cluster.client("a:1").replica(Selector.prefix("x/")).start()) {
       watches().begins().page(10, true, fact(2, "x/a")).mark(10);
       cluster.time.suspend(Duration.ofSeconds(20));

@@ -24,13 +24,13 @@ final class ControllerSimulationTest {
   private static final int MOST_SEEDS = 400;
 
   @Test
-  void noPromiseIsBroken() {
+  void invariantsHold() {
     run(SHORT);
   }
 
   @Test
   @Tag("long")
-  void noPromiseIsBrokenInThreeThousandSchedules() {
+  void invariantsHoldInThreeThousandSchedules() {
     run(LONG);
   }
 
@@ -62,7 +62,7 @@ final class ControllerSimulationTest {
   @Tag("long")
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-  void aPlantedBugIsFound(PlantedBug bug) {
+  void mutantIsDetected(PlantedBug bug) {
     int found = 0;
     for (long seed = 0; seed < MOST_SEEDS && found < FINDS; seed++) {
       try (ControllerSimulation simulation = new ControllerSimulation(seed, bug)) {

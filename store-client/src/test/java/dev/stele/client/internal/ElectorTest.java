@@ -56,7 +56,7 @@ final class ElectorTest {
   }
 
   @Test
-  void theNextTermWaitsForWorkThatDoesNotHeedTheLoss() throws Exception {
+  void nextTermWaitsForWorkThatIgnoresLeaseLoss() throws Exception {
     CountDownLatch returns = new CountDownLatch(1);
     try (Elector elector =
         model
@@ -130,7 +130,7 @@ final class ElectorTest {
   }
 
   @Test
-  void aControllerMakesWhatIsWantedAndLeavesNoThread() {
+  void controllerReconcilesAndLeaksNoThread() {
     model.write(List.of(ModelNode.put(Keys.desired("prod/web"), DesiredState.replicas(3))));
     Controller controller =
         model

@@ -39,7 +39,7 @@ final class FactUpdateTest {
   }
 
   @Test
-  void whoeverWritesMeanwhileIsNotOverwritten() throws Exception {
+  void concurrentWriteIsNotOverwritten() throws Exception {
     try (ModelNode model = new ModelNode()) {
       Facts facts = model.client().facts();
       model.beforeNextPut(() -> model.write(List.of(ModelNode.put(WEB, DesiredState.replicas(7)))));
@@ -81,7 +81,7 @@ final class FactUpdateTest {
   }
 
   @Test
-  void aWriteOfUnknownOutcomeIsNotMadeAgain() {
+  void writeWithUnknownOutcomeIsNotRetried() {
     cluster.sessions = false;
     cluster.a.state = key -> Optional.empty();
     CompletableFuture<Fact<DesiredState>> updated =
@@ -108,7 +108,7 @@ final class FactUpdateTest {
   }
 
   @Test
-  void whatTheChangeThrowsFailsIt() {
+  void exceptionFromTheUpdateFunctionFailsTheUpdate() {
     CompletableFuture<Fact<DesiredState>> updated =
         cluster
             .client("a:1")
@@ -124,7 +124,7 @@ final class FactUpdateTest {
   }
 
   @Test
-  void whoAwaitsAnAnswerIsToldWhatFailedAndWhereHeWaited() {
+  void awaitThrowsTheFailureWithTheCallersStackTrace() {
     cluster.a.fails(Errors.of(Status.Code.FAILED_PRECONDITION, Reason.COMPARE_FAILED));
     Facts facts = cluster.client("a:1").facts();
     assertThatThrownBy(

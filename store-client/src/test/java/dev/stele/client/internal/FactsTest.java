@@ -67,7 +67,7 @@ final class FactsTest {
   }
 
   @Test
-  void aPutSaysAllThatItAsksFor() {
+  void putSendsAllOptions() {
     PutOptions options =
         PutOptions.none().expect(Expect.revision(7)).boundTo(LEASE).guardedBy(List.of(LEASE));
     client.facts().put(WEB, THREE, options).join();
@@ -81,7 +81,7 @@ final class FactsTest {
   }
 
   @Test
-  void aPutOfWhatIsAbsentSaysSoAndAPlainOneSaysNothing() {
+  void putIfAbsentSendsAConditionAndPlainPutNone() {
     client.facts().put(WEB, THREE, Expect.absent()).join();
     client.facts().put(WEB, THREE).join();
 
@@ -92,7 +92,7 @@ final class FactsTest {
   }
 
   @Test
-  void aPutAnswersTheFactAsItStandsThen() {
+  void putReturnsTheWrittenFact() {
     cluster.a.answers(
         PutResponse.newBuilder()
             .setHeader(cluster.a.header)
@@ -108,7 +108,7 @@ final class FactsTest {
   }
 
   @Test
-  void aRawPutAnswersEverything() {
+  void rawPutReturnsAllFields() {
     cluster.a.header =
         cluster.a.header.toBuilder()
             .setStoreTimeMillis(99)
@@ -130,7 +130,7 @@ final class FactsTest {
   }
 
   @Test
-  void eachReadModeIsSaid() {
+  void eachReadModeIsSent() {
     client.facts().get(WEB).join();
     client.facts().get(WEB, ReadMode.local()).join();
     client.facts().get(WEB, ReadMode.atLeast(5)).join();
@@ -143,7 +143,7 @@ final class FactsTest {
   }
 
   @Test
-  void aGetOfNothingIsEmpty() {
+  void getOfAMissingKeyIsEmpty() {
     cluster.a.answers(GetResponse.newBuilder().setHeader(cluster.a.header).build());
     Got<DesiredState> got = client.facts().get(WEB).join();
     assertThat(got.fact()).isEmpty();
@@ -151,7 +151,7 @@ final class FactsTest {
   }
 
   @Test
-  void aBodyThatIsNoneOfItsKindIsReportedWithItsKey() {
+  void undecodableBodyIsReportedWithItsKey() {
     cluster.a.answers(
         GetResponse.newBuilder()
             .setHeader(cluster.a.header)
@@ -162,7 +162,7 @@ final class FactsTest {
   }
 
   @Test
-  void deletesSayWhatTheyReach() {
+  void deletesSendTheirScope() {
     client.facts().guardedBy(LEASE).delete(WEB, Expect.revision(7)).join();
     client.facts().deleteAll(Selector.prefix("desired/prod/")).join();
     client.facts().deleteAll(Selector.range("desired/a", "desired/b")).join();
@@ -207,7 +207,7 @@ final class FactsTest {
   }
 
   @Test
-  void aTransactionSaysItsComparesAndBranchesInOrder() {
+  void transactionSendsComparesAndBranchesInOrder() {
     client
         .facts()
         .txn()
@@ -252,7 +252,7 @@ final class FactsTest {
   }
 
   @Test
-  void aTransactionAnswersEachStep() {
+  void transactionReturnsAResultPerOperation() {
     cluster.a.answers(
         TxnResponse.newBuilder()
             .setHeader(cluster.a.header)
@@ -321,7 +321,7 @@ final class FactsTest {
   }
 
   @Test
-  void pagesOfThePastStayThere() {
+  void historicalPagesStayAtTheirRevision() {
     client
         .facts()
         .raw()
@@ -339,7 +339,7 @@ final class FactsTest {
   }
 
   @Test
-  void whatAVisitorThrowsEndsTheWalk() {
+  void visitorExceptionEndsTheWalk() {
     cluster.a.answers(page(10, "next-1", fact("desired/a", 1, new byte[0])));
     IllegalStateException enough = new IllegalStateException("enough");
     CompletableFuture<Walked> walk =
@@ -364,7 +364,7 @@ final class FactsTest {
   }
 
   @Test
-  void historyTellsPutsAndDeletesAndWhereItGoesOn() {
+  void historyReturnsPutsDeletesAndAContinuation() {
     cluster.a.answers(
         HistoryResponse.newBuilder()
             .setHeader(cluster.a.header)
@@ -408,7 +408,7 @@ final class FactsTest {
   }
 
   @Test
-  void textThatTheWireCannotCarryIsRefusedHere() {
+  void unencodableTextIsRejectedLocally() {
     assertThatThrownBy(() -> Keys.desired("a\uD800b")).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> Selector.prefix("desired/\uDC00"))
         .isInstanceOf(IllegalArgumentException.class);

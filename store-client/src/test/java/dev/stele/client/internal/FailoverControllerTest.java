@@ -101,7 +101,7 @@ final class FailoverControllerTest {
   }
 
   @Test
-  void theClaimOfALostMemberGoesToWhoHasTheMostRoom() {
+  void lostMembersClaimGoesToTheMemberWithMostCapacity() {
     heeds("b", member("b", 2));
     heeds("c", member("c", 5));
     FailoverController controller = controller("one");
@@ -124,8 +124,7 @@ final class FailoverControllerTest {
   }
 
   @Test
-  void aControllerThatWasPausedBeforeItsDecisionWritesNothingAndTheNextOneFinishes()
-      throws Exception {
+  void pausedControllerWritesNothingAndItsSuccessorFinishes() throws Exception {
     heeds("c", member("c", 5));
     FailoverController paused = controller("one");
     // It has looked, and chosen; before its put is decided, its lease is gone.
@@ -149,7 +148,7 @@ final class FailoverControllerTest {
   }
 
   @Test
-  void aDecisionThatWasLeftBehindIsGoneOnWithAndNotDoubled() {
+  void resumesUnfinishedDecisionOnce() {
     LeaseHandle c = member("c", 5);
     FailoverController first = controller("one");
     model.lose("a");
@@ -191,7 +190,7 @@ final class FailoverControllerTest {
   }
 
   @Test
-  void aDecisionThatEventsHaveOvertakenIsAbandoned() {
+  void obsoleteDecisionIsAbandoned() {
     member("c", 5);
     FailoverController controller = controller("one");
     model.lose("a");
@@ -202,7 +201,7 @@ final class FailoverControllerTest {
   }
 
   @Test
-  void whatALivingOwnerGaveBackIsLeftAlone() {
+  void claimReleasedByALiveOwnerIsLeftAlone() {
     heeds("c", member("c", 5));
     FactKey<Claim> other = Keys.claim("shards/2");
     model.write(List.of(ModelNode.put(other, new Claim("c", 1, Claim.State.OWNED))));
@@ -218,7 +217,7 @@ final class FailoverControllerTest {
   }
 
   @Test
-  void aMemberThatCameBackAtOnceHasLostWhatItsFormerLifeOwned() {
+  void quicklyReregisteredMemberLosesItsEarlierClaims() {
     heeds("c", member("c", 5));
     model.lose("a");
     member("a", 0);

@@ -61,7 +61,7 @@ final class HistoryTest {
   }
 
   @Test
-  void aLinearizableReadOfThePastIsNotBelieved() {
+  void staleLinearizableReadIsRejected() {
     client.facts().put(WEB, THREE).join();
     cluster.a.header = FakeCluster.header("a:1", "a:1", 1, 9);
 
@@ -70,7 +70,7 @@ final class HistoryTest {
   }
 
   @Test
-  void aReadOfAnotherEpochIsNotBelievedUntilTheOldOneIsForgotten() {
+  void readOfAnotherEpochIsRejectedUntilForgetEpoch() {
     client.facts().put(WEB, THREE).join();
     cluster.a.header =
         FakeCluster.header("a:1", "a:1", 1, 3L << 40).toBuilder().setEpoch(2).build();
@@ -85,7 +85,7 @@ final class HistoryTest {
   }
 
   @Test
-  void aRefusalBecauseOfTheEpochIsPassedOnAndNothingIsForgotten() {
+  void epochMismatchIsPropagatedAndTheEpochIsKept() {
     client.facts().put(WEB, THREE).join();
     cluster.a.fails(Errors.of(Status.Code.FAILED_PRECONDITION, Reason.WRONG_EPOCH));
 
@@ -95,7 +95,7 @@ final class HistoryTest {
   }
 
   @Test
-  void aWriteThatSucceededDidSoInWhateverEpoch() {
+  void writeInAnotherEpochSucceedsAndKeepsLastRevision() {
     client.facts().put(WEB, THREE).join();
     cluster.a.header = FakeCluster.header("a:1", "a:1", 1, 11).toBuilder().setEpoch(2).build();
     assertThat(client.facts().put(WEB, THREE).join().modRevision()).isEqualTo(11);
@@ -103,7 +103,7 @@ final class HistoryTest {
   }
 
   @Test
-  void theAnswerToARequestFromBeforeForgettingTeachesNothing() {
+  void responseFromBeforeForgetEpochDoesNotUpdateState() {
     EpochTracker history = new EpochTracker();
     EpochTracker.Known before = history.known();
     history.forget();

@@ -68,7 +68,7 @@ final class InformerTest {
   }
 
   @Test
-  void theStoreIsAskedAtOnce() {
+  void startsWatchingWithoutJitter() {
     cluster.time.random = 0.999;
     try (Informer informer = listed()) {
       assertThat(informer.view().revision()).isEqualTo(10);
@@ -77,7 +77,7 @@ final class InformerTest {
   }
 
   @Test
-  void oneStateHasAllKindsAndNothingThatWasNotSelected() {
+  void oneViewHasAllSelectedKindsAndNothingElse() {
     InformerBuilder draft = draft().select(Kinds.DESIRED, "prod/").select(Kinds.raw("x"), "");
     try (Informer informer = draft.start()) {
       assertThat(a().lastCreate().getSelector().getKindsList()).containsExactly("desired", "x");
@@ -131,7 +131,7 @@ final class InformerTest {
   }
 
   @Test
-  void whoWaitsForARevisionGetsTheFirstStateThatHasIt() {
+  void atLeastReturnsTheFirstViewWithTheRevision() {
     try (Informer informer = listed()) {
       CompletableFuture<InformerView> eleven = informer.atLeast(11);
       assertThat(informer.atLeast(10)).isCompleted();
@@ -142,7 +142,7 @@ final class InformerTest {
   }
 
   @Test
-  void whereNothingChangesTheStoreIsAskedUntilItIsThatFar() {
+  void atLeastRequestsProgressUntilTheRevisionIsReached() {
     try (Informer informer = listed()) {
       CompletableFuture<InformerView> twenty = informer.atLeast(20);
       long asked = marksAskedFor();
@@ -175,7 +175,7 @@ final class InformerTest {
   }
 
   @Test
-  void afterARestoreAnotherPastIsADifferenceAlsoAtOlderRevisions() {
+  void restoreProducesADiffEvenAtOlderRevisions() {
     try (Informer informer = listed()) {
       informer.listen(this::note);
       a().ends(problem("WRONG_EPOCH"));
@@ -187,7 +187,7 @@ final class InformerTest {
   }
 
   @Test
-  void aRevisionOfBeforeARestoreIsNotWaitedForInVain() {
+  void waitForAPreRestoreRevisionFailsWithWrongEpoch() {
     StoreClient client = cluster.client("a:1");
     client.facts().get(Keys.raw("x/a")).join();
     try (Informer informer = client.informer().select(Kinds.raw("x"), "").start()) {
@@ -205,7 +205,7 @@ final class InformerTest {
   }
 
   @Test
-  void aBodyThatCannotBeReadIsNeitherAbsentNorTheEnd() {
+  void undecodableBodyIsNeitherAbsentNorFatal() {
     try (Informer informer = draft().select(Kinds.CLAIM, "").index(BY_OWNER).start()) {
       a().begins()
           .page(10, true, fact(3, Keys.claim("p/0"), owned("n1", 1)), fact(4, "claim/p/1", 3));
@@ -255,7 +255,7 @@ final class InformerTest {
   }
 
   @Test
-  void whatAListenerThrewAtItIsToldAgain() {
+  void changeIsRedeliveredAfterTheListenerThrows() {
     boolean[] broken = {true};
     try (Informer informer = listed()) {
       informer.listen(
@@ -299,7 +299,7 @@ final class InformerTest {
   }
 
   @Test
-  void aListenerThatIsClosedHearsNothing() {
+  void closedListenerReceivesNothing() {
     try (Informer informer = listed()) {
       informer.listen(this::note).close();
       a().events(false, put(11, "x/c"));
@@ -308,7 +308,7 @@ final class InformerTest {
   }
 
   @Test
-  void nobodyWaitsForAnInformerThatIsClosed() {
+  void closingTheInformerEndsPendingWaits() {
     StoreClient client = cluster.client("a:1");
     Informer closed = client.informer().select(Kinds.raw("x"), "").start();
     Informer open = client.informer().select(Kinds.raw("x"), "").start();
@@ -324,7 +324,7 @@ final class InformerTest {
   }
 
   @Test
-  void withoutASelectionThereIsNothingToFollow() {
+  void informerRequiresASelection() {
     assertThatThrownBy(() -> draft().start()).hasMessageContaining("call select first");
   }
 }

@@ -40,7 +40,7 @@ final class KindCodecTest {
   private static final long UINT_MAX = 0xFFFF_FFFFL;
 
   @Property(tries = 200)
-  void desiredStatesSurvive(
+  void desiredStatesRoundTrip(
       @ForAll @LongRange(max = UINT_MAX) long replicas,
       @ForAll boolean paused,
       @ForAll("texts") String digest,
@@ -60,7 +60,7 @@ final class KindCodecTest {
   }
 
   @Property(tries = 200)
-  void endpointsSurvive(
+  void endpointsRoundTrip(
       @ForAll("texts") String service,
       @ForAll("texts") String address,
       @ForAll @LongRange(max = UINT_MAX) long weight,
@@ -98,7 +98,7 @@ final class KindCodecTest {
   }
 
   @Property(tries = 200)
-  void failoversSurvive(
+  void failoversRoundTrip(
       @ForAll("texts") String claim,
       @ForAll("texts") String from,
       @ForAll("texts") String to,
@@ -146,14 +146,14 @@ final class KindCodecTest {
   }
 
   @Property(tries = 200)
-  void jsonTextsSurviveByteByByte(@ForAll("texts") String text) {
+  void jsonTextRoundTripsExactly(@ForAll("texts") String text) {
     survives(Kinds.json("deploys"), text);
     assertThat(Kinds.json("deploys").codec().encode(text))
         .isEqualTo(text.getBytes(StandardCharsets.UTF_8));
   }
 
   @Example
-  void whatIsNoTextIsNoJsonBody() {
+  void rejectsJsonBodyThatIsNotText() {
     FactKind<String> json = Kinds.json("deploys");
     assertThatThrownBy(() -> json.codec().decode(new byte[] {(byte) 0xc3, 0x28}))
         .isInstanceOf(IllegalArgumentException.class);
@@ -174,7 +174,7 @@ final class KindCodecTest {
   }
 
   @Property(tries = 200)
-  void configDocumentsSurvive(@ForAll("texts") String type, @ForAll byte[] document) {
+  void configDocumentsRoundTrip(@ForAll("texts") String type, @ForAll byte[] document) {
     ConfigDocument checked = ConfigDocument.of(type, document);
     survives(Kinds.CONFIG, checked);
     assertThat(checked.checksumMatches()).isTrue();
@@ -184,7 +184,7 @@ final class KindCodecTest {
   }
 
   @Example
-  void theBytesAreTheMessageOfTheKind() throws InvalidProtocolBufferException {
+  void bodyIsEncodedAsTheKindsProtobufMessage() throws InvalidProtocolBufferException {
     byte[] bytes = Kinds.DESIRED.codec().encode(DesiredState.replicas(3).withPaused(true));
     assertThat(dev.stele.proto.v1.DesiredState.parseFrom(bytes))
         .isEqualTo(
@@ -215,7 +215,7 @@ final class KindCodecTest {
   }
 
   @Example
-  void whatANewerReleaseCallsOtherwiseIsSeenAndCannotBeWritten() {
+  void unknownEnumValueDecodesButCannotBeEncoded() {
     byte[] newer =
         dev.stele.proto.v1.Claim.newBuilder().setOwner("w").setStateValue(99).build().toByteArray();
     Claim claim = Kinds.CLAIM.codec().decode(newer);
@@ -225,13 +225,13 @@ final class KindCodecTest {
   }
 
   @Example
-  void brokenBytesAreNoBody() {
+  void rejectsMalformedBytes() {
     assertThatThrownBy(() -> Kinds.DESIRED.codec().decode(new byte[] {(byte) 0xFF}))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Example
-  void numbersThatTheWireCannotCarryAreRefused() {
+  void rejectsNumbersOutsideTheWireRange() {
     assertThat(DesiredState.replicas(UINT_MAX).replicas()).isEqualTo(UINT_MAX);
     assertThatThrownBy(() -> DesiredState.replicas(UINT_MAX + 1))
         .isInstanceOf(IllegalArgumentException.class)

@@ -234,7 +234,7 @@ final class KitRecoveryTest {
   }
 
   @Test
-  void morePassesMayHangThanThereAreWorkers() {
+  void hungReconciliationsMayOutnumberWorkers() {
     List.of("a", "b", "c").forEach(name -> store.write("want/" + name, "1"));
     threads.hanging = 2;
     Controller controller = draft().workers(1).start(this::note);
@@ -246,7 +246,7 @@ final class KitRecoveryTest {
   }
 
   @Test
-  void thePauseOfOneKeyDoesNotDelayAnother() {
+  void backoffOfOneKeyDoesNotDelayAnother() {
     List.of("a", "b").forEach(name -> store.write("want/" + name, "1"));
     draft().workers(1).pause(Misbehavior.FOREVER).start(this::note);
     passSeconds(2);

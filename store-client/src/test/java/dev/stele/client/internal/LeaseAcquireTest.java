@@ -54,7 +54,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void whoeverHasItIsNamed() {
+  void refusalNamesTheCurrentHolder() {
     cluster.a.fails(isHeld());
     LeaseHeldException held =
         Failures.of(cluster.client("a:1").leases().acquire("x", TEN), LeaseHeldException.class);
@@ -64,7 +64,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void aWaitThatIsLongerThanACallGoesOnInTheNextWithItsPlaceInTheOrder() {
+  void longWaitKeepsItsQueuePositionAcrossCalls() {
     cluster.a.isSilent().isSilent();
     StoreClient client = cluster.client("a:1");
     CompletableFuture<LeaseHandle> lease =
@@ -104,7 +104,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void eachRequestOfAWaitIsAWriteOfItsOwn() {
+  void eachRequestOfAWaitIsASeparateWrite() {
     cluster.a.fails(isHeld());
     StoreClient client = cluster.client("a:1");
     CompletableFuture<LeaseHandle> lease =
@@ -117,7 +117,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void aTryAfterALostAnswerIsTheSameWrite() {
+  void retryAfterALostResponseIsTheSameWrite() {
     cluster.a.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN));
     StoreClient client = cluster.client("a:1");
     CompletableFuture<LeaseHandle> lease =
@@ -132,7 +132,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void whatWaitsDoesNotHoldUpTheWindowOfOtherWrites() {
+  void waitingAcquireDoesNotBlockTheWriteWindow() {
     cluster.a.isSilent();
     StoreClient client = cluster.client("a:1");
     CompletableFuture<LeaseHandle> lease =
@@ -145,7 +145,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void aGrantCountsFromBeforeItWasAskedFor() {
+  void ttlCountsFromBeforeTheRequestWasSent() {
     cluster.a.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
     cluster.time.random = 0.99;
     StoreClient client = cluster.client("a:1");
@@ -156,7 +156,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void aStoredAnswerCountsFromTheFirstTry() {
+  void ttlOfADeduplicatedResponseCountsFromTheFirstAttempt() {
     cluster.a.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN));
     cluster.a.answers(
         AcquireLeaseResponse.newBuilder()
@@ -174,7 +174,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void aGrantThatMayBeOldIsRenewedBeforeItIsCalledHeld() {
+  void possiblyStaleGrantIsRenewedBeforeItIsHeld() {
     // As old as a request can be by the first try: nine seconds of ten.
     cluster.requestTimeout = Duration.ofSeconds(30);
     for (int i = 0; i < 14; i++) {
@@ -201,7 +201,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void whatWasAcquiredAndCannotBeRenewedIsOfUnknownOutcome() {
+  void acquiredLeaseThatCannotBeRenewedHasUnknownOutcome() {
     cluster.sessions = false;
     cluster.a.answers(
         AcquireLeaseResponse.newBuilder()
@@ -220,7 +220,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void whoCancelsLeavesTheQueue() {
+  void cancelledAcquireLeavesTheQueue() {
     cluster.a.isSilent();
     StoreClient client = cluster.client("a:1");
     CompletableFuture<LeaseHandle> lease =
@@ -244,7 +244,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void whatWasGrantedToWhoLeftTheQueueIsReleased() {
+  void leaseGrantedAfterLeavingTheQueueIsReleased() {
     cluster.a.isSilent();
     StoreClient client = cluster.client("a:1");
     client.leases().acquire("x", TEN.waitingUpTo(Duration.ofSeconds(10))).cancel(true);
@@ -254,7 +254,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void whatIsGrantedToNobodyIsReleasedAtOnce() {
+  void leaseGrantedToAnAbandonedCallIsReleased() {
     StoreClient client = cluster.client("a:1");
     for (int i = 0; i < 3; i++) {
       cluster.a.isSilent();
@@ -273,7 +273,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void whatWasNotSentWhenItWasCancelledIsNotSentAtAll() {
+  void acquireCancelledBeforeSendingIsNeverSent() {
     // One for those that wait at the node, and one for the others.
     cluster.a.isSilentAtHello().isSilentAtHello();
     StoreClient client = cluster.client("a:1");
@@ -297,7 +297,7 @@ final class LeaseAcquireTest {
   }
 
   @Test
-  void aGrantIsNotRenewedByAnybody() {
+  void grantDoesNotRenewAutomatically() {
     StoreClient client = cluster.client("a:1");
     assertThat(client.leases().grant("x", TEN).join().lease().token()).isEqualTo(41);
     pass(20_000);

@@ -38,7 +38,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void manyLeasesGoTogetherAThousandAMessage() {
+  void renewalsAreBatchedAThousandPerMessage() {
     StoreClient client = cluster.client("a:1");
     List<LeaseHandle> leases = new ArrayList<>();
     for (int i = 0; i < 2_500; i++) {
@@ -55,7 +55,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void theFirstRenewalOfAClientGoesToTheLeaderThatItsRequestsFound() {
+  void firstRenewalGoesToTheKnownLeader() {
     LeaseHandle lease = held(cluster.client("b:1", "a:1"));
     pass(3_334);
     assertThat(cluster.b.leases.streams).isEmpty();
@@ -64,7 +64,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void anAnswerCountsFromTheSendingOfItsOwnBatch() {
+  void renewalCountsFromItsBatchsSendTime() {
     cluster.a.leases.renews = false;
     LeaseHandle lease = held(cluster.client("a:1"));
     pass(3_334);
@@ -75,7 +75,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void anAnswerThatComesAfterTheDeadlineRevivesNothing() {
+  void responseAfterTheDeadlineDoesNotReviveTheLease() {
     cluster.a.leases.renews = false;
     LeaseHandle lease = held(cluster.client("a:1"));
     pass(9_000);
@@ -88,7 +88,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void anEarlierAnswerThatComesLaterTakesNothingAway() {
+  void reorderedResponseDoesNotShortenTheLease() {
     cluster.a.leases.renews = false;
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = client.leases().acquire("a", TEN).join();
@@ -105,7 +105,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void whatTheStoreSaysIsLostIsLostForGood() {
+  void leaseReportedLostIsLostPermanently() {
     cluster.a.leases.renews = false;
     LeaseHandle lease = held(cluster.client("a:1"));
     pass(3_334);
@@ -119,7 +119,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void whatIsNotConfirmedIsAskedAgainSoon() {
+  void unconfirmedRenewalIsRetriedSoon() {
     cluster.a.leases.renews = false;
     cluster.time.random = 0.5;
     LeaseHandle lease = held(cluster.client("a:1"));
@@ -133,7 +133,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void aStreamThatBreaksIsOpenedAnewAndWhatWasUnderWayIsRenewedAtOnce() {
+  void brokenStreamReopensAndResendsInFlightRenewals() {
     cluster.a.leases.renews = false;
     LeaseHandle lease = held(cluster.client("a:1"));
     pass(3_334);
@@ -146,7 +146,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void aSilentStreamIsLeftInTimeForAnother() {
+  void silentStreamIsReplacedInTime() {
     cluster.a.leases.renews = false;
     cluster.b.leases.ttlMillis = 10_000;
     LeaseHandle lease = held(cluster.client("a:1", "b:1"));
@@ -160,7 +160,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void renewalsGoWhereANodeSaysThatTheLeaderIs() {
+  void renewalsFollowTheLeaderHint() {
     StoreClient client = cluster.client("a:1", "b:1", "c:1");
     LeaseHandle lease = held(client);
     pass(3_334);
@@ -216,7 +216,7 @@ final class LeaseStreamTest {
 
   /** Found by tests that ran in another order: the holder was told when its lease was next due. */
   @Test
-  void whoForgetsTheEpochHasLostItsLeases() {
+  void forgetEpochLosesAllLeases() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = held(client);
     client.forgetEpoch();
@@ -225,7 +225,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void aStreamThatCarriesNothingAnyMoreIsEnded() {
+  void unusedStreamIsClosed() {
     LeaseHandle lease = held(cluster.client("a:1"));
     pass(3_334);
     lease.release().join();
@@ -235,7 +235,7 @@ final class LeaseStreamTest {
   }
 
   @Test
-  void theNewerHandleOfALeaseThatIsAdoptedTwiceIsTheOneThatIsKept() {
+  void adoptingALeaseTwiceKeepsTheNewerHandle() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle first = held(client);
     LeaseHandle second = client.leases().adopt(first.ref()).join();

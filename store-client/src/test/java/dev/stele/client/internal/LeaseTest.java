@@ -59,7 +59,7 @@ final class LeaseTest {
   }
 
   @Test
-  void anAcquisitionSaysWhatItWants() {
+  void acquireSendsItsOptions() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease =
         client.leases().acquire("controllers/a", TEN.metadata(new byte[] {1, 2})).join();
@@ -76,7 +76,7 @@ final class LeaseTest {
   }
 
   @Test
-  void whoDoesNotNameAHolderIsNamedByProcess() {
+  void holderDefaultsToTheProcessName() {
     StoreClient client = cluster.client("a:1");
     client.leases().acquire("a", LeaseOptions.ttl(Duration.ofSeconds(10))).join();
     client.leases().acquire("b", LeaseOptions.ttl(Duration.ofSeconds(10))).join();
@@ -93,7 +93,7 @@ final class LeaseTest {
   }
 
   @Test
-  void itLastsItsTtlLessAThousandthAndATenthOfASecond() {
+  void leaseLastsItsTtlMinusTheSafetyMargin() {
     cluster.a.leases.renews = false;
     LeaseHandle lease = held(cluster.client("a:1"));
     assertThat(lease.remaining()).isEqualTo(Duration.ofMillis(9_890));
@@ -120,7 +120,7 @@ final class LeaseTest {
   }
 
   @Test
-  void aListenerIsToldOfDoubtThenOfRecovery() {
+  void listenerIsNotifiedOfDoubtThenRecovery() {
     cluster.a.leases.renews = false;
     LeaseHandle lease = held(cluster.client("a:1"));
     List<LeaseState> states = new CopyOnWriteArrayList<>();
@@ -141,7 +141,7 @@ final class LeaseTest {
   }
 
   @Test
-  void whoeverFailsToTakeTheDoubtIsToldOfTheLossAllTheSame() {
+  void throwingListenerIsStillNotifiedOfLoss() {
     cluster.a.leases.renews = false;
     LeaseHandle lease = held(cluster.client("a:1"));
     List<LeaseStatus> seen = new CopyOnWriteArrayList<>();
@@ -157,7 +157,7 @@ final class LeaseTest {
   }
 
   @Test
-  void aListenerIsToldHowLongARenewalTook() {
+  void listenerReceivesRenewalLatency() {
     LeaseHandle lease = held(cluster.client("a:1"));
     List<Duration> trips = new CopyOnWriteArrayList<>();
     lease.addListener(
@@ -202,7 +202,7 @@ final class LeaseTest {
   }
 
   @Test
-  void whoWaitsForATaskBeginsNoTermBesideIt() throws InterruptedException {
+  void taskFutureCompletesOnlyAfterTheTaskStops() throws InterruptedException {
     LeaseHandle lease = held(cluster.client("a:1"));
     CountDownLatch begun = new CountDownLatch(1);
     CountDownLatch interrupted = new CountDownLatch(1);
@@ -262,7 +262,7 @@ final class LeaseTest {
   }
 
   @Test
-  void whoReleasesHasLostItAtOnce() {
+  void releaseMarksTheLeaseLostImmediately() {
     LeaseHandle lease = held(cluster.client("a:1"));
     cluster.a.isSilent();
     CompletableFuture<LeaseChange> released = lease.release();
@@ -275,7 +275,7 @@ final class LeaseTest {
   }
 
   @Test
-  void aReleaseTellsItsRevisionHoweverOftenItIsAskedFor() {
+  void repeatedReleaseReturnsTheSameRevision() {
     LeaseHandle lease = held(cluster.client("a:1"));
     LeaseChange expected = new LeaseChange(lease.ref(), 50, false);
     assertThat(lease.release().join()).isEqualTo(expected);
@@ -294,7 +294,7 @@ final class LeaseTest {
   }
 
   @Test
-  void whatWasHandedOverIsTakenUpOnceARenewalIsAcknowledged() {
+  void handedOverLeaseIsAdoptedAfterItsFirstRenewal() {
     cluster.a.leases.ttlMillis = 10_000;
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = client.leases().adopt(new LeaseRef("controllers/a", 60)).join();
@@ -316,7 +316,7 @@ final class LeaseTest {
   }
 
   @Test
-  void writesUnderItCarryItsToken() {
+  void guardedWritesCarryTheFencingToken() {
     StoreClient client = cluster.client("a:1");
     LeaseHandle lease = held(client);
     LeaseRef other = new LeaseRef("b", 3);
@@ -360,7 +360,7 @@ final class LeaseTest {
   }
 
   @Test
-  void durationsThatNoClockCanCountAreNoOptions() {
+  void rejectsOutOfRangeDurations() {
     assertThatIllegalArgumentException().isThrownBy(() -> LeaseOptions.ttl(Duration.ofMillis(-1)));
     assertThatIllegalArgumentException()
         .isThrownBy(() -> LeaseOptions.ttl(Duration.ofDays(366).plusNanos(1)));

@@ -54,7 +54,7 @@ final class LifeTest {
   }
 
   @Test
-  void closingEndsWhatWaitsForItsNextAttempt() {
+  void closingFailsRequestsAwaitingRetry() {
     cluster.a.failsAlways(Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM));
     StoreClient client = cluster.client("a:1");
     CompletableFuture<?> write = client.facts().put(WEB, THREE);
@@ -77,7 +77,7 @@ final class LifeTest {
   }
 
   @Test
-  void cancellingStopsTheAttemptUnderWay() {
+  void cancellingStopsTheInFlightAttempt() {
     cluster.a.isSilent();
     StoreClient client = cluster.client("a:1");
     CompletableFuture<?> write = client.facts().put(WEB, THREE);
@@ -148,7 +148,7 @@ final class LifeTest {
   }
 
   @Test
-  void noRevisionIsCompactedThatIsNone() {
+  void compactRejectsInvalidRevision() {
     StoreClient client = cluster.client("a:1");
     assertThatIllegalArgumentException()
         .isThrownBy(() -> client.cluster().compact(0))

@@ -75,7 +75,7 @@ final class LiveConfigTest {
   }
 
   @Test
-  void newSettingsAreTakenUpAndReported() {
+  void newSettingsAreAppliedAndReported() {
     try (LiveConfig<Integer> config = on80()) {
       assertThat(config.get()).isEqualTo(80);
       a().events(false, put(11, KEY, port("81")));
@@ -86,7 +86,7 @@ final class LiveConfigTest {
   }
 
   @Test
-  void whatCannotBeParsedIsRefusedAndTheOldSettingsStay() {
+  void unparsableSettingsAreRejectedAndTheOldOnesKept() {
     try (LiveConfig<Integer> config = on80()) {
       a().events(false, put(11, KEY, port("eighty")));
       assertThat(config.get()).isEqualTo(80);
@@ -122,7 +122,7 @@ final class LiveConfigTest {
   }
 
   @Test
-  void whatCannotBeAppliedIsTakenBack() {
+  void failedApplyIsRolledBack() {
     try (LiveConfig<Integer> config = on80()) {
       broken = 81;
       a().events(false, put(11, KEY, port("81")));
@@ -156,7 +156,7 @@ final class LiveConfigTest {
   }
 
   @Test
-  void theNextProcessBeginsWithWhatTheLastOneHad() throws Exception {
+  void restartBeginsWithTheLastSettings() throws Exception {
     try (LiveConfig<Integer> config = draft().cache(directory).start()) {
       a().begins().page(10, true, fact(10, KEY, port("80")));
       assertThat(config.get()).isEqualTo(80);
@@ -169,7 +169,7 @@ final class LiveConfigTest {
   }
 
   @Test
-  void beforeThereAreSettingsItSaysWhy() {
+  void explainsWhyNoSettingsExistYet() {
     try (LiveConfig<Integer> config = draft().start()) {
       a().begins().page(10, true, fact(10, KEY, port("eighty")));
       assertThatThrownBy(config::get)

@@ -62,7 +62,7 @@ final class MemberWaitTest {
   }
 
   @Test
-  void whatATimerEndsGoesToWhereCallbacksRun() {
+  void timeoutCompletesOnTheCallbackExecutor() {
     Queue<Runnable> handed = new ArrayDeque<>();
     cluster.callbacks = handed::add;
     CompletableFuture<List<MemberInfo>> two = two(cluster.client("a:1"));
@@ -73,7 +73,7 @@ final class MemberWaitTest {
   }
 
   @Test
-  void itEndsWithTheChangeThatMakesItSo() {
+  void completesOnTheChangeThatMeetsTheCondition() {
     CompletableFuture<List<MemberInfo>> two = two(cluster.client("a:1"));
     stream().begins().page(10, true, fact(3, B, member(Health.HEALTHY, "a")));
     stream().events(false, put(11, Keys.member("c"), member(Health.HEALTHY, "z")));
@@ -86,7 +86,7 @@ final class MemberWaitTest {
   }
 
   @Test
-  void whatIsSoAlreadyNeedsNoChange() {
+  void completesIfTheConditionAlreadyHolds() {
     CompletableFuture<List<MemberInfo>> two = two(cluster.client("a:1"));
     stream().begins().page(10, false, fact(3, A, member(Health.HEALTHY, "a")));
     stream().page(10, true, fact(3, B, member(Health.HEALTHY, "a")));
@@ -94,7 +94,7 @@ final class MemberWaitTest {
   }
 
   @Test
-  void membersThatGoAreNotCounted() {
+  void departedMembersAreNotCounted() {
     CompletableFuture<List<MemberInfo>> two = two(cluster.client("a:1"));
     stream().begins().page(10, true, fact(3, A, member(Health.HEALTHY, "a")));
     stream().events(false, delete(11, "member/a"));
@@ -103,7 +103,7 @@ final class MemberWaitTest {
   }
 
   @Test
-  void aRevisionIsNotLookedAtBeforeItIsWhole() {
+  void partialRevisionIsNotEvaluated() {
     CompletableFuture<List<MemberInfo>> two = two(cluster.client("a:1"));
     stream().begins().page(10, true, fact(3, A, member(Health.HEALTHY, "a")));
     stream().events(true, put(11, B, member(Health.HEALTHY, "a")));
@@ -123,7 +123,7 @@ final class MemberWaitTest {
   }
 
   @Test
-  void itEndsWithItsTimeAndSaysWhatStoodInTheWay() {
+  void timeoutReportsWhatBlockedTheWait() {
     CompletableFuture<List<MemberInfo>> two = two(cluster.client("a:1"));
     stream().begins().page(10, true).breaks();
     cluster.time.advance(MINUTE.minusNanos(1));
@@ -137,7 +137,7 @@ final class MemberWaitTest {
   }
 
   @Test
-  void whoCancelsIsNotWatchedFor() {
+  void cancellingClosesTheWatch() {
     CompletableFuture<List<MemberInfo>> two = two(cluster.client("a:1"));
     stream().begins().page(10, true);
     two.cancel(true);
@@ -152,7 +152,7 @@ final class MemberWaitTest {
   }
 
   @Test
-  void closingTheClientEndsIt() {
+  void closingTheClientEndsTheWait() {
     StoreClient client = cluster.client("a:1");
     CompletableFuture<List<MemberInfo>> two = two(client);
     client.close();
@@ -160,7 +160,7 @@ final class MemberWaitTest {
   }
 
   @Test
-  void whatThePredicateThrowsIsTheCallers() {
+  void predicateExceptionReachesTheCaller() {
     CompletableFuture<MemberInfo> one =
         cluster
             .client("a:1")
@@ -176,7 +176,7 @@ final class MemberWaitTest {
   }
 
   @Test
-  void aTimeThatNoClockCanCountIsNone() {
+  void rejectsOutOfRangeTimeout() {
     StoreClient client = cluster.client("a:1");
     for (Duration wrong : List.of(Duration.ofNanos(-1), LeaseOptions.MAX_DURATION.plusNanos(1))) {
       assertThatIllegalArgumentException()

@@ -59,7 +59,7 @@ final class MembersTest {
   }
 
   @Test
-  void aRegistrationSaysAllOfIt() {
+  void registrationSendsAllFields() {
     MemberHandle member = registered(cluster.client("a:1"));
     RegisterMemberRequest request = cluster.a.received(0, RegisterMemberRequest.class);
     assertThat(request.getName()).isEqualTo("rack1/node7");
@@ -77,7 +77,7 @@ final class MembersTest {
   }
 
   @Test
-  void aLifeIsKeptByRenewals() {
+  void renewalsKeepTheRegistrationAlive() {
     MemberHandle member = registered(cluster.client("a:1"));
     cluster.time.advance(Duration.ofMinutes(1));
     assertThat(member.lease().state()).isEqualTo(LeaseState.HELD);
@@ -88,7 +88,7 @@ final class MembersTest {
   }
 
   @Test
-  void aLifeCountsFromBeforeItsRegistrationWasSent() {
+  void ttlCountsFromBeforeTheRegistrationWasSent() {
     cluster.a.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN));
     cluster.a.answers(
         RegisterMemberResponse.newBuilder()
@@ -121,7 +121,7 @@ final class MembersTest {
   }
 
   @Test
-  void whoDeregistersIsLostAtOnceAndHearsTheRevision() {
+  void deregisterMarksTheMemberLostAndReturnsTheRevision() {
     MemberHandle member = registered(cluster.client("a:1"));
     cluster.a.isSilent();
     assertThat(member.deregister()).isNotDone();
@@ -136,7 +136,7 @@ final class MembersTest {
   }
 
   @Test
-  void reportsSayWhatIsSaidAndNothingElse() {
+  void reportsSendOnlyTheGivenFields() {
     MemberHandle member = registered(cluster.client("a:1"));
     assertThat(member.report(Member.Health.DEGRADED).join())
         .isEqualTo(new ReportOutcome.Unchanged());
@@ -182,7 +182,7 @@ final class MembersTest {
   }
 
   @Test
-  void anAnswerThatLeavesReportsOutIsNone() {
+  void rejectsResponseWithMissingOutcomes() {
     for (int i = 0; i < 4; i++) {
       cluster.a.answers(ReportMembersResponse.newBuilder().setHeader(cluster.a.header).build());
     }
@@ -201,7 +201,7 @@ final class MembersTest {
   }
 
   @Test
-  void aQuerySaysWhichMembers() {
+  void querySendsItsFilters() {
     MemberQuery query =
         MemberQuery.all()
             .withPrefix("rack1/")
@@ -220,7 +220,7 @@ final class MembersTest {
   }
 
   @Test
-  void allPagesAreOneList() {
+  void listCombinesAllPages() {
     cluster.a.answers(
         page(true, "b", listed("a", 71)), page(true, "c"), page(false, "d", listed("d", 0)));
     StoreClient client = cluster.client("a:1");
@@ -255,7 +255,7 @@ final class MembersTest {
   }
 
   @Test
-  void whoCancelsARegistrationIsNotKept() {
+  void cancelledRegistrationIsNotKeptAlive() {
     cluster.a.isSilent();
     CompletableFuture<MemberHandle> member = cluster.client("a:1").members().register(NODE7);
     assertThat(member.cancel(true)).isTrue();
@@ -268,7 +268,7 @@ final class MembersTest {
   }
 
   @Test
-  void aTtlThatNoClockCanCountIsNone() {
+  void rejectsNegativeTtl() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> NODE7.withTtl(Duration.ofMillis(-1)))
         .withMessageContaining("ttl");

@@ -67,8 +67,7 @@ final class NettyRequestTest {
   }
 
   @Test
-  void aConnectionThatBreaksUnderASentWriteLeavesItUnknownWithoutASession()
-      throws InterruptedException {
+  void brokenConnectionLeavesASessionlessWriteUnknown() throws InterruptedException {
     try (StoreClient client = StoreClient.builder().endpoints(both()).sessions(false).build()) {
       connect(client);
       int before = node.calls();
@@ -84,8 +83,7 @@ final class NettyRequestTest {
   }
 
   @Test
-  void aWriteWhoseConnectionBreaksIsSentElsewhereUnderItsSessionAndSequence()
-      throws InterruptedException {
+  void brokenConnectionRetriesAWriteWithTheSameSequence() throws InterruptedException {
     try (StoreClient client = client(both(), Duration.ofSeconds(5))) {
       connect(client);
       int before = node.calls();
@@ -115,7 +113,7 @@ final class NettyRequestTest {
   }
 
   @Test
-  void aRefusedConnectionLeavesNoDoubt() throws InterruptedException {
+  void refusedConnectionIsADefiniteFailure() throws InterruptedException {
     String gone = address(server);
     String both = both();
     server.shutdownNow().awaitTermination();
@@ -185,7 +183,7 @@ final class NettyRequestTest {
   }
 
   @Test
-  void nobodyConnectsToANodeThatIsAwayUntilThereIsACall() throws InterruptedException {
+  void doesNotReconnectToADownNodeUntilACall() throws InterruptedException {
     String away = address(server);
     server.shutdownNow().awaitTermination();
     try (NettyChannels channels =

@@ -62,7 +62,7 @@ final class OutboxTest {
   }
 
   @Test
-  void whatWaitsIsSentInItsOrderAndTheLatestOfAKeyOnly() {
+  void queuedWritesAreSentInOrderAndCoalescedByKey() {
     isAway();
     try (Outbox outbox = cluster.client("a:1").outbox()) {
       CompletableFuture<Fact<byte[]>> first = outbox.put(A, body(1), Expect.revision(7));
@@ -81,7 +81,7 @@ final class OutboxTest {
   }
 
   @Test
-  void aWriteThatWasDecidedOnAnOldStateFailsAndHoldsUpNoOther() {
+  void staleWriteFailsWithoutBlockingOthers() {
     cluster.a.fails(Errors.of(Status.Code.FAILED_PRECONDITION, Reason.COMPARE_FAILED));
     try (Outbox outbox = cluster.client("a:1").outbox()) {
       CompletableFuture<Fact<byte[]>> old = outbox.put(A, body(1), Expect.revision(7));
@@ -91,7 +91,7 @@ final class OutboxTest {
   }
 
   @Test
-  void whatWaitsTooLongIsNotSentAnyMore() throws Exception {
+  void expiredQueuedWriteIsNotSent() throws Exception {
     cluster.stop("a:1");
     try (Outbox outbox = cluster.client("a:1").outbox()) {
       CompletableFuture<Fact<byte[]>> late = outbox.put(A, body(1), Expect.anything());
@@ -103,7 +103,7 @@ final class OutboxTest {
   }
 
   @Test
-  void aClosedClientLeavesNobodyWaiting() {
+  void closingTheClientEndsQueuedWrites() {
     isAway();
     StoreClient client = cluster.client("a:1");
     Outbox outbox = client.outbox();
@@ -115,7 +115,7 @@ final class OutboxTest {
   }
 
   @Test
-  void aFullOutboxSaysSoAtOnce() {
+  void fullOutboxRejectsImmediately() {
     isAway();
     Outbox outbox = cluster.client("a:1").outbox();
     CompletableFuture<Fact<byte[]>> first = outbox.put(A, body(0), Expect.anything());

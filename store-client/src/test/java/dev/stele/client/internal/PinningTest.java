@@ -46,7 +46,7 @@ final class PinningTest {
   }
 
   @Test
-  void theHelloBeforeTheFirstWriteTellsTheLeader() {
+  void helloBeforeTheFirstWriteDiscoversTheLeader() {
     cluster.sessions = true;
     StoreClient client = cluster.client("b:1", "a:1", "c:1");
     client.facts().put(WEB, THREE).join();
@@ -67,7 +67,7 @@ final class PinningTest {
   }
 
   @Test
-  void anUnreachableLeaderThatWasOnlyLearnedIsTriedOnceWhileTheGivenEndpointWorks() {
+  void unreachableDiscoveredLeaderIsTriedOnceWhileTheSeedWorks() {
     cluster.a.failsAlways(io.grpc.Status.UNAVAILABLE.asRuntimeException());
     StoreClient client = cluster.client("b:1");
     for (int i = 0; i < 5; i++) {
@@ -79,7 +79,7 @@ final class PinningTest {
   }
 
   @Test
-  void anAnswerThatAFollowerPassedOnDoesNotMakeItTheLeader() {
+  void forwardedResponseDoesNotMakeAFollowerTheLeader() {
     cluster.b.header = FakeCluster.header("a:1", "a:1", 1, 10);
     StoreClient client = cluster.client("b:1", "a:1", "c:1");
     client.facts().put(WEB, THREE).join();
@@ -89,7 +89,7 @@ final class PinningTest {
   }
 
   @Test
-  void otherReadsStayWhereTheyAre() {
+  void nonLinearizableReadsStayOnTheirEndpoint() {
     StoreClient client = cluster.client("b:1", "a:1", "c:1");
     client.facts().put(WEB, THREE).join();
 
@@ -140,7 +140,7 @@ final class PinningTest {
   }
 
   @Test
-  void aLeaderThatCannotBeConnectedToIsPassedByAndTriedAgainLater() throws InterruptedException {
+  void unreachableLeaderIsSkippedAndRetriedLater() throws InterruptedException {
     StoreClient client = cluster.client("b:1", "a:1");
     client.facts().put(WEB, THREE).join();
     cluster.stop("a:1");
@@ -170,7 +170,7 @@ final class PinningTest {
   }
 
   @Test
-  void theLeaderIsReachedWhereItAnsweredWhateverItCallsItself() {
+  void leaderIsReachedAtItsWorkingAddressNotItsAdvertisedOne() {
     cluster.b.header = FakeCluster.header("node-2", "node-2", 1, 10);
     StoreClient client = cluster.client("b:1", "a:1");
     client.facts().put(WEB, THREE).join();

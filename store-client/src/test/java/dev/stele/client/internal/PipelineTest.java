@@ -44,7 +44,7 @@ final class PipelineTest {
   }
 
   @Test
-  void putsDeletesTransactionsAndGetsGoThroughOneStreamAndOtherCallsDoNot() {
+  void onlyPutsDeletesTransactionsAndGetsArePipelined() {
     StoreClient client = cluster.client("a:1");
     client.facts().put(WEB, THREE).join();
     client.facts().delete(WEB).join();
@@ -61,7 +61,7 @@ final class PipelineTest {
   }
 
   @Test
-  void callsMadeWhenAnAnswerComesLeaveTogetherUnderOneHeader() {
+  void callsMadeOnAResponseAreBatchedUnderOneHeader() {
     StoreClient client = cluster.client("a:1");
     client.facts().put(WEB, THREE).join();
     List<CompletableFuture<?>> writes = new ArrayList<>();
@@ -95,7 +95,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aRefusalLeavesTheStreamToTheOthers() {
+  void refusedCallDoesNotEndTheStream() {
     cluster.a.isSilent();
     cluster.a.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.NOT_LEADER));
     StoreClient client = cluster.client("a:1");
@@ -150,7 +150,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aNodeThatDoesNotServeTheStreamIsToldByTheMethodsName() throws InterruptedException {
+  void unsupportedStreamIsReportedWithTheMethodName() throws InterruptedException {
     cluster.stop("a:1");
     cluster.restartOld("a:1", cluster.a);
     StoreClient client = cluster.client("a:1");
@@ -190,7 +190,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aSilentNodeIsLeftWhenTheAttemptsTimeIsOverAndToldThatNobodyWaits() {
+  void attemptTimeoutLeavesASilentNodeAndSendsACancel() {
     cluster.a.isSilent();
     StoreClient client = cluster.client("a:1", "b:1");
     CompletableFuture<?> write = client.facts().put(WEB, THREE);
@@ -207,7 +207,7 @@ final class PipelineTest {
   }
 
   @Test
-  void withoutASessionAWriteHasAllItsTimeAndIsUnknownThen() {
+  void sessionlessWriteUsesItsFullTimeoutThenIsUnknown() {
     cluster.sessions = false;
     cluster.a.isSilent();
     StoreClient client = cluster.client("a:1");
@@ -219,7 +219,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aCancelledRequestIsToldToTheNodeAndItsSessionMovesOn() {
+  void cancellationIsSentToTheNodeAndTheSessionAdvances() {
     cluster.a.isSilent();
     StoreClient client = cluster.client("a:1");
     CompletableFuture<?> write = client.facts().put(WEB, THREE);
@@ -235,7 +235,7 @@ final class PipelineTest {
   }
 
   @Test
-  void moreCallsThanAPipeHoldsAreRefusedAndDidNotHappen() {
+  void callsBeyondPipelineCapacityFailDefinitely() {
     cluster.sessions = false;
     cluster.requestTimeout = Duration.ofSeconds(60);
     StoreClient client = cluster.client("a:1");
@@ -257,7 +257,7 @@ final class PipelineTest {
   }
 
   @Test
-  void aCodecThatThrowsWhateverItLikesFailsItsOwnReadOnly() {
+  void codecExceptionFailsOnlyItsOwnRead() {
     StoreClient client = cluster.client("a:1");
     FactKey<String> odd = FactKey.of(new FactKind<>("odd", new OddCodec()), "x");
     assertThat(Failures.of(client.facts().get(odd), CorruptException.class))

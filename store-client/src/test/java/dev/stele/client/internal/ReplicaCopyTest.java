@@ -39,7 +39,7 @@ final class ReplicaCopyTest {
   }
 
   @Test
-  void theCopyIsWrittenSomeTimeAfterChangesHoweverManyThereAre() throws IOException {
+  void copyIsWrittenAfterADelayRegardlessOfChangeCount() throws IOException {
     try (Replica replica = draft().start()) {
       a().begins().page(10, true, fact(2, "desired/a"));
       assertThat(copied()).isEmpty();
@@ -57,7 +57,7 @@ final class ReplicaCopyTest {
   }
 
   @Test
-  void aThreadThatIsInterruptedWritesTheLastCopyAllTheSame() throws IOException {
+  void interruptedThreadStillWritesTheFinalCopy() throws IOException {
     try (Replica replica = draft().start()) {
       a().begins().page(10, true, fact(2, "desired/a"));
       assertThat(replica.view().size()).isEqualTo(1);
@@ -68,7 +68,7 @@ final class ReplicaCopyTest {
   }
 
   @Test
-  void aClosedReplicaWritesNothingOverTheCopyOfTheNextOne() throws IOException {
+  void closedReplicaDoesNotOverwriteItsSuccessorsCopy() throws IOException {
     List<Replica> open = new ArrayList<>();
     ReplicaBuilder draft =
         draft()

@@ -81,7 +81,7 @@ final class ReplicaFilesTest {
   }
 
   @Test
-  void aPublishedSnapshotLeavesNothingToAskButWhatChangedSince() throws IOException {
+  void startFromASnapshotRequestsOnlyLaterChanges() throws IOException {
     published.publish(20, "config/x", "desired/a", "desired/b", "endpoint/y");
     try (Replica replica = withPlace().start()) {
       assertThat(names(replica)).containsExactly("a", "b");
@@ -96,7 +96,7 @@ final class ReplicaFilesTest {
   }
 
   @Test
-  void thoseThatStartTogetherFromFilesDoNotFollowInTheSameMoment() throws IOException {
+  void replicasStartedFromFilesStaggerTheirWatches() throws IOException {
     published.publish(20, "desired/a");
     cluster.time.random = 0.5;
     try (Replica replica = withPlace().start()) {
@@ -109,7 +109,7 @@ final class ReplicaFilesTest {
   }
 
   @Test
-  void theAgeOfASnapshotIsToldByTheWallClockAndNeverNegative() throws IOException {
+  void snapshotAgeUsesTheWallClockAndIsNeverNegative() throws IOException {
     published.publish(20, "desired/a");
     cluster.time.wallMicros = Duration.ofHours(2).toNanos() / 1_000;
     try (Replica replica = withPlace().start()) {
@@ -186,7 +186,7 @@ final class ReplicaFilesTest {
   }
 
   @Test
-  void withTheStoreAwayItAnswersFromItsCopyAndConvergesLater() throws Exception {
+  void servesFromItsCopyDuringAnOutageAndConvergesLater() throws Exception {
     leaveCopy();
     stopTheStore();
     cluster.time.wallClockGoesOn(Duration.ofMinutes(3));
@@ -266,7 +266,7 @@ final class ReplicaFilesTest {
   }
 
   @Test
-  void whereHistoryIsCompactedANewerSnapshotLeadsOn() throws IOException {
+  void recoversFromCompactionWithANewerSnapshot() throws IOException {
     published.publish(20, "desired/a");
     try (Replica replica = withPlace().start()) {
       published.publish(29, "desired/before");
@@ -281,7 +281,7 @@ final class ReplicaFilesTest {
   }
 
   @Test
-  void whereNoSnapshotLeadsOnAllFactsAreAskedForAtATimeDrawnByLot() throws IOException {
+  void relistsWithJitterIfNoSnapshotCoversTheGap() throws IOException {
     published.publish(20, "desired/a");
     try (Replica replica = withPlace().start()) {
       cluster.time.random = 0.5;
@@ -296,7 +296,7 @@ final class ReplicaFilesTest {
   }
 
   @Test
-  void aNewEpochIsTakenAtOnceOrNotAtAll() throws IOException {
+  void switchesToANewEpochAtomically() throws IOException {
     published.publish(20, "desired/a", "desired/b");
     try (Replica replica = withPlace().start()) {
       a().begins();
@@ -328,7 +328,7 @@ final class ReplicaFilesTest {
   }
 
   @Test
-  void aSnapshotOfAnotherClusterIsNeverShownInThePlaceOfWhatThereIs() throws IOException {
+  void snapshotOfAnotherClusterNeverReplacesTheView() throws IOException {
     published.publish(20, "desired/a");
     try (Replica replica = withPlace().start()) {
       published.publish(
@@ -344,7 +344,7 @@ final class ReplicaFilesTest {
   }
 
   @Test
-  void aPlaceThatIsBackBeforeTheStoreIsLookedAtAgain() throws Exception {
+  void retriesTheSnapshotLocationWhileTheStoreIsDown() throws Exception {
     stopTheStore();
     try (Replica replica = withPlace().start()) {
       assertThatThrownBy(replica::view).isInstanceOf(UnavailableException.class);

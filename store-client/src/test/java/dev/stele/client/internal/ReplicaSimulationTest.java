@@ -18,7 +18,7 @@ final class ReplicaSimulationTest {
   @TempDir private Path directory;
 
   @Test
-  void whateverIsReadStoodSoAtOneRevisionAndTheEndIsReached() {
+  void everyViewMatchesOneRevisionAndReplicasConverge() {
     Long one = Long.getLong("replica.seed");
     long first = one != null ? one : new Random().nextInt(Integer.MAX_VALUE);
     long last = one != null ? one : first + SCHEDULES - 1;
@@ -37,7 +37,7 @@ final class ReplicaSimulationTest {
   }
 
   @Test
-  void aHoleInWhatTheStoreTellsWouldBeFound() {
+  void simulationDetectsAGapInEvents() {
     boolean found = false;
     for (long seed = 0; seed < 10 && !found; seed++) {
       try (ReplicaSimulation simulation = simulation(seed, from -> from + 1)) {

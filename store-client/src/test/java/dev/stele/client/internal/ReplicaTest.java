@@ -63,7 +63,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void withoutAFileItBeginsWithAllFactsAndFollowsWhatChanges() {
+  void withoutAFileListsAllFactsThenWatches() {
     try (Replica replica = listed()) {
       assertThat(a().lastCreate().getInitialState()).isTrue();
       replica.awaitReady(Duration.ZERO);
@@ -78,7 +78,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void aViewStaysAsItWas() {
+  void viewIsImmutable() {
     try (Replica replica = listed()) {
       ReplicaView before = replica.view();
       a().events(false, delete(11, "desired/a"));
@@ -88,7 +88,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void nobodySeesHalfOfARevisionNorHalfOfThePages() {
+  void partialRevisionsAndPartialListsAreNeverVisible() {
     try (Replica replica = draft().start()) {
       a().begins().page(10, false, fact(2, "desired/a"));
       assertThatThrownBy(replica::view).isInstanceOf(UnavailableException.class);
@@ -127,7 +127,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void whatANodeHasNotHeardOfItsLeaderCountsAsAge() {
+  void nodesTimeWithoutLeaderContactCountsAsAge() {
     try (Replica replica = listed()) {
       cluster.time.advance(Duration.ofSeconds(4));
       cluster.a.header = cluster.a.header.toBuilder().setLeaderContactAgeMillis(1_500).build();
@@ -137,7 +137,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void changesThatAreBehindDoNotMakeItYoung() {
+  void laggingEventsDoNotResetAge() {
     try (Replica replica = listed()) {
       a().mark(10);
       cluster.time.advance(Duration.ofSeconds(4));
@@ -151,7 +151,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void aReadThatAsksForSomethingFreshIsToldWhenItIsNot() {
+  void freshReadReportsAStaleReplica() {
     try (Replica replica = listed()) {
       Staleness staleness = Staleness.atMost(Duration.ofSeconds(30));
       a().mark(10).breaks();
@@ -167,7 +167,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void whatTheApplicationRefusesNobodySeesAndTheStoreIsTold() {
+  void rejectedStateIsHiddenAndReportedToTheStore() {
     ReplicaBuilder draft =
         draft()
             .name("edge-7")
@@ -195,7 +195,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void aRefusedStateIsShownAgainAfterAWhile() {
+  void rejectedStateIsRevalidatedLater() {
     boolean[] broken = {false};
     ReplicaBuilder draft =
         draft().validator(view -> broken[0] ? Verdict.refuse("") : Verdict.accept());
@@ -264,7 +264,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void whoseNameAnotherProcessTakesGoesOnWithoutReports() {
+  void continuesWithoutReportsAfterItsNameIsTaken() {
     try (Replica replica = listed(draft().name("edge-7"))) {
       a().ends(problem("FENCED"));
       assertThat(a().lastCreate().getFromRevision()).isEqualTo(11);
@@ -276,7 +276,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void aStateThatIsTooLargeIsNotTakenAndAskedForLessAndLessOften() {
+  void oversizedStateIsRejectedAndRetriedWithBackoff() {
     try (Replica replica = listed(draft().maxBytes(ReplicaBuilder.MIN_BYTES))) {
       cluster.time.random = 0.999;
       a().events(false, put(11, "desired/c", 1 << 20));
@@ -300,7 +300,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void theLongerTheStoreIsAwayTheLessOftenItIsLookedFor() throws Exception {
+  void reconnectsWithBackoffDuringAnOutage() throws Exception {
     try (Replica replica = listed()) {
       cluster.time.random = 0.5;
       cluster.stop("a:1");
@@ -317,7 +317,7 @@ final class ReplicaTest {
   }
 
   @Test
-  void nobodyWaitsForAReplicaThatIsClosed() {
+  void closingTheReplicaEndsPendingWaits() {
     Replica replica = listed();
     replica.close();
     assertTimeoutPreemptively(

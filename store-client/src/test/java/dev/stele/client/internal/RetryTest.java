@@ -68,7 +68,7 @@ final class RetryTest {
   }
 
   @Test
-  void aChangeThatMayBeAskedForAgainIsAndStaysInDoubtUntilItIsAnswered() {
+  void idempotentChangeIsRetriedAndStaysInDoubtUntilAnswered() {
     ClusterNode node = new ClusterNode("n3", "c:1", "c:2", false);
     cluster.a.fails(Errors.of(Status.Code.UNAVAILABLE, Reason.OUTCOME_UNKNOWN));
     StoreClient client = cluster.client("a:1", "b:1");
@@ -97,7 +97,7 @@ final class RetryTest {
         "FAILED_PRECONDITION",
         "NOT_FOUND"
       })
-  void withoutASessionASentWriteWithoutAWordOnItsOutcomeIsNeverSentAgain(Status.Code code) {
+  void sessionlessWriteWithoutOutcomeDetailsIsNeverRetried(Status.Code code) {
     cluster.sessions = false;
     cluster.a.fails(Status.fromCode(code).withDescription("a proxy").asRuntimeException());
     StoreClient client = cluster.client("a:1", "b:1");
@@ -147,7 +147,7 @@ final class RetryTest {
 
   /** Found by hand: "deadline exceeded after 15 ms" had taken the place of "no leader is known". */
   @Test
-  void noAttemptBeginsThatHasNoTimeToBeAnswered() {
+  void noAttemptStartsTooCloseToTheDeadline() {
     cluster.requestTimeout = Duration.ofSeconds(1);
     // Waits of 5, 10, 20, 40, 80 and then 160 ms: attempts at 795 and, were it allowed, 955 ms.
     cluster.time.random = 0.2;
@@ -174,7 +174,7 @@ final class RetryTest {
   }
 
   @Test
-  void withoutAnyEndpointAWriteFailsInTimeAndCertainlyDidNotHappen() throws InterruptedException {
+  void writeFailsDefinitelyAndInTimeIfNoEndpointIsUp() throws InterruptedException {
     cluster.stop("a:1");
     cluster.stop("b:1");
     StoreClient client = cluster.client("a:1", "b:1");
@@ -202,7 +202,7 @@ final class RetryTest {
   }
 
   @Test
-  void theLeaderThatARefusalNamesIsAskedNext() {
+  void retryFollowsTheLeaderHint() {
     cluster.a.fails(
         Errors.of(Status.Code.UNAVAILABLE, Reason.NOT_LEADER, Map.of("leaderEndpoint", "c:1")));
     StoreClient client = cluster.client("a:1", "b:1", "c:1");
@@ -213,7 +213,7 @@ final class RetryTest {
   }
 
   @Test
-  void onceAroundAllEndpointsARequestBacksOffWithDoublingJitteredDelays() {
+  void backsOffExponentiallyWithJitterAfterAllEndpointsFail() {
     cluster.a.failsAlways(noQuorum);
     cluster.b.failsAlways(noQuorum);
     cluster.time.random = 0.5;
@@ -229,7 +229,7 @@ final class RetryTest {
   }
 
   @Test
-  void anOverloadedServerIsAskedAgainNotBeforeItsDelay() {
+  void retryHonorsAnOverloadedServersDelay() {
     cluster.a.fails(overloaded(Duration.ofMillis(300)));
     StoreClient client = cluster.client("a:1");
 
@@ -277,7 +277,7 @@ final class RetryTest {
   }
 
   @Test
-  void anEmptyBudgetEndsAllRetriesAndFillsWithTime() {
+  void emptyRetryBudgetStopsRetriesAndRefills() {
     cluster.budget = new RetryBudget(2, 1);
     cluster.a.failsAlways(notLeader);
     StoreClient client = cluster.client("a:1");
@@ -308,7 +308,7 @@ final class RetryTest {
   }
 
   @Test
-  void aRequestMakesNoMoreThanItsGreatestNumberOfAttempts() {
+  void attemptsAreLimited() {
     cluster.requestTimeout = Duration.ofSeconds(60);
     cluster.a.failsAlways(notLeader);
     cluster.b.failsAlways(notLeader);

@@ -73,7 +73,7 @@ final class ServicesTest {
   }
 
   @Test
-  void whatChangesIsToldAndNothingElse() {
+  void listenerIsNotifiedOnlyOfChanges() {
     cluster.client("a:1").services().watch("web", heard);
     FakeWatches.Stream stream = cluster.a.watches.last();
     assertThat(stream.lastCreate().getInitialState()).isTrue();
@@ -88,14 +88,14 @@ final class ServicesTest {
   }
 
   @Test
-  void aServiceWithoutEndpointsIsToldToo() {
+  void serviceWithoutEndpointsIsReported() {
     cluster.client("a:1").services().watch("web", heard);
     cluster.a.watches.last().begins().page(10, true);
     assertThat(heard.words).containsExactly("10 ");
   }
 
   @Test
-  void whileTheStoreIsAwayNothingIsTakenBack() {
+  void endpointsAreKeptDuringAnOutage() {
     cluster.client("a:1").services().watch("web", heard);
     cluster.a.watches.last().begins().page(10, true, fact(7, Keys.endpoint("web/a"), ONE));
     cluster.a.watches.last().breaks();
@@ -105,7 +105,7 @@ final class ServicesTest {
   }
 
   @Test
-  void whatWasDeletedDuringAGapIsGoneAfterIt() {
+  void endpointDeletedDuringAWatchGapIsRemoved() {
     cluster.client("a:1").services().watch("web", heard);
     cluster.a.watches.last().begins().page(10, true, fact(7, Keys.endpoint("web/a"), ONE));
     cluster.a.watches.last().ends(problem("COMPACTED").setFloor(20));
@@ -115,14 +115,14 @@ final class ServicesTest {
   }
 
   @Test
-  void aRefusalEndsItAndSaysWhy() {
+  void refusalEndsTheWatchWithItsReason() {
     cluster.client("a:1").services().watch("web", heard);
     cluster.a.watches.last().refuses(problem("INVALID_FIELD"));
     assertThat(heard.ends).singleElement().isInstanceOf(InvalidRequestException.class);
   }
 
   @Test
-  void whoeverClosesItHearsNothingMore() {
+  void noNotificationsAfterClose() {
     StoreClient client = cluster.client("a:1");
     ServiceWatch watch = client.services().watch("web", heard);
     watch.close();

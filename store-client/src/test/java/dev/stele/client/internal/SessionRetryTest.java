@@ -66,7 +66,7 @@ final class SessionRetryTest {
         "RESOURCE_EXHAUSTED",
         "DATA_LOSS"
       })
-  void aSentWriteWithoutAWordOnItsOutcomeIsSentAgain(Status.Code code) {
+  void sentWriteWithoutOutcomeDetailsIsRetried(Status.Code code) {
     cluster.a.fails(Status.fromCode(code).withDescription("a proxy").asRuntimeException());
     StoreClient client = cluster.client("a:1", "b:1");
 
@@ -75,7 +75,7 @@ final class SessionRetryTest {
   }
 
   @Test
-  void theAnswerOfAnEarlierTrySaysSo() {
+  void deduplicatedResponseIsMarkedAsDuplicate() {
     cluster.a.fails(unknown);
     cluster.b.answers(
         PutResponse.newBuilder()
@@ -101,7 +101,7 @@ final class SessionRetryTest {
         "SESSION_EXPIRED",
         "SEQUENCE_TOO_OLD"
       })
-  void whatTheLogHasDecidedEndsTheDoubt(Reason reason) {
+  void committedResultResolvesAnUnknownOutcome(Reason reason) {
     cluster.a.fails(unknown, Errors.of(Status.Code.FAILED_PRECONDITION, reason));
     StoreClient client = cluster.client("a:1");
 
@@ -122,7 +122,7 @@ final class SessionRetryTest {
         "FORBIDDEN",
         "SEQUENCE_REUSED"
       })
-  void whatANodeRefusesByItselfLeavesTheDoubt(Reason reason) {
+  void localRejectionLeavesTheOutcomeUnknown(Reason reason) {
     cluster.a.fails(unknown, Errors.of(Status.Code.FAILED_PRECONDITION, reason));
     StoreClient client = cluster.client("a:1");
 
@@ -147,7 +147,7 @@ final class SessionRetryTest {
         "LIMIT_REACHED",
         "OUTCOME_UNKNOWN"
       })
-  void inDoubtAWriteIsSentAgainUntilItsTimeIsOverAndEndsAsUnknown(Reason reason) {
+  void inDoubtWriteIsRetriedUntilTimeoutThenUnknown(Reason reason) {
     cluster.a.fails(unknown);
     cluster.a.failsAlways(Errors.of(Status.Code.UNAVAILABLE, reason));
     StoreClient client = cluster.client("a:1");
@@ -157,7 +157,7 @@ final class SessionRetryTest {
   }
 
   @Test
-  void anEndpointThatCannotBeReachedLeavesTheDoubt() throws InterruptedException {
+  void unreachableEndpointLeavesTheOutcomeUnknown() throws InterruptedException {
     cluster.a.fails(unknown);
     StoreClient client = cluster.client("a:1");
     CompletableFuture<?> write = client.facts().put(WEB, THREE);
@@ -176,7 +176,7 @@ final class SessionRetryTest {
   }
 
   @Test
-  void aWriteWhoseSessionHasExpiredBeforeItsFirstTryGoesIntoANewOne() {
+  void sessionExpiredBeforeTheFirstAttemptIsReplaced() {
     cluster.a.header = at("a:1", 10_000_000);
     cluster.b.header = at("b:1", 5);
     StoreClient client = cluster.client("b:1", "a:1");
@@ -193,7 +193,7 @@ final class SessionRetryTest {
   }
 
   @Test
-  void aWriteIsReopenedOnlyOnce() {
+  void writeMovesToANewSessionOnlyOnce() {
     cluster.a.header = at("a:1", 10_000_000);
     cluster.b.header = at("b:1", 5);
     StoreClient client = cluster.client("b:1", "a:1");
@@ -216,7 +216,7 @@ final class SessionRetryTest {
   }
 
   @Test
-  void aRetryGoesToTheHistoryOfTheFirstTryAndToNoOther() {
+  void retryKeepsTheFirstAttemptsClusterEpoch() {
     cluster.a.fails(unknown);
     StoreClient client = cluster.client("a:1");
     CompletableFuture<?> write = client.facts().put(WEB, THREE);
@@ -254,7 +254,7 @@ final class SessionRetryTest {
   }
 
   @Test
-  void waitingForTheBudgetEndsWithTheRequestsTime() {
+  void waitForRetryBudgetEndsAtTheRequestTimeout() {
     cluster.budget = new RetryBudget(1, 1);
     cluster.requestTimeout = Duration.ofMillis(500);
     cluster.time.random = 0.9;

@@ -29,7 +29,7 @@ final class SessionSimulationTest {
   private static final int MUTANT_SCHEDULES = 300;
 
   @Test
-  void everyWriteTakesEffectAsItsCallerWasTold() {
+  void everyWritesEffectMatchesItsReportedOutcome() {
     Map<End, Integer> ends = new EnumMap<>(End.class);
     int retries = 0;
     int sessions = 0;
@@ -65,7 +65,7 @@ final class SessionSimulationTest {
   }
 
   @Test
-  void aClientWhoseMarkRunsAheadIsCaught() {
+  void clientWhoseAckWatermarkRunsAheadIsCaught() {
     assertCaught(
         "ends with SEQUENCE_TOO_OLD",
         store -> put -> tagged(put, tag(put).setAcknowledgedBelow(tag(put).getSequence())));
@@ -79,7 +79,7 @@ final class SessionSimulationTest {
   }
 
   @Test
-  void aClientThatNeverMovesItsMarkIsCaught() {
+  void clientThatNeverAdvancesItsAckWatermarkIsCaught() {
     assertCaught("window overflows", store -> put -> tagged(put, tag(put).setAcknowledgedBelow(1)));
   }
 

@@ -147,7 +147,7 @@ final class StoreNameResolverTest {
   }
 
   @Test
-  void callsGoOnWhileTheStoreIsAway() throws InterruptedException {
+  void callsContinueDuringAStoreOutage() throws InterruptedException {
     ManagedChannel channel = channel();
     channel.getState(true);
     stream().begins().page(10, true, fact(5, X, at(x)));
@@ -168,7 +168,7 @@ final class StoreNameResolverTest {
   }
 
   @Test
-  void aStoreThatWasNeverThereFailsCallsThatDoNotWait() throws InterruptedException {
+  void neverReachedStoreFailsCallsWithoutWaitForReady() throws InterruptedException {
     String gone = address(storeServer);
     ManagedChannel channel = channel();
     storeServer.shutdownNow().awaitTermination();
@@ -206,7 +206,7 @@ final class StoreNameResolverTest {
   }
 
   @Test
-  void aWatchThatIsRefusedBeginsAnew() {
+  void refusedWatchRestarts() {
     ManagedChannel channel = channel();
     channel.getState(true);
     stream().refuses(problem("LIMIT_REACHED"));
@@ -218,7 +218,7 @@ final class StoreNameResolverTest {
   }
 
   @Test
-  void targetsWithoutASchemeAreWhatTheyWere() {
+  void defaultSchemeStaysDns() {
     assertThat(NameResolverRegistry.getDefaultRegistry().getDefaultScheme()).isEqualTo("dns");
   }
 
@@ -232,7 +232,7 @@ final class StoreNameResolverTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"stele://127.0.0.1:1/", "stele:///127.0.0.1:1", "stele:///", "stele:x"})
-  void aTargetWithoutAServiceIsNone(String text) {
+  void rejectsTargetWithoutAService(String text) {
     // Asked itself: a channel that can't be built leaves gRPC's shared threads behind.
     NameResolverProvider provider =
         NameResolverRegistry.getDefaultRegistry().getProviderForScheme("stele");

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.Test;
 /** Runs the first examples that a new user sees, as they are printed in the docs. */
 final class SurfaceExampleTest {
   @Test
-  void theLinesCompileAndDoWhatTheySay() {
+  void examplesCompileAndWork() {
     WatchListener listener = batch -> {};
     try (FakeCluster cluster = new FakeCluster();
         StoreClient store = cluster.client("a:1")) {
@@ -66,7 +66,7 @@ final class SurfaceExampleTest {
   }
 
   @Test
-  void whatWasReadIsTheCondition() {
+  void expectUnchangedUsesTheReadRevisionOrAbsence() {
     try (FakeCluster cluster = new FakeCluster();
         StoreClient store = cluster.client("a:1")) {
       FactKey<DesiredState> web = Keys.desired("prod/web");
@@ -78,7 +78,7 @@ final class SurfaceExampleTest {
   }
 
   @Test
-  void aTypedWatchOfOneKeyTellsWhatStandsAndWhatChanges() {
+  void typedKeyWatchDeliversInitialStateAndChanges() {
     List<String> seen = new ArrayList<>();
     try (FakeCluster cluster = new FakeCluster();
         StoreClient store = cluster.client("a:1")) {

@@ -38,7 +38,7 @@ final class WatchFlowTest {
   }
 
   @Test
-  void nothingMoreIsAskedForWhileTheListenerHasEnoughToDo() {
+  void busyListenerAppliesBackpressure() {
     cluster.watches = handovers::add;
     cluster.client("a:1").watch(Selector.all()).from(11).start(seen);
     stream().begins();
@@ -58,7 +58,7 @@ final class WatchFlowTest {
 
   /** One change may be a message for each of many watches: a hand-over for each of them is slow. */
   @Test
-  void manySmallMessagesAreAskedForAheadAndLargeOnesOnlyOnceTheyAreSmallAgain() {
+  void prefetchShrinksAfterLargeMessages() {
     cluster.watches = handovers::add;
     cluster.client("a:1").watch(Selector.all()).from(11).start(seen);
     stream().begins();
@@ -82,7 +82,7 @@ final class WatchFlowTest {
   }
 
   @Test
-  void itsOwnSilenceIsNotTheNodes() {
+  void backpressureIsNotMistakenForASilentNode() {
     cluster.watches = handovers::add;
     Watch watch = cluster.client("a:1").watch(Selector.all()).from(11).start(seen);
     stream().begins();
@@ -98,7 +98,7 @@ final class WatchFlowTest {
   }
 
   @Test
-  void aSlowWatchAmongOthersIsTakenOffAndComesBackWithNothingLost() {
+  void slowWatchIsSuspendedAndResumesWithoutLoss() {
     cluster.watches = handovers::add;
     StoreClient client = cluster.client("a:1");
     Seen other = new Seen();
@@ -128,7 +128,7 @@ final class WatchFlowTest {
   }
 
   @Test
-  void aListenerThatIsStuckKeepsNoMoreThanTheLatestState() {
+  void stuckListenerQueuesOnlyTheLatestState() {
     cluster.watches = handovers::add;
     cluster.client("a:1", "b:1").watch(Selector.all()).from(11).start(seen);
     for (int i = 0; i < 20; i++) {
@@ -141,7 +141,7 @@ final class WatchFlowTest {
   }
 
   @Test
-  void whatIsNotHandedOverWhenAWatchIsClosedIsDropped() {
+  void closingDropsUndeliveredEvents() {
     cluster.watches = handovers::add;
     Watch watch = cluster.client("a:1").watch(Selector.all()).from(11).start(seen);
     stream().begins().events(false, put(11, "x/a"));

@@ -60,7 +60,7 @@ final class WatchReportsTest {
   }
 
   @Test
-  void theListenerMayReportWhatItIsBeingHanded() {
+  void listenerMayReportTheRevisionBeingDelivered() {
     WatchListener reporting =
         new WatchListener() {
           private Watch self;
@@ -84,7 +84,7 @@ final class WatchReportsTest {
   }
 
   @Test
-  void aNewStreamIsToldWhatStands() {
+  void latestReportsAreResentOnANewStream() {
     Watch watch = named();
     cluster.a.watches.last().events(false, put(11, "x/a"), put(12, "x/b"), put(13, "x/c"));
     watch.applied(11);
@@ -112,7 +112,7 @@ final class WatchReportsTest {
   }
 
   @Test
-  void nothingAheadOfWhatWasHandedOverIsReported() {
+  void undeliveredRevisionCannotBeReported() {
     Watch watch = named();
     cluster.a.watches.last().events(false, put(11, "x/a"));
     assertThatThrownBy(() -> watch.applied(12))
@@ -134,7 +134,7 @@ final class WatchReportsTest {
   }
 
   @Test
-  void aReportThatANodeRefusesIsToldAndTheWatchGoesOn() {
+  void rejectedReportIsSurfacedAndTheWatchContinues() {
     Watch watch = named();
     watch.applied(10);
     FakeWatches.Stream stream = cluster.a.watches.last();

@@ -46,7 +46,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void aBrokenStreamGoesOnAtAnotherNodeBehindTheLastWholeRevision() {
+  void resumesOnAnotherNodeAfterTheLastCompleteRevision() {
     from11();
     a().begins().events(false, put(11, "desired/a"), put(12, "desired/b"));
     a().events(true, put(13, "desired/c")).breaks();
@@ -62,7 +62,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void whatAMarkHasPassedIsNotAskedForAgain() {
+  void resumesAfterTheLastProgressNotification() {
     from11();
     a().begins().mark(25).breaks();
     cluster.time.advance(MOMENT);
@@ -70,7 +70,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void aWatchFromNowGoesOnFromWhereItsFirstNodeBeganIt() {
+  void watchFromNowResumesFromItsOriginalStartRevision() {
     cluster.client("a:1", "b:1").watch(Selector.all()).start(seen);
     a().begins(1, 11).breaks();
     cluster.time.advance(MOMENT);
@@ -78,7 +78,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void firstFactsThatWereCutOffComeAnewAndSaySo() {
+  void interruptedInitialStateRestartsAndIsFlagged() {
     cluster.client("a:1", "b:1").watch(Selector.all()).fromInitialState().start(seen);
     a().begins(1, 11).page(10, false, fact(2, "desired/a")).breaks();
     cluster.time.advance(MOMENT);
@@ -88,7 +88,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void aPartThatWasHandedOverDoesNotComeAgain() {
+  void deliveredPartIsNotRedelivered() {
     from11();
     a().begins();
     for (int i = 0; i < 9; i++) {
@@ -105,7 +105,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void theRestOfAPartMustCome() {
+  void missingRestOfAPartialRevisionIsCorrupt() {
     Watch watch = from11();
     a().begins();
     for (int i = 0; i < 9; i++) {
@@ -118,7 +118,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void itAsksAgainForEverWithABackoffThatGrowsAndIsDrawnByLot() throws InterruptedException {
+  void retriesForeverWithJitteredBackoff() throws InterruptedException {
     cluster.time.random = 0.999;
     cluster.stop("a:1");
     Watch watch = cluster.client("a:1").watch(Selector.all()).from(11).start(seen);
@@ -148,7 +148,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void aNodeThatIsOverloadedIsAskedAgainAfterWhatItSays() {
+  void retryHonorsAnOverloadedNodesDelay() {
     from11();
     a().refuses(problem("OVERLOADED").setRetryAfterMillis(3_000));
     cluster.time.advance(Duration.ofMillis(2_900));
@@ -159,7 +159,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void aStreamWithoutMarksIsTakenForDead() {
+  void streamWithoutProgressNotificationsTimesOut() {
     cluster
         .client("a:1", "b:1")
         .watch(Selector.all())
@@ -178,7 +178,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void aNodeThatNeverBeginsIsLeftAndPatienceGrows() {
+  void startTimeoutSwitchesNodesAndGrows() {
     cluster
         .client("a:1", "b:1")
         .watch(Selector.all())
@@ -195,7 +195,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void manyWatchesShareAStreamAndGoOnTogether() {
+  void watchesShareAStreamAndResumeTogether() {
     StoreClient client = cluster.client("a:1", "b:1");
     for (int i = 0; i < 5; i++) {
       client.watch(Selector.all()).from(11 + i).start(new Seen());
@@ -219,7 +219,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void anotherEpochEndsItTyped() {
+  void epochChangeEndsTheWatchWithATypedError() {
     Watch watch = from11();
     a().begins();
     cluster.a.header = cluster.a.header.toBuilder().setEpoch(2).build();
@@ -229,7 +229,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void aNodeThatKnowsAnotherEpochEndsItTyped() {
+  void nodeInAnotherEpochEndsTheWatchWithATypedError() {
     Watch watch = from11();
     a().breaks(Errors.of(Status.Code.FAILED_PRECONDITION, Reason.WRONG_EPOCH));
     Failures.of(watch.closed(), WrongEpochException.class);
@@ -237,7 +237,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void aForgottenEpochIsNotMistakenForTheOneThatTheWatchBeganIn() {
+  void forgetEpochDoesNotChangeTheWatchsEpoch() {
     StoreClient client = cluster.client("a:1", "b:1");
     Watch watch = client.watch(Selector.all()).from(11).start(seen);
     a().begins().breaks();
@@ -259,34 +259,34 @@ final class WatchResumeTest {
   }
 
   @Test
-  void aRevisionInPiecesIsGoneOnWith() {
+  void rejectsNewRevisionAmidAFragmentedOne() {
     broken(stream -> stream.events(true, put(11, "x/a")).events(false, put(12, "x/b")));
   }
 
   @Test
-  void aMarkIsNotBehindTheEvents() {
+  void rejectsProgressNotificationBehindTheEvents() {
     broken(stream -> stream.events(false, put(14, "desired/a")).mark(13));
   }
 
   @Test
-  void aMarkDoesNotComeAmidARevision() {
+  void rejectsProgressNotificationAmidARevision() {
     broken(stream -> stream.events(true, put(14, "desired/a")).mark(14));
   }
 
   @Test
-  void firstFactsComeOnlyWhereTheyWereAskedFor() {
+  void rejectsUnrequestedInitialState() {
     broken(stream -> stream.page(10, true));
   }
 
   @Test
-  void whatStoodBeforeIsOfTheSameKeyAndOlder() {
+  void previousFactMustHaveTheSameKeyAndBeOlder() {
     broken(
         stream ->
             stream.events(false, put(11, "x/a").toBuilder().setPrevious(fact(11, "x/a")).build()));
   }
 
   @Test
-  void aNodeBeginsWhereItWasAskedTo() {
+  void rejectsWrongStartRevision() {
     Watch watch = from11();
     a().begins(1, 12);
     assertThat(Failures.of(watch.closed(), CorruptException.class)).hasMessageContaining("12");
@@ -347,7 +347,7 @@ final class WatchResumeTest {
   }
 
   @Test
-  void aClientHasSoManyWatches() {
+  void watchesPerClientAreLimited() {
     StoreClient client = cluster.client("a:1");
     Watch first = client.watch(Selector.all()).start(seen);
     for (int i = 1; i < 10_000; i++) {

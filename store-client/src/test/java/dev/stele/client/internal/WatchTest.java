@@ -47,7 +47,7 @@ final class WatchTest {
   }
 
   @Test
-  void allThatIsAskedForIsOnTheWire() {
+  void requestCarriesAllOptions() {
     watch()
         .kinds("desired", "member")
         .from(5)
@@ -73,7 +73,7 @@ final class WatchTest {
   }
 
   @Test
-  void withoutMoreItBeginsNowAndSeesAll() {
+  void defaultsToAllKeysFromNow() {
     cluster.client("a:1").watch(Selector.range("a/a", "b/b")).start(seen);
     CreateWatch create = stream().lastCreate();
     assertThat(create.getNow()).isTrue();
@@ -84,7 +84,7 @@ final class WatchTest {
   }
 
   @Test
-  void badInputIsSaidAtOnce() {
+  void rejectsBadInputImmediately() {
     WatchBuilder builder = watch();
     assertThatThrownBy(() -> builder.from(0)).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> builder.named("a b")).isInstanceOf(IllegalArgumentException.class);
@@ -102,7 +102,7 @@ final class WatchTest {
   }
 
   @Test
-  void eventsComeByRevisionWithWhatTheyDid() {
+  void eventsAreGroupedByRevisionWithTheirType() {
     Watch watch = watch().from(11).start(seen);
     WatchEvent[] got = new WatchEvent[1];
     stream().begins().events(false, put(11, "desired/a"), delete(11, "desired/b"));
@@ -139,7 +139,7 @@ final class WatchTest {
   }
 
   @Test
-  void theStateBeforeComesAlongAndBodiesDecodeByTheirKind() {
+  void eventsCarryThePreviousFactAndDecodeByKind() {
     watch().from(11).withPrevious().start(seen);
     dev.stele.proto.v1.WatchEvent event =
         put(11, "desired/a", 0).toBuilder()
@@ -160,7 +160,7 @@ final class WatchTest {
   }
 
   @Test
-  void aRevisionInPiecesIsHandedOverWhole() {
+  void fragmentedRevisionIsDeliveredWhole() {
     watch().from(11).start(seen);
     stream().begins().events(true, put(11, "desired/a"));
     stream().events(true, put(11, "desired/b"));
@@ -170,7 +170,7 @@ final class WatchTest {
   }
 
   @Test
-  void aRevisionBeyondTheBufferComesInPartsThatSayTheyAre() {
+  void revisionBeyondTheBufferIsDeliveredInFlaggedParts() {
     watch().from(11).start(seen);
     stream().begins();
     for (int i = 0; i < 9; i++) {
@@ -183,7 +183,7 @@ final class WatchTest {
   }
 
   @Test
-  void firstFactsComeInPagesAndThenWhatChanged() {
+  void initialStateArrivesInPagesBeforeEvents() {
     Watch watch = watch().fromInitialState().start(seen);
     assertThat(stream().lastCreate().getInitialState()).isTrue();
     stream()
@@ -197,7 +197,7 @@ final class WatchTest {
   }
 
   @Test
-  void itIsLiveOnceAllThatTheNodeHadIsHere() {
+  void becomesLiveAfterCatchingUp() {
     Watch watch = watch().from(3).start(seen);
     stream().begins();
     assertThat(watch.state()).isEqualTo(WatchState.CATCHING_UP);
@@ -211,7 +211,7 @@ final class WatchTest {
   }
 
   @Test
-  void aNodeThatKnowsNoLeaderIsNotThePresentUnlessThatWillDo() {
+  void leaderlessNodeIsLiveOnlyWithStayWithoutLeader() {
     cluster.a.header = cluster.a.header.toBuilder().clearLeader().build();
     Watch watch = watch().from(11).start(seen);
     stream().begins().mark(11);
@@ -227,7 +227,7 @@ final class WatchTest {
   }
 
   @Test
-  void compactedIsTheEndWithTheFloor() {
+  void compactionEndsTheWatchWithTheCompactionRevision() {
     Watch watch = watch().from(3).start(seen);
     stream().refuses(problem("COMPACTED").setFloor(7));
     assertThat(seen.states()).containsExactly(WatchState.COMPACTED);
@@ -238,7 +238,7 @@ final class WatchTest {
   }
 
   @Test
-  void compactedLeadsToAllFactsWhereThatIsWanted() {
+  void compactionTriggersARelistIfEnabled() {
     Watch watch = watch().from(3).restartWhenCompacted().start(seen);
     stream().begins().ends(problem("COMPACTED").setFloor(7));
     cluster.time.advance(Duration.ofSeconds(1));
@@ -266,7 +266,7 @@ final class WatchTest {
   }
 
   @Test
-  void closingCancelsAndTellsLast() {
+  void closeCancelsTheWatchAndNotifiesLast() {
     StoreClient client = cluster.client("a:1");
     Watch watch = client.watch(Selector.all()).start(seen);
     Watch other = client.watch(Selector.all()).start(new Seen());
@@ -281,7 +281,7 @@ final class WatchTest {
   }
 
   @Test
-  void theClientsEndIsTheWatchesEnd() {
+  void closingTheClientEndsItsWatches() {
     StoreClient client = cluster.client("a:1");
     Watch watch = client.watch(Selector.all()).start(seen);
     client.close();
@@ -292,7 +292,7 @@ final class WatchTest {
   }
 
   @Test
-  void aListenerThatThrowsEndsItsWatchAndIsToldSo() {
+  void throwingListenerEndsItsWatchAndIsNotified() {
     IllegalStateException fault = new IllegalStateException("out of order");
     Seen throwing =
         new Seen() {

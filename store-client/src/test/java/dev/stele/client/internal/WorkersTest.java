@@ -91,7 +91,7 @@ final class WorkersTest {
   }
 
   @Test
-  void anItemThatFailsIsKeptThroughItsPausesAndThenGivenUp() {
+  void failingItemIsKeptDuringBackoffThenGivenUp() {
     try (Workers workers =
         draft()
             .start(

@@ -76,7 +76,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void aReadTellsTheStoreTimeAsWell() {
+  void readAlsoProvidesTheStoreTime() {
     cluster.a.header = cluster.a.header.toBuilder().setStoreTimeMillis(77).build();
     StoreClient client = cluster.client("a:1");
     client.facts().get(WEB).join();
@@ -86,7 +86,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void afterHalfAnHourOfSilenceHelloIsSaidAgainAndTheSessionIsANewOne() {
+  void halfAnHourIdleTriggersANewHelloAndSession() {
     StoreClient client = cluster.client("a:1");
     client.facts().put(WEB, THREE).join();
     cluster.time.advance(Duration.ofMinutes(29));
@@ -115,7 +115,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void aHelloThatIsRefusedRefusesThoseWhoWaitAndTheNextOneAsksAgain() {
+  void refusedHelloFailsQueuedWritesAndTheNextRetries() {
     cluster.a.failsHello(Errors.of(Status.Code.PERMISSION_DENIED, Reason.FORBIDDEN));
     StoreClient client = cluster.client("a:1");
 
@@ -126,7 +126,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void aNodeWithoutAClusterIsNoneToBeginASessionWith() {
+  void noSessionStartsOnANodeWithoutACluster() {
     ResponseHeader formed = cluster.a.header;
     cluster.a.header = formed.toBuilder().clearClusterId().clearEpoch().build();
     StoreClient client = cluster.client("a:1");
@@ -148,7 +148,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void aHelloThatNobodyAnswersEndsWithTheFirstWritesTimeAndLaterOnesTryOn() {
+  void unansweredHelloTimesOutTheFirstWriteAndLaterOnesRetry() {
     cluster.a.failsHello(
         Collections.nCopies(15, Errors.of(Status.Code.UNAVAILABLE, Reason.NO_QUORUM))
             .toArray(StatusRuntimeException[]::new));
@@ -166,7 +166,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void aWriteUnderWayHoldsTheMarkAndACancelledOneDoesNot() {
+  void inFlightWriteHoldsTheAckWatermarkUnlessCancelled() {
     StoreClient client = cluster.client("a:1");
     cluster.a.isSilent();
     CompletableFuture<?> slow = client.facts().put(WEB, THREE);
@@ -196,7 +196,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void withSessionsSwitchedOffNothingIsSaidBeforeAndNothingIsTagged() {
+  void disabledSessionsSendNoHelloAndNoTags() {
     cluster.sessions = false;
     StoreClient client = cluster.client("a:1");
     client.facts().put(WEB, THREE).join();
@@ -205,7 +205,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void writesBeyondAllWindowsWaitInOrderForRoom() {
+  void writesQueueInOrderWhenAllWindowsAreFull() {
     cluster.requestTimeout = LONG;
     StoreClient client = cluster.client("a:1");
     List<CompletableFuture<?>> underWay = silentWrites(client, UNDER_WAY);
@@ -224,7 +224,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void aWriteWaitsForRoomNoLongerThanItsTimeAndThenNothingHappened() {
+  void queuedWriteTimesOutAsADefiniteFailure() {
     cluster.requestTimeout = LONG;
     cluster.budget = new RetryBudget(100_000, 100_000);
     StoreClient client = cluster.client("a:1");
@@ -248,7 +248,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void whoHasLittleTimeDoesNotWaitAsLongAsTheOneBefore() {
+  void shortTimeoutIsNotDelayedByAnEarlierQueuedWrite() {
     for (int i = 0; i < 100; i++) {
       cluster.a.isSilentAtHello();
     }
@@ -265,7 +265,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void aWriteThatCannotBeMadeEndsAndHoldsUpNoOther() {
+  void unbuildableWriteFailsWithoutBlockingOthers() {
     cluster.a.isSilentAtHello();
     StoreClient client = cluster.client("a:1");
     CompletableFuture<?> broken = client.leases().release(NO_LEASE);
@@ -277,7 +277,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void aWriteThatCannotBeMadeTakesNoRoom() {
+  void unbuildableWriteTakesNoWindowSlot() {
     StoreClient client = cluster.client("a:1");
     client.facts().put(WEB, THREE).join();
     for (int i = 0; i < SessionPool.WINDOW; i++) {
@@ -289,7 +289,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void noMoreWritesWaitThanTheLimit() {
+  void writeQueueIsBounded() {
     cluster.requestTimeout = LONG;
     StoreClient client = cluster.client("a:1");
     silentWrites(client, UNDER_WAY);

@@ -13,7 +13,7 @@ final class BaselineContenderTest {
   @Tag("long")
   @ParameterizedTest
   @EnumSource
-  void aLimitTakesValuesAndEnds(Limit limit) throws Exception {
+  void eachBaselinePassesTheContenderTrial(Limit limit) throws Exception {
     ContenderTrial.run(new BaselineContender(limit), folder);
   }
 }

@@ -41,7 +41,7 @@ final class EndpointsTest {
   }
 
   @Test
-  void withoutItsFilesThereIsNoChannelInPlaintextInstead() {
+  void missingCertificateFilesDoNotFallBackToPlaintext() {
     Endpoints endpoints = new Endpoints(ADDRESSES, Optional.of(folder.resolve("admin.crt")));
     assertThatThrownBy(endpoints::channels).hasStackTraceContaining("ca.crt");
   }

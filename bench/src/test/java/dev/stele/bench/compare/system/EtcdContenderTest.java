@@ -19,7 +19,7 @@ final class EtcdContenderTest {
   @Tag("long")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void etcdDoesOneOfEachSurvivesItsLeaderAndEnds(boolean tls) throws Exception {
+  void etcdRunsEachOperationSurvivesFailoverAndStops(boolean tls) throws Exception {
     EtcdContender etcd = new EtcdContender(System.getenv("PATH"), tls);
     assumeTrue(etcd.missing().isEmpty(), () -> "SKIPPED: " + etcd.missing().orElseThrow());
     ContenderTrial.run(etcd, folder);

@@ -50,7 +50,7 @@ final class EtcdDescriptorsTest {
           CampaignRequest.getDescriptor().getFile());
 
   @Test
-  void whatBothHaveIsEqual() {
+  void sharedDefinitionsAreEqual() {
     ours.keySet().retainAll(jetcd.keySet());
 
     assertThat(ours).hasSizeGreaterThan(200);

@@ -47,7 +47,7 @@ final class NodeProcessesIT {
   }
 
   @Test
-  void nodesEndWithAParentThatIsKilled() throws Exception {
+  void nodesExitWhenTheirParentIsKilled() throws Exception {
     Process parent =
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -70,7 +70,7 @@ final class NodeProcessesIT {
   }
 
   @Test
-  void whatRunsIsTheProgramItselfAndItsGuardEndsWithIt() throws Exception {
+  void pidIsTheProgramsAndItsGuardExitsWithIt() throws Exception {
     try (NodeProcesses nodes = sleepers(folder)) {
       nodes.startAll();
       long node = nodes.pids().get(0);

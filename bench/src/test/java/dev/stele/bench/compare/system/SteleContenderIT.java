@@ -50,7 +50,7 @@ final class SteleContenderIT {
 
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "ETCD_PROTOCOL")
-  void steleDoesOneOfEachSurvivesItsLeaderAndEnds(Way way) throws Exception {
+  void steleRunsEachOperationSurvivesFailoverAndStops(Way way) throws Exception {
     SteleContender stele = stele(way);
     assertThat(stele.missing()).isEmpty();
     List<Long> pids = new ArrayList<>();

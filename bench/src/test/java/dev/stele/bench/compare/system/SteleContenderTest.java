@@ -25,7 +25,7 @@ final class SteleContenderTest {
   }
 
   @Test
-  void flagsAreTheJvmsAndNameNoFolder() {
+  void reportedFlagsAreJvmFlagsWithoutPaths() {
     assertThat(
             SteleCluster.flags(
                 List.of("-Xmx512m", "-XX:SharedArchiveFile=/a/b/c.jsa", "-cp", "/l/*", "Main")))

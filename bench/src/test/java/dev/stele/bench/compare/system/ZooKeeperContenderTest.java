@@ -16,7 +16,7 @@ final class ZooKeeperContenderTest {
 
   @Tag("long")
   @Test
-  void zooKeeperDoesOneOfEachSurvivesItsLeaderAndEnds() throws Exception {
+  void zooKeeperRunsEachOperationSurvivesFailoverAndStops() throws Exception {
     ZooKeeperContender zooKeeper = new ZooKeeperContender();
     assumeTrue(
         zooKeeper.missing().isEmpty(), () -> "SKIPPED: " + zooKeeper.missing().orElseThrow());
@@ -24,7 +24,7 @@ final class ZooKeeperContenderTest {
   }
 
   @Test
-  void aServerThatServesTellsItsRoleAndWhereItStands() {
+  void servingServerReportsItsRoleAndPosition() {
     String answer = "Zookeeper version: 3.9.5\nConnections: 1\nZxid: 0x10000000a\nMode: leader\n";
     assertThat(ServerState.parse(answer)).contains(new ServerState(true, 0x10000000aL));
     assertThat(ServerState.parse(answer.replace("leader", "follower")))

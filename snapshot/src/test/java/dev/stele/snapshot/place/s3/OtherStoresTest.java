@@ -51,7 +51,7 @@ final class OtherStoresTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"NoSuchKey", "NotFound", ""})
-  void whatIsGoneIsDeletedAlreadyAndNotThere(String code) throws IOException {
+  void notFoundMeansAlreadyDeletedOrAbsent(String code) throws IOException {
     Answer gone = code.isEmpty() ? new Answer(404, "") : Answer.error(404, code);
     try (ScriptedStore store = new ScriptedStore(request -> gone);
         SnapshotPlace place = store.open("")) {
@@ -61,7 +61,7 @@ final class OtherStoresTest {
   }
 
   @Test
-  void aBucketThatIsGoneIsToldAllTheSame() throws IOException {
+  void missingBucketIsStillReported() throws IOException {
     try (ScriptedStore store = new ScriptedStore(request -> Answer.error(404, "NoSuchBucket"));
         SnapshotPlace place = store.open("")) {
       assertThatThrownBy(() -> place.delete(SNAPSHOT)).hasMessageContaining("NoSuchBucket");
@@ -70,7 +70,7 @@ final class OtherStoresTest {
   }
 
   @Test
-  void theRegionThatIsSetCountsBesideAnEndpointUnlessThePlaceNamesOne() throws IOException {
+  void configuredRegionAppliesUnlessTheLocationNamesOne() throws IOException {
     assertThat(signedRegion("")).isEqualTo("us-east-1");
     settings.set("aws.region", "eu-north-7");
     assertThat(signedRegion("")).isEqualTo("eu-north-7");
@@ -87,7 +87,7 @@ final class OtherStoresTest {
   }
 
   @Test
-  void aStoreThatKnowsNoSha256GetsAnMd5AndTheBytesAlone() throws IOException {
+  void md5OptionUploadsAPlainBodyWithoutSha256() throws IOException {
     Path file = Files.write(temporary.resolve("sample"), new byte[100_000]);
     try (ScriptedStore store = new ScriptedStore(OtherStoresTest::withMd5Alone);
         SnapshotPlace place = store.open("&checksum=md5");
@@ -145,7 +145,7 @@ final class OtherStoresTest {
   }
 
   @Test
-  void aListThatDoesNotGoOnIsGivenUp() throws IOException {
+  void listFailsOnARepeatedContinuationToken() throws IOException {
     String same =
         "<ListBucketResult><NextContinuationToken>1</NextContinuationToken></ListBucketResult>";
     try (ScriptedStore store = new ScriptedStore(request -> new Answer(200, same));
@@ -155,7 +155,7 @@ final class OtherStoresTest {
   }
 
   @Test
-  void whyNoCredentialsWereFoundIsToldOfEachPlace() throws IOException {
+  void missingCredentialsErrorCoversEachSource() throws IOException {
     settings.withoutKey().set("aws.webIdentityTokenFile", "/nonexistent/token");
     settings.set("aws.roleArn", "arn:aws:iam::1:role/backups").set("aws.region", "eu-1");
     try (ScriptedStore store = new ScriptedStore(request -> Answer.DONE);
@@ -169,7 +169,7 @@ final class OtherStoresTest {
   }
 
   @Test
-  void theClientThatHearsARefusalComesFirst() {
+  void prefersApacheHttpClientOverUrlConnection() {
     SdkHttpService deaf = new UrlConnectionSdkHttpService();
     SdkHttpService hears = new Apache5SdkHttpService();
     assertThat(S3Clients.best(Stream.of(deaf, hears))).isSameAs(hears);

@@ -27,7 +27,7 @@ final class RefusedUploadTest {
   @TempDir private Path temporary;
 
   @Test
-  void theStoresReasonIsTold() throws Exception {
+  void reportsTheObjectStoresReason() throws Exception {
     Path large = Files.write(temporary.resolve("sample"), new byte[8 << 20]);
     try (SdkSettings settings = new SdkSettings();
         ServerSocket server = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());

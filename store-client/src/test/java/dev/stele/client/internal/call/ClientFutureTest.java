@@ -28,7 +28,7 @@ final class ClientFutureTest {
   }
 
   @Test
-  void aFailureThatWentThroughOtherStagesNamesTheLineThatWaits() throws InterruptedException {
+  void chainedFailureNamesTheWaitingLine() throws InterruptedException {
     CompletableFuture<String> first = new ClientFuture<>();
     CompletableFuture<String> last =
         first.thenApply(String::trim).thenCompose(ClientFuture::completed);
@@ -43,7 +43,7 @@ final class ClientFutureTest {
   }
 
   @Test
-  void soDoesACancellation() throws InterruptedException {
+  void cancellationNamesTheWaitingLine() throws InterruptedException {
     CompletableFuture<String> future = new ClientFuture<>();
     CancellationException lost = new CancellationException("lost");
     endElsewhere(() -> future.completeExceptionally(lost));

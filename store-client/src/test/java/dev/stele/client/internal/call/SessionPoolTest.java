@@ -25,7 +25,7 @@ final class SessionPoolTest {
   private final SessionPool pool = new SessionPool(new SessionIds());
 
   @Test
-  void aWriteSaysWhichItIsAndOfWhen() {
+  void headerCarriesSessionSequenceAndStoreTime() {
     EpochTracker.Known known = seen(1, 5_000);
     SessionSequence first = pool.take(known, 0);
     SessionSequence second = pool.take(known, 0);
@@ -40,7 +40,7 @@ final class SessionPoolTest {
   }
 
   @Test
-  void aRetryRepeatsAllButTheMark() {
+  void retryChangesOnlyTheAckWatermark() {
     EpochTracker.Known known = seen(1, 5_000);
     SessionSequence first = pool.take(known, 0);
     SessionSequence second = pool.take(known, 0);
@@ -54,7 +54,7 @@ final class SessionPoolTest {
   }
 
   @Test
-  void aLateLookAtAWriteThatHasLeftNeverSaysAMarkBeyondIt() {
+  void finishedWritesHeaderNeverAcknowledgesItself() {
     SessionSequence gone = pool.take(seen(1, 0), 0);
     pool.leave(gone);
     assertThat(gone.header().getSession().getAcknowledgedBelow()).isEqualTo(1);
@@ -79,7 +79,7 @@ final class SessionPoolTest {
   }
 
   @Test
-  void aSessionThatHasRoomAgainIsUsedBeforeLaterOnes() {
+  void earlierSessionWithCapacityIsPreferred() {
     EpochTracker.Known known = seen(1, 0);
     List<SessionSequence> tickets = new ArrayList<>();
     for (int i = 0; i < 300; i++) {
@@ -92,7 +92,7 @@ final class SessionPoolTest {
   }
 
   @Test
-  void anotherHistoryHasSessionsOfItsOwn() {
+  void newClusterEpochGetsNewSessions() {
     SessionSequence before = pool.take(seen(1, 0), 0);
     history.forget();
     SessionSequence after = pool.take(seen(2, 0), 0);
@@ -121,7 +121,7 @@ final class SessionPoolTest {
   }
 
   @Test
-  void anExpiredSessionIsNotUsedAgainAndItsTimeNeither() {
+  void expiredSessionAndItsStoreTimeAreNotReused() {
     EpochTracker.Known known = seen(1, 5_000);
     SessionSequence expired = pool.take(known, 0);
     assertThat(known.isFresh(0)).isTrue();

@@ -30,7 +30,7 @@ final class SessionTest {
   }
 
   @Test
-  void theMarkStandsAtTheLowestWriteThatIsUnderWay() {
+  void ackWatermarkIsTheLowestInFlightWrite() {
     for (int i = 0; i < 5; i++) {
       session.take(0);
     }
@@ -46,14 +46,14 @@ final class SessionTest {
   }
 
   @Test
-  void theMarkNeverPassesANumberThatNobodyHasTaken() {
+  void ackWatermarkNeverPassesAnUnassignedSequence() {
     session.leave(session.take(0));
     assertThat(session.mark()).isEqualTo(2);
     assertThat(session.take(0)).isEqualTo(2);
   }
 
   @Test
-  void oneSlowWriteHoldsUpAllThatAreAWindowAwayFromIt() {
+  void slowWriteBlocksWritesAFullWindowAhead() {
     long slow = session.take(0);
     for (int i = 1; i < 256; i++) {
       session.leave(session.take(0));
@@ -80,8 +80,7 @@ final class SessionTest {
   }
 
   @Test
-  void underManyThreadsNoNumberIsGivenTwiceAndTheMarkNeverPassesAWriteUnderWay()
-      throws InterruptedException {
+  void concurrentUseKeepsSequencesUniqueAndTheWatermarkSafe() throws InterruptedException {
     Set<Long> given = ConcurrentHashMap.newKeySet();
     Queue<String> complaints = new ConcurrentLinkedQueue<>();
     List<Thread> threads = new ArrayList<>();

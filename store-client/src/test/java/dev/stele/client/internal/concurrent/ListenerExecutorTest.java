@@ -42,7 +42,7 @@ final class ListenerExecutorTest {
   }
 
   @Test
-  void listenersThatBlockKeepTheOthersWaitingForAFewLooks() {
+  void blockedListenersDelayOthersForAtMostThreeChecks() {
     CountDownLatch end = new CountDownLatch(1);
     CountDownLatch begun = new CountDownLatch(FEWEST);
     for (int i = 0; i < FEWEST; i++) {
@@ -66,7 +66,7 @@ final class ListenerExecutorTest {
   }
 
   @Test
-  void atTheBoundWhoComesLaterWaitsUntilAListenerIsDone() throws InterruptedException {
+  void atTheThreadLimitListenersWaitForAFreeThread() throws InterruptedException {
     CountDownLatch end = new CountDownLatch(1);
     CountDownLatch begun = new CountDownLatch(MOST);
     for (int i = 0; i < MOST; i++) {
@@ -109,7 +109,7 @@ final class ListenerExecutorTest {
   }
 
   @Test
-  void asManyAsBlockGetThreads() throws InterruptedException {
+  void eachBlockedListenerGetsAThread() throws InterruptedException {
     ListenerExecutor real = new ListenerExecutor("test-");
     CountDownLatch end = new CountDownLatch(1);
     CountDownLatch begun = new CountDownLatch(300);

@@ -41,7 +41,7 @@ final class SerialExecutorTest {
   }
 
   @Test
-  void ofReplaceablesInARowTheLatestIsKept() {
+  void consecutiveReplaceableItemsAreCoalesced() {
     serialExecutor.postReplaceable(item("a"));
     serialExecutor.postReplaceable(item("b"));
     serialExecutor.post(item("c"));
@@ -51,7 +51,7 @@ final class SerialExecutorTest {
   }
 
   @Test
-  void nothingFollowsTheLast() {
+  void nothingIsDeliveredAfterTheFinalItem() {
     serialExecutor.post(item("a"));
     serialExecutor.postLast(item("z"), false);
     serialExecutor.post(item("b"));
@@ -61,7 +61,7 @@ final class SerialExecutorTest {
   }
 
   @Test
-  void afterAFailureOnlyTheLastIsHandedOver() {
+  void onlyTheFinalItemIsDeliveredAfterAFailure() {
     IllegalStateException fault = new IllegalStateException("x");
     serialExecutor.post(
         () -> {

@@ -53,7 +53,7 @@ final class SleepAwareClockTest {
   }
 
   @Test
-  void whoSetsTheWallClockMovesNothing() {
+  void settingTheWallClockHasNoEffect() {
     wall += 24 * HOUR;
     assertThat(elapsed()).isZero();
     wall -= 48 * HOUR;
@@ -72,7 +72,7 @@ final class SleepAwareClockTest {
   }
 
   @Test
-  void thisMachinesClockGoesWithItsMonotonicOne() {
+  void systemClockTracksTheMonotonicClock() {
     SleepAwareClock ours = SleepAwareClock.ofThisMachine();
     long before = System.nanoTime();
     long now = ours.nanoTime();

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 /** A queue has each key once, in one pair of hands, and forgets none. */
 final class KeyQueueTest {
   @Test
-  void aKeyIsThereOnceAndComesAgainWhenItWasAddedMeanwhile() {
+  void keyIsDeduplicatedAndRequeuedIfAddedWhileInProgress() {
     KeyQueue<String> queue = new KeyQueue<>();
     queue.add("a", Lane.CHANGE, 0, 0);
     queue.add("a", Lane.CHANGE, 0, 0);
@@ -37,7 +37,7 @@ final class KeyQueueTest {
   }
 
   @Test
-  void aChangeBringsAKeyAtOnceThatWasToWait() {
+  void changeMakesADelayedKeyReadyImmediately() {
     KeyQueue<String> queue = new KeyQueue<>();
     queue.add("a", Lane.BULK, 100, 0);
     queue.add("b", Lane.BULK, 50, 0);
@@ -115,7 +115,7 @@ final class KeyQueueTest {
   }
 
   @Test
-  void pausesDoubleUpToFiveMinutes() {
+  void backoffDoublesUpToFiveMinutes() {
     assertThat(KeyQueue.pauseNanos(1, 0)).isEqualTo(TimeUnit.MILLISECONDS.toNanos(50));
     assertThat(KeyQueue.pauseNanos(4, 0)).isEqualTo(TimeUnit.MILLISECONDS.toNanos(400));
     assertThat(KeyQueue.pauseNanos(100, 0)).isEqualTo(TimeUnit.MINUTES.toNanos(5));
@@ -123,7 +123,7 @@ final class KeyQueueTest {
   }
 
   @Test
-  void whoWaitsForAKeyGetsItAndIsAloneWithIt() throws Exception {
+  void waiterGetsExclusiveUseOfAKey() throws Exception {
     try (WorkQueue<String> queue = WorkQueue.create()) {
       CompletableFuture<String> taker = CompletableFuture.supplyAsync(() -> take(queue));
       queue.add("a", Lane.CHANGE, Duration.ofMillis(1));
@@ -146,7 +146,7 @@ final class KeyQueueTest {
   }
 
   @Test
-  void whoWaitsForAClosedQueueIsTold() throws Exception {
+  void closingTheQueueWakesWaiters() throws Exception {
     WorkQueue<String> queue = WorkQueue.create();
     CountDownLatch began = new CountDownLatch(1);
     CompletableFuture<String> taker =

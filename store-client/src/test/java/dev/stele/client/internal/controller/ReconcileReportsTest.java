@@ -88,7 +88,7 @@ final class ReconcileReportsTest {
   }
 
   @Test
-  void nothingIsToldBeforeAllKeysHadTheirTurn() {
+  void nothingIsReportedUntilAllKeysWereReconciled() {
     ReconcileReports reports = begun("a", "b");
     reports.reconciled("a", 10, null);
     assertThat(told()).isEmpty();
@@ -97,7 +97,7 @@ final class ReconcileReportsTest {
   }
 
   @Test
-  void allBelowTheOldestOpenKeyIsApplied() {
+  void revisionsBelowTheOldestPendingKeyAreApplied() {
     ReconcileReports reports = begun();
     change(reports, 11, "a");
     change(reports, 12, "b");
@@ -155,7 +155,7 @@ final class ReconcileReportsTest {
   }
 
   @Test
-  void aPassMayBeAheadOfTheWatch() {
+  void reconciliationMayBeAheadOfTheWatch() {
     ReconcileReports reports = begun();
     reports.reconciled("a", 11, null);
     change(reports, 11, "a");

@@ -53,7 +53,7 @@ final class LeaseBoundsTest {
   }
 
   @Test
-  void aKeeperHasRoomUpToItsBoundAndAgainWhenOneIsLost() {
+  void keeperIsBoundedAndALostLeaseFreesCapacity() {
     TaskThreads threads = new TaskThreads(Runnable::run, Runnable::run);
     DefaultLeaseHandle first = hold("a", threads);
     assertThat(renewer.hasRoom()).isTrue();
@@ -92,7 +92,7 @@ final class LeaseBoundsTest {
   }
 
   @Test
-  void aTaskThatThereIsNoThreadForSaysSo() {
+  void taskReportsThreadCreationFailure() {
     TaskThreads full =
         new TaskThreads(
             Runnable::run,

@@ -51,7 +51,7 @@ final class LeaseDeadlineTest {
   }
 
   @Test
-  void anAcknowledgementAtTheDeadlineComesTooLateEvenIfNobodyHasLooked() {
+  void ackAtTheDeadlineIsTooLateEvenIfExpiryWasNotObserved() {
     time.passMillis(9_000);
     long sent = time.nanoTime();
     time.passMillis(890);
@@ -60,7 +60,7 @@ final class LeaseDeadlineTest {
   }
 
   @Test
-  void anOlderAcknowledgementTakesNothingAway() {
+  void olderAckDoesNotShortenTheDeadline() {
     time.passMillis(4_000);
     assertThat(deadline.renewed(time.nanoTime(), TTL_MILLIS)).isTrue();
     assertThat(deadline.renewed(START + 1, TTL_MILLIS)).isTrue();
@@ -68,7 +68,7 @@ final class LeaseDeadlineTest {
   }
 
   @Test
-  void aClockThatIsSetBackByAPauseOfItsReaderRevivesNothing() {
+  void staleClockReadingDoesNotReviveTheLease() {
     time.passMillis(20_000);
     assertThat(deadline.status().state()).isEqualTo(LeaseState.LOST);
     time.passMillis(-15_000);
@@ -77,7 +77,7 @@ final class LeaseDeadlineTest {
   }
 
   @Test
-  void theFirstReasonStands() {
+  void firstLossReasonIsKept() {
     assertThat(deadline.lose(LeaseLoss.FENCED, "another has it")).isTrue();
     assertThat(deadline.lose(LeaseLoss.RELEASED, "")).isFalse();
     assertThat(deadline.renewed(time.nanoTime(), TTL_MILLIS)).isFalse();
@@ -86,7 +86,7 @@ final class LeaseDeadlineTest {
   }
 
   @Test
-  void whatStoodInTheWayIsToldAtTheLoss() {
+  void lossReportsWhatBlockedRenewal() {
     deadline.troubled("no node answers");
     time.passMillis(7_000);
     assertThat(deadline.status().detail()).isEqualTo("no node answers");

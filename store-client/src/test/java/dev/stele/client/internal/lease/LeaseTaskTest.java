@@ -28,7 +28,7 @@ final class LeaseTaskTest {
   }
 
   @Test
-  void aTaskThatWasHandedOverDoesNotBeginOnceTheLeaseIsLost() {
+  void submittedTaskDoesNotStartAfterLeaseLoss() {
     ManualTime time = new ManualTime(0);
     LeaseDeadline deadline = new LeaseDeadline(time, 10_000, 0);
     Deque<Runnable> handedOver = new ArrayDeque<>();
@@ -51,7 +51,7 @@ final class LeaseTaskTest {
   }
 
   @Test
-  void norWhenItWasCancelledBefore() {
+  void cancelledTaskDoesNotStart() {
     LeaseTask<Boolean> task = task();
     assertThat(task.cancel(true)).isTrue();
     assertThat(task).isCancelled();
@@ -80,7 +80,7 @@ final class LeaseTaskTest {
   }
 
   @Test
-  void aFutureThatSomebodyElseEndedLeavesTheWorkWatchedOver() throws InterruptedException {
+  void taskIsStillInterruptedAfterExternalCompletion() throws InterruptedException {
     CountDownLatch begun = new CountDownLatch(1);
     CountDownLatch interrupted = new CountDownLatch(1);
     LeaseTask<Object> task =

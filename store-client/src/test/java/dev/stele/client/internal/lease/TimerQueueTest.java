@@ -27,7 +27,7 @@ final class TimerQueueTest {
   }
 
   @Test
-  void whatComesFirstIsFirstAlsoWhereTheClockRunsOver() {
+  void orderSurvivesClockOverflow() {
     DefaultLeaseHandle late = lease(1);
     DefaultLeaseHandle early = lease(2);
     timers.put(late, origin + 100);
@@ -49,7 +49,7 @@ final class TimerQueueTest {
   }
 
   @Test
-  void leasesThatComeUpTogetherAreAllThere() {
+  void leasesDueAtTheSameTimeAreAllKept() {
     DefaultLeaseHandle one = lease(1);
     DefaultLeaseHandle two = lease(2);
     timers.put(two, origin + 10);

@@ -33,7 +33,7 @@ final class LogTest {
           false);
 
   @Test
-  void whatBelongsToAMessageFollowsIt() {
+  void fieldsFollowTheMessage() {
     Exception cause = new Exception("broken");
     log.atWarn().setCause(cause).addKeyValue("endpoint", "a:1").addKeyValue("term", 3).log("away");
     log.atError().log("plain");
@@ -44,7 +44,7 @@ final class LogTest {
   }
 
   @Test
-  void nothingIsSaidToThoseWhoDoNotListen() {
+  void disabledLevelsLogNothing() {
     wanted = false;
     log.atDebug().addKeyValue("endpoint", "a:1").log("away");
     assertThat(calls).isEmpty();

@@ -60,7 +60,7 @@ final class CopyWriterTest {
   }
 
   @Test
-  void whatTakesLongIsWrittenLessOften() {
+  void slowCopiesAreWrittenLessOften() {
     SlowDisk time = new SlowDisk();
     Selection selection = new Selection(Selector.all());
     ReplicaProblems complaints = new ReplicaProblems("x/");

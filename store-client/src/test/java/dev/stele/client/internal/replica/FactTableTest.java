@@ -64,7 +64,7 @@ final class FactTableTest {
   }
 
   @Test
-  void aTableIsWhatASortedMapIsAfterAnyChanges() {
+  void behavesLikeASortedMap() {
     for (int keys : new int[] {1, 40, 5_000}) {
       Random random = new Random(keys);
       TreeMap<String, Fact<byte[]>> model = new TreeMap<>(BY_BYTES);
@@ -101,7 +101,7 @@ final class FactTableTest {
   }
 
   @Test
-  void whatWasTakenBeforeAChangeStaysAsItWas() {
+  void earlierTableIsUnaffectedByChanges() {
     FactTable before = FactTable.EMPTY.with(List.of(event("a/a", 1, true), event("a/b", 1, true)));
     FactTable after = before.with(List.of(event("a/a", 2, false), event("a/c", 2, true)));
     assertThat(before).extracting(fact -> fact.key().text()).containsExactly("a/a", "a/b");
@@ -109,7 +109,7 @@ final class FactTableTest {
   }
 
   @Test
-  void theDifferenceOfTwoTablesIsWhatLeadsFromOneToTheOther() {
+  void diffTransformsOneTableIntoTheOther() {
     for (int keys : new int[] {1, 40, 3_000}) {
       Random random = new Random(keys);
       FactTable before = FactTable.EMPTY;
@@ -167,7 +167,7 @@ final class FactTableTest {
   }
 
   @Test
-  void manyDeletesLeaveNoManySmallPages() {
+  void manyDeletesDoNotLeaveManySmallPages() {
     FactTable.Loader loader = new FactTable.Loader();
     List<WatchEvent> deletes = new ArrayList<>();
     for (int i = 0; i < 100_000; i++) {

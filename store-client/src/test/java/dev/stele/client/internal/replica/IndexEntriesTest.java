@@ -23,7 +23,7 @@ final class IndexEntriesTest {
   }
 
   @Test
-  void itIsASortedSetThatNeverChanges() {
+  void behavesLikeAnImmutableSortedSet() {
     long seed = Long.getLong("index.seed", new Random().nextLong());
     System.out.println("changes of an index from seed " + seed);
     Random random = new Random(seed);

@@ -24,7 +24,7 @@ final class SelectionTest {
   }
 
   @Test
-  void aPrefixSelectsWhatBeginsSo() {
+  void prefixSelectsMatchingKeys() {
     assertThat(has(Selector.prefix("desired/a"), "desired/a")).isTrue();
     assertThat(has(Selector.prefix("desired/a"), "desired/a\uDBFF\uDFFF")).isTrue();
     assertThat(has(Selector.prefix("desired/a"), "desired/b")).isFalse();
@@ -35,7 +35,7 @@ final class SelectionTest {
 
   /** Watches leave them out too, so nobody would tell the replica of later changes. */
   @Test
-  void permissionsInASnapshotAreNotAmongEverything() {
+  void selectAllExcludesPermissions() {
     SnapshotHeader withPermissions =
         new SnapshotHeader("c", 0, 1, 1, 3, Instant.EPOCH, List.of(), "test", 2);
     SnapshotHeader before = new SnapshotHeader("c", 0, 1, 1, 2, Instant.EPOCH, List.of(), "test");
@@ -48,7 +48,7 @@ final class SelectionTest {
   }
 
   @Test
-  void aRangeEndsBeforeItsEnd() {
+  void rangeEndIsExclusive() {
     Selector range = Selector.range("desired/a", "desired/c");
     assertThat(has(range, "desired/a")).isTrue();
     assertThat(has(range, "desired/b")).isTrue();
@@ -56,13 +56,13 @@ final class SelectionTest {
   }
 
   @Test
-  void aWholeSnapshotHasEverything() {
+  void fullSnapshotCoversEverySelection() {
     assertThat(isWithin(Selector.all())).isTrue();
     assertThat(isWithin(Selector.prefix("des"))).isTrue();
   }
 
   @Test
-  void aSnapshotOfSomeKindsHasWhatLiesWithinOneOfThem() {
+  void partialSnapshotCoversSelectionsWithinItsKinds() {
     assertThat(isWithin(Selector.prefix("desired/"), "config", "desired")).isTrue();
     assertThat(isWithin(Selector.prefix("desired/prod/"), "desired")).isTrue();
     assertThat(isWithin(Selector.range("desired/a", "desired/b"), "desired")).isTrue();
@@ -74,7 +74,7 @@ final class SelectionTest {
   }
 
   @Test
-  void aCopyOfAPartSaysSo() {
+  void copyOfAPrefixDoesNotClaimTheWholeKind() {
     assertThat(new Selection(Selector.all()).kinds()).isEmpty();
     assertThat(new Selection(Selector.prefix("desired/")).kinds()).containsExactly("desired");
     List<String> part = new Selection(Selector.prefix("desired/prod/")).kinds();

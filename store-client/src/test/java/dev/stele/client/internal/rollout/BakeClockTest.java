@@ -17,14 +17,14 @@ final class BakeClockTest {
   }
 
   @Test
-  void aProcessThatStoodStillAfterTheAnswerHasSeenNothing() {
+  void processPauseAfterACheckDoesNotCount() {
     hear(Heard.YES, 100);
     clock.hear(Heard.YES, 101 * SECOND, 106 * SECOND);
     assertThat(clock.bakedNanos()).isEqualTo(SECOND);
   }
 
   @Test
-  void onlyTimeBetweenTwoYesesBakes() {
+  void onlyTimeBetweenTwoPassingChecksCountsAsBakeTime() {
     hear(Heard.YES, 100);
     hear(Heard.YES, 102);
     hear(Heard.NOTHING, 104);
@@ -38,7 +38,7 @@ final class BakeClockTest {
   }
 
   @Test
-  void whatComesAndGoesIsLateInTheEnd() {
+  void flappingCheckAccumulatesLateTime() {
     hear(Heard.NOT_YET, 100);
     assertThat(clock.lateNanos()).isZero();
     hear(Heard.NOT_YET, 103);
@@ -50,7 +50,7 @@ final class BakeClockTest {
   }
 
   @Test
-  void theTimeOfASlowCheckBakesIfItAccepts() {
+  void slowPassingCheckCountsAsBakeTime() {
     hear(Heard.CHECKING, 100);
     hear(Heard.CHECKING, 104);
     assertThat(clock.lateNanos()).isEqualTo(4 * SECOND);
@@ -60,7 +60,7 @@ final class BakeClockTest {
   }
 
   @Test
-  void theTimeOfASlowCheckIsLateIfItFails() {
+  void slowFailingCheckCountsTowardTheDeadline() {
     hear(Heard.CHECKING, 100);
     hear(Heard.CHECKING, 104);
     hear(Heard.NOT_YET, 105);
@@ -69,7 +69,7 @@ final class BakeClockTest {
   }
 
   @Test
-  void anotherLeaderAndAnotherRevisionBeginAnew() {
+  void newLeaderOrRevisionResetsTheClock() {
     assertThat(clock.isOf(1, 7, 20)).isTrue();
     assertThat(clock.isOf(1, 8, 20)).isFalse();
     assertThat(clock.isOf(1, 7, 21)).isFalse();

@@ -21,7 +21,7 @@ final class PlanTest {
   private static final Plan<byte[]> PLAN = Plan.first(RING, 2);
 
   @Test
-  void whatMakesNoSenseIsRefused() {
+  void rejectsInvalidPlans() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> new Plan<>(List.of(), Duration.ZERO, Plan.DEFAULT_DEADLINE, Late.PAUSE))
         .withMessageContaining("rings, but has 0");
@@ -46,7 +46,7 @@ final class PlanTest {
   }
 
   @Test
-  void whatIsStoredIsReadAsItWas() {
+  void planRoundTrips() {
     Plan<byte[]> plan =
         PLAN.then(Keys.raw("x/\"quoted\\\" ü"), 40)
             .bake(Duration.ofMinutes(5))

@@ -77,7 +77,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void whatWaitsTogetherLeavesAsOneMessageInOrder() {
+  void queuedCallsAreSentInOrderInOneMessage() {
     List<RecordedCall> calls = send(100);
     assertThat(loop.executed).isEqualTo(1);
     loop.turn();
@@ -93,7 +93,7 @@ final class CallPipelineTest {
 
   /** The caller may have been given its first role between the two. */
   @Test
-  void theRefusalOfAStreamIsNoAnswerToCallsThatBeganAfterIt() {
+  void streamRefusalDoesNotFailLaterCalls() {
     RecordedCall first = send();
     loop.turn();
     RecordedCall sent = send();
@@ -117,7 +117,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void callsThatFollowFromAnswersThatCameTogetherLeaveTogether() {
+  void callsTriggeredByOneResponseBatchAreBatched() {
     for (int i = 0; i < 50; i++) {
       send(
           new RecordedCall() {
@@ -232,7 +232,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void theLargestCallLeavesWithoutWordOfCancelledOnes() {
+  void largestCallIsSentWithoutCancellations() {
     RecordedCall cancelled = send();
     loop.turn();
     RecordedCall large = sized(CallPipeline.CALL_MAX_BYTES - 100);
@@ -248,7 +248,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void aRequestBeyondTheLimitIsRefusedAndTheOthersLeave() {
+  void oversizedRequestIsRejectedAndOthersAreSent() {
     RecordedCall before = send();
     RecordedCall large = sized(CallPipeline.CALL_MAX_BYTES);
     send();
@@ -282,7 +282,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void callsToSeveralHistoriesLeaveInMessagesOfTheirOwn() {
+  void callsForDifferentEpochsUseSeparateMessages() {
     RequestHeader first = RequestHeader.newBuilder().setClusterId("x").setEpoch(1).build();
     RequestHeader second = first.toBuilder().setEpoch(2).build();
     for (RequestHeader header :
@@ -297,7 +297,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void eachCallIsToldItsAnswerUnderTheSharedHeaderInAnyOrder() {
+  void responsesMatchTheirCallsInAnyOrderAndShareTheHeader() {
     List<RecordedCall> calls = send(3);
     loop.turn();
     stream().answers(BY_A, put(calls.get(2)), put(calls.get(0)));
@@ -309,7 +309,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void anAnswerToNobodyIsIgnored() {
+  void responseToAnUnknownCallIsIgnored() {
     RecordedCall call = send();
     loop.turn();
     stream().answers(BY_A, put(call), put(call));
@@ -341,7 +341,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void aStreamThatDoesNotComeAboutLeavesItsCallsUnsent() {
+  void streamThatFailsToOpenLeavesItsCallsUnsent() {
     ready = false;
     List<RecordedCall> calls = send(2);
     loop.turn();
@@ -352,7 +352,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void aStreamThatBreaksTellsWhatWasSentFromWhatWasNot() {
+  void brokenStreamDistinguishesSentFromUnsentCalls() {
     List<RecordedCall> sent = send(2);
     loop.turn();
     stream().answers(BY_A, put(sent.get(0)));
@@ -373,7 +373,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void inTheMiddleOfSeveralMessagesWhatHasNotLeftIsUnsent() {
+  void breakBetweenMessagesLeavesRemainingCallsUnsent() {
     opened = HaltingExchange::new;
     List<RecordedCall> calls = send(BatchBuilder.MAX_CALLS + 1);
     loop.turn();
@@ -385,7 +385,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void aNodeThatEndsTheStreamWithoutAComplaintIsUnavailable() {
+  void streamClosedWithOkStatusIsUnavailable() {
     RecordedCall call = send();
     loop.turn();
     stream().ends(Status.OK);
@@ -394,7 +394,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void aPipelineThatIsToEndSendsWhatWaitsAndHasItAnswered() {
+  void closingPipelineDrainsQueuedCalls() {
     RecordedCall sent = send();
     loop.turn();
     stream().ready = false;
@@ -416,7 +416,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void aSentCallWhoseTimeIsOverIsGivenUpAndTheNodeIsTold() {
+  void timedOutSentCallIsCancelledAtTheNode() {
     RecordedCall first = send();
     loop.turn();
     loop.pass(500);
@@ -437,7 +437,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void aWaitingCallWhoseTimeIsOverWasNotSent() {
+  void timedOutQueuedCallIsUnsent() {
     ready = false;
     RecordedCall call = send();
     loop.turn();
@@ -450,7 +450,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void aCallWhoseTimeIsOverBeforeTheLoopGetsToItIsNotSent() {
+  void callThatTimesOutBeforeTheEventLoopRunsIsUnsent() {
     RecordedCall call = new RecordedCall();
     pipe.send(call, loop.nanoTime());
     loop.turn();
@@ -459,7 +459,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void aShortTimeIsKeptAmongLongOnesAndOneTimerServesMany() {
+  void shortTimeoutFiresAmongLongOnesWithASharedTimer() {
     send(100);
     loop.turn();
     assertThat(loop.scheduled).isEqualTo(1);
@@ -494,7 +494,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void aCancelledCallIsToldToTheNodeOnlyIfItWasSent() {
+  void cancellationReachesTheNodeOnlyForSentCalls() {
     ready = false;
     RecordedCall early = send();
     pipe.cancel(early);
@@ -540,7 +540,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void noMoreCallsAreUnderWayThanTheLimitAndRoomComesBack() {
+  void inFlightCallsAreLimitedAndCapacityIsReleased() {
     List<RecordedCall> calls = send(CallPipeline.MAX_CALLS);
     RecordedCall beyond = send();
     assertThat(beyond.told).containsExactly("refused: OVERLOADED");
@@ -565,7 +565,7 @@ final class CallPipelineTest {
   }
 
   @Test
-  void nothingIsLeftOfAHundredThousandCalls() {
+  void hundredThousandCallsLeakNothing() {
     Set<Long> ids = new HashSet<>();
     for (int round = 0; round < 1_000; round++) {
       List<RecordedCall> calls = send(100);

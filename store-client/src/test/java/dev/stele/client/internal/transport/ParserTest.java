@@ -96,7 +96,7 @@ final class ParserTest {
 
   @ParameterizedTest
   @EnumSource(Reason.class)
-  void eachReasonOfAWriteHasItsTypeItsWordOnTheOutcomeAndItsRetry(Reason reason) {
+  void eachWriteReasonMapsToTypeOutcomeAndRetryPolicy(Reason reason) {
     CallFailure failure = read(info(reason.name(), Map.of()), true, true);
 
     SteleException exception = failure.exception();
@@ -108,7 +108,7 @@ final class ParserTest {
 
   @ParameterizedTest
   @EnumSource(Reason.class)
-  void whatAWatchIsToldHasTheTypeThatACallWouldFailWith(Reason reason) {
+  void watchErrorsHaveTheSameTypesAsCallErrors(Reason reason) {
     SteleException exception = Parser.read(problem(reason.name()).build(), "a:1");
 
     boolean unknown = reason == Reason.OUTCOME_UNKNOWN;
@@ -119,7 +119,7 @@ final class ParserTest {
   }
 
   @Test
-  void whatAWatchIsToldKeepsItsFieldFloorAndDelay() {
+  void watchErrorKeepsFieldFloorAndDelay() {
     SteleException compacted =
         Parser.read(problem("COMPACTED").setField("create").setFloor(7).build(), "a:1");
     assertThat(((CompactedException) compacted).floor()).isEqualTo(7);
@@ -130,7 +130,7 @@ final class ParserTest {
   }
 
   @Test
-  void aNewerReasonOfAWatchIsForAllTimeUnlessItSaysWhenToComeBack() {
+  void unknownWatchReasonIsPermanentWithoutARetryDelay() {
     assertThat(Parser.read(problem("TOO_BLUE").build(), "a:1"))
         .isInstanceOf(InvalidRequestException.class)
         .hasMessageContaining("TOO_BLUE");
@@ -146,7 +146,7 @@ final class ParserTest {
 
   @ParameterizedTest
   @EnumSource(Reason.class)
-  void aReadIsTriedAgainWhereAWriteIsAndWhenItsOutcomeIsUnknown(Reason reason) {
+  void readIsRetriedLikeAWriteAndOnUnknownOutcome(Reason reason) {
     CallFailure failure = read(info(reason.name(), Map.of()), false, true);
 
     assertThat(failure.retriable())
@@ -158,7 +158,7 @@ final class ParserTest {
 
   @ParameterizedTest
   @EnumSource(Reason.class)
-  void whenTheServerSaysThatItMayHaveHappenedItMayHave(Reason reason) {
+  void serversMayHaveHappenedFlagIsHonored(Reason reason) {
     CallFailure failure = read(info(reason.name(), Map.of("mayHaveHappened", "true")), true, true);
 
     assertThat(failure.exception().mayHaveHappened()).isTrue();
@@ -212,7 +212,7 @@ final class ParserTest {
   }
 
   @Test
-  void aReasonOfANewerServerIsUnknownOutcomeUnlessItSaysThatNothingHappened() {
+  void unknownReasonMeansUnknownOutcomeUnlessMarkedDefinite() {
     assertThat(read(info("QUANTUM", Map.of()), true, true).exception())
         .isInstanceOf(OutcomeUnknownException.class);
     assertThat(read(info("QUANTUM", Map.of("mayHaveHappened", "false")), true, true).exception())
@@ -221,7 +221,7 @@ final class ParserTest {
   }
 
   @Test
-  void detailsOfAnotherDomainAreNotOurs() {
+  void detailsOfAnotherDomainAreIgnored() {
     Any foreign =
         Any.pack(ErrorInfo.newBuilder().setDomain("example.com").setReason("NO_QUORUM").build());
     assertThat(read(foreign, true, true).exception()).isInstanceOf(OutcomeUnknownException.class);
@@ -229,7 +229,7 @@ final class ParserTest {
 
   @ParameterizedTest
   @EnumSource(value = Status.Code.class, mode = EnumSource.Mode.EXCLUDE, names = "OK")
-  void aWriteThatWasNotSentNeverMayHaveHappened(Status.Code code) {
+  void unsentWriteIsADefiniteFailure(Status.Code code) {
     CallFailure failure = Parser.read(Status.fromCode(code), new Metadata(), true, false, "a:1");
     assertThat(failure.exception().mayHaveHappened()).isFalse();
   }

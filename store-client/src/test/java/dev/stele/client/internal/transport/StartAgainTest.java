@@ -22,7 +22,7 @@ final class StartAgainTest {
   private final List<ScriptedExchange> made = new ArrayList<>();
 
   @Test
-  void theCallGoesOnAsANewOne() {
+  void callContinuesAsANewCall() {
     start(1, StartAgain.PENDING).sendMessage(CallBatch.getDefaultInstance());
     assertThat(made).extracting(call -> call.sent.size()).containsExactly(0, 1);
   }

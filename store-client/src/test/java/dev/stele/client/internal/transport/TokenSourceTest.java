@@ -56,7 +56,7 @@ final class TokenSourceTest {
   }
 
   @Test
-  void aFileThatCannotBeUsedIsNamedWithoutWhatItHas() throws IOException {
+  void unusableFileIsNamedWithoutLeakingItsContent() throws IOException {
     Files.writeString(file, "secret secret");
     assertThatThrownBy(() -> TokenSource.in(file, nanos::get))
         .isInstanceOf(IllegalArgumentException.class)

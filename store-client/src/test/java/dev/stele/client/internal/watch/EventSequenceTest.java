@@ -40,7 +40,7 @@ final class EventSequenceTest {
   }
 
   @Test
-  void aRevisionOfTheBufferIsWholeAndOneBeyondItIsPartial() {
+  void revisionIsWholeUpToTheBufferSizeAndPartialBeyond() {
     // Keys and numbers count too.
     int body = HALF - 32;
     assertThat(sequence.events(message(true, 11, 1, body), "n")).isEmpty();
@@ -54,7 +54,7 @@ final class EventSequenceTest {
   }
 
   @Test
-  void aPartThatEndsWithNothingMoreStillEnds() {
+  void emptyFinalFragmentCompletesAPartialRevision() {
     sequence.events(message(true, 11, 3, HALF), "n");
     List<Delivery> end = sequence.events(WatchEvents.getDefaultInstance(), "n");
     assertThat(end).hasSize(1);
@@ -63,7 +63,7 @@ final class EventSequenceTest {
   }
 
   @Test
-  void ofTheLatestOnlyAPartComesAnew() {
+  void latestOnlyWatchRedeliversAPartialRevision() {
     EventSequence latest = new EventSequence(new Start.From(11), true);
     latest.events(message(true, 11, 3, HALF), "n");
     latest.reset();
@@ -80,7 +80,7 @@ final class EventSequenceTest {
   }
 
   @Test
-  void aMarkDoesNotPassTheRestOfAPart() {
+  void progressNotificationCannotSkipAPartialRevision() {
     sequence.events(message(true, 11, 3, HALF), "n");
     sequence.reset();
     assertThatThrownBy(
@@ -89,13 +89,13 @@ final class EventSequenceTest {
   }
 
   @Test
-  void anEmptyMessageSaysNothing() {
+  void emptyMessageHasNoEffect() {
     assertThat(sequence.events(WatchEvents.getDefaultInstance(), "n")).isEmpty();
     assertThat(sequence.next()).isEqualTo(new Start.From(11));
   }
 
   @Test
-  void allFactsAnewAreNotOlderThanWhatWasSeen() {
+  void relistMustNotBeOlderThanDeliveredEvents() {
     sequence.progress(WatchProgress.newBuilder().setRevision(40).build(), "n");
     sequence.beginAnew();
     sequence.reset();
@@ -105,7 +105,7 @@ final class EventSequenceTest {
   }
 
   @Test
-  void aFactYoungerThanItsPageIsCorrupt() {
+  void factNewerThanItsPageIsCorrupt() {
     EventSequence initial = new EventSequence(Start.Initial.INSTANCE, false);
     InitialFacts page =
         InitialFacts.newBuilder()
