@@ -20,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiPredicate;
+import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -166,9 +167,22 @@ final class LeaderLostInChangeTest {
     // A founder, because nodes that came later start as learners anyway.
     int leaving = cluster.awaitLeader(PATIENCE) == 0 ? 1 : 0;
     Remove change = new Remove("n" + leaving);
-    int leader = killDuring(cluster, change, ALL_BUT_THE_SECOND, 2);
+    // Only one other voter gets the first entry, so it cannot commit without the one that leaves.
+    AtomicInteger first = new AtomicInteger(-1);
+    IntPredicate getsFirstEntry =
+        node -> node == leaving || first.compareAndSet(-1, node) || first.get() == node;
+    int leader =
+        stall(
+            cluster,
+            change,
+            (node, entry) ->
+                entry == Entry.OTHER || (entry == Entry.BOTH && getsFirstEntry.test(node)),
+            2);
     awaitRole(leaving, Leadership.Role.LEARNER);
+    // In this order, because a new leader would finish the removal before the restart.
     cluster.kill(leaving);
+    cluster.kill(leader);
+    letAllPass();
     cluster.restart(leaving);
     finish(change, leader);
   }
@@ -227,12 +241,24 @@ final class LeaderLostInChangeTest {
     assertHas(before, after);
   }
 
-  /**
-   * @param passes whether a node may receive an entry of the change
-   * @param without how many nodes must have missed it before the leader is lost
-   * @return the leader that was killed
-   */
+  /** Kills the leader of a change that is {@link #stall stalled}, and returns it. */
   private int killDuring(
+      LocalCluster nodes, Membership.Change change, BiPredicate<Integer, Entry> passes, int without)
+      throws InterruptedException {
+    int leader = stall(nodes, change, passes, without);
+    nodes.kill(leader);
+    letAllPass();
+    return leader;
+  }
+
+  /**
+   * Starts a change, and withholds some of its entries.
+   *
+   * @param passes whether a node may receive an entry of the change
+   * @param without how many entries must have been withheld before this method returns
+   * @return the leader
+   */
+  private int stall(
       LocalCluster nodes, Membership.Change change, BiPredicate<Integer, Entry> passes, int without)
       throws InterruptedException {
     int leader = nodes.awaitLeader(PATIENCE);
@@ -246,8 +272,6 @@ final class LeaderLostInChangeTest {
     long deadline = Ticker.SYSTEM.nanos() + PATIENCE.toNanos();
     var unused = nodes.node(leader).membership().change(change, deadline);
     await().atMost(PATIENCE).until(() -> refused.size() >= without);
-    nodes.kill(leader);
-    CodeInjectionForTesting.remove(APPENDS);
     return leader;
   }
 
