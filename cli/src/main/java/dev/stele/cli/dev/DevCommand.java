@@ -194,8 +194,7 @@ public final class DevCommand implements Callable<Integer> {
     }
   }
 
-  /** All nodes or none: the plan is written down when they are started, and counts from then on. */
-  /** What --restore names. It is checked before --fresh drops anything. */
+  /** The file that --restore names. It is checked before --fresh drops anything. */
   private @Nullable Path snapshot() throws IOException {
     if (restore == null) {
       return null;
@@ -205,6 +204,7 @@ public final class DevCommand implements Callable<Integer> {
     return snapshot;
   }
 
+  /** Restores all nodes or none: the plan is saved only when the nodes are started. */
   private void restore(Path snapshot, DevDirectory taken, DevPlan plan, Optional<DevPlan> saved)
       throws IOException {
     if (saved.isPresent()) {

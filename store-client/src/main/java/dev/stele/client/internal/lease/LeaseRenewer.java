@@ -126,7 +126,7 @@ final class LeaseRenewer {
       }
       long now = scheduler.nanoTime();
       long left = held.remaining().toNanos();
-      // Nothing is known of the first third of the TTL except that it is over.
+      // Part of the TTL has elapsed while the grant was in flight.
       long passed = Math.max(0, LeaseDeadline.safeNanos(held.ttl().toMillis()) - left);
       held.renewAt(now + Math.max(0, intervalNanos(held) - passed));
       held.beginsIn(connection.epochs().known().last());

@@ -71,8 +71,8 @@ record Rule(Access access, String target) {
   }
 
   /**
-   * The keys that the rule covers. {@link Rights} refuses those of kind {@code stele-auth} before
-   * it checks rules.
+   * The keys that the rule covers. {@link Rights} decides on those of kind {@code stele-auth}
+   * before it checks rules.
    */
   List<KeyRange> keys() {
     if (target.equals(EVERY_KEY)) {

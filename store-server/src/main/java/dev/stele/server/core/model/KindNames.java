@@ -31,7 +31,10 @@ public final class KindNames {
   /** Leases. Only lease commands change these facts, never a put. */
   public static final String LEASE = "lease";
 
-  /** What callers may do. Only callers with the role {@code admin} read or write these facts. */
+  /**
+   * Permissions. Only the role {@code admin} writes these facts; {@code Rights} decides who reads
+   * them.
+   */
   public static final String AUTH = "stele-auth";
 
   /** The keys of etcd clients: see {@link EtcdKeys}. */

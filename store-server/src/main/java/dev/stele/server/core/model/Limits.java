@@ -195,7 +195,7 @@ public final class Limits {
   /** Bytes in the name of a caller. */
   public static final int CALLER_NAME_MAX_BYTES = 512;
 
-  /** Roles that callers can have, without the built-in one. */
+  /** Roles that callers can have, not counting the built-in ones. */
   public static final int ROLES_MAX = 1_000;
 
   /** Rules in one role. */
