@@ -59,8 +59,8 @@ public final class CopyKillIT {
           new Failpoint(STORAGE + "StoreDirectory", "pointNext", "AT ENTRY"),
           new Failpoint(STORAGE + "StoreDirectory", "pointNext", "AT EXIT"),
           new Failpoint(STORAGE + "StoreDirectory", "adoptNext", "AT EXIT"),
-          new Failpoint(STORAGE + "RocksDatabase", "flush", "AT ENTRY"),
-          new Failpoint(STORAGE + "RocksDatabase", "flush", "AT EXIT"));
+          new Failpoint(STORAGE + "rocks.RocksDatabase", "flush", "AT ENTRY"),
+          new Failpoint(STORAGE + "rocks.RocksDatabase", "flush", "AT EXIT"));
 
   /** Steps of the node whose state is copied. */
   public static final List<Failpoint> STEPS_OF_WHO_GIVES =

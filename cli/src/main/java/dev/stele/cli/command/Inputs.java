@@ -15,7 +15,7 @@ import java.nio.file.Path;
 /** Reads the files that the command line names. */
 public final class Inputs {
   /** The maximum number of bytes read from a file; fits the largest transaction in any notation. */
-  static final int MAX_BYTES = 4 << 20;
+  public static final int MAX_BYTES = 4 << 20;
 
   private Inputs() {}
 
@@ -25,7 +25,7 @@ public final class Inputs {
   }
 
   /** The text of these bytes, which {@code file} held. */
-  static String text(byte[] bytes, String option, String file) {
+  public static String text(byte[] bytes, String option, String file) {
     try {
       return SavedText.of(bytes);
     } catch (IOException notUtf8) {
@@ -38,7 +38,7 @@ public final class Inputs {
   }
 
   /** The same as raw bytes. */
-  static byte[] readBytes(Terminal terminal, String option, String file) {
+  public static byte[] readBytes(Terminal terminal, String option, String file) {
     try (InputStream in =
         FileArguments.isStandardInput(Path.of(file))
             ? terminal.in()

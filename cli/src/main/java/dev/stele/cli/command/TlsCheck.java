@@ -9,14 +9,14 @@ import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /** Streams reconnect forever. A command that waits for one uses this to report TLS failures. */
-final class TlsCheck {
+public final class TlsCheck {
   /** How often a waiting command should check. */
-  static final Duration EVERY = Duration.ofMillis(100);
+  public static final Duration EVERY = Duration.ofMillis(100);
 
   private final StoreClient client;
   private @Nullable CompletableFuture<?> probe;
 
-  TlsCheck(StoreClient client) {
+  public TlsCheck(StoreClient client) {
     this.client = client;
   }
 
@@ -26,7 +26,7 @@ final class TlsCheck {
    *
    * @param troubled whether the stream has failed
    */
-  void poll(boolean troubled) {
+  public void poll(boolean troubled) {
     if (probe == null && troubled) {
       probe = client.cluster().status();
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** The commands, a file for each group. */
+/** What several command families share. Each family has a subpackage. */
 @NullMarked
 package dev.stele.cli.command;
 

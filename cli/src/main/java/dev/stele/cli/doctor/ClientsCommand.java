@@ -3,7 +3,7 @@ package dev.stele.cli.doctor;
 
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Terminal;
-import dev.stele.cli.command.StatusCommand;
+import dev.stele.cli.command.cluster.StatusCommand;
 import dev.stele.cli.output.Table;
 import dev.stele.proto.v1.ClientsRequest;
 import dev.stele.proto.v1.ClientsResponse;

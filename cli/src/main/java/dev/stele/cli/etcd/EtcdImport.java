@@ -4,7 +4,7 @@ package dev.stele.cli.etcd;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.Terminal;
-import dev.stele.cli.command.FactProgress;
+import dev.stele.cli.command.fact.FactProgress;
 import dev.stele.cli.etcd.ImportFile.Imported;
 import dev.stele.client.error.Reason;
 import dev.stele.proto.etcd.KeyValue;

@@ -15,7 +15,7 @@ import java.util.Map;
  * A user without rights, and a program {@code sudo} that makes a second such user of the first.
  * Neither may signal the other. Needs root, and a file system that changes users.
  */
-final class OtherUsers {
+public final class OtherUsers {
   private static final String FIRST = "65531";
   private static final String SECOND = "65532";
   private static final String SETPRIV = "/usr/bin/setpriv";
@@ -27,7 +27,7 @@ final class OtherUsers {
   }
 
   /** Skips the test where this is not possible. */
-  static OtherUsers in(Path folder) throws IOException, InterruptedException {
+  public static OtherUsers in(Path folder) throws IOException, InterruptedException {
     boolean root = ProcessHandle.current().info().user().orElse("").equals("root");
     assumeTrue(root && Files.isExecutable(Path.of(SETPRIV)), "needs root and setpriv");
     Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwxrwxrwx"));
@@ -57,7 +57,7 @@ final class OtherUsers {
   }
 
   /** Runs {@code command} and {@code more} behind it as the first user. */
-  Process start(List<String> command, List<String> more, Map<String, String> environment)
+  public Process start(List<String> command, List<String> more, Map<String, String> environment)
       throws IOException {
     List<String> line =
         new ArrayList<>(List.of(SETPRIV, "--reuid", FIRST, "--regid", FIRST, "--clear-groups"));

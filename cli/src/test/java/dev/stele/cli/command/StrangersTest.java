@@ -3,6 +3,7 @@ package dev.stele.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.cli.command.snapshot.LostCluster;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
 import dev.stele.client.StateComparison;

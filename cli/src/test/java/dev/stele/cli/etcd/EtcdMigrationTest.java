@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.stele.cli.CliRun.Result;
-import dev.stele.cli.command.LostCluster;
+import dev.stele.cli.command.snapshot.LostCluster;
 import dev.stele.client.StoreClient;
 import dev.stele.client.snapshot.Saved;
 import dev.stele.client.snapshot.SnapshotSaver;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.stele.cli.CliRun.Result;
-import dev.stele.cli.command.LostCluster;
+import dev.stele.cli.command.snapshot.LostCluster;
 import dev.stele.proto.etcd.CompactionRequest;
 import dev.stele.proto.etcd.KeyValue;
 import dev.stele.proto.etcd.LeaseLeasesRequest;

@@ -9,7 +9,7 @@ import dev.stele.server.consensus.ratis.RestoredLog;
 import dev.stele.server.port.StoreFault;
 import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.restore.SnapshotRestore.Restored;
-import dev.stele.server.storage.NativeLibrary;
+import dev.stele.server.storage.rocks.NativeLibrary;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;

@@ -8,6 +8,7 @@ import dev.stele.server.port.Manifest;
 import dev.stele.server.port.Receiver;
 import dev.stele.server.port.Receiver.Missing;
 import dev.stele.server.storage.CheckpointWriter.CopiedState;
+import dev.stele.server.storage.codec.MetaCodec;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

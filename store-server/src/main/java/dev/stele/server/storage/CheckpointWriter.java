@@ -5,6 +5,8 @@ import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.MalformedException;
 import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.Manifest;
+import dev.stele.server.storage.codec.MetaCodec;
+import dev.stele.server.storage.rocks.ColumnFamily;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -4,6 +4,7 @@ package dev.stele.server.storage;
 import dev.stele.server.core.model.BinaryReader;
 import dev.stele.server.core.model.MalformedException;
 import dev.stele.server.port.StoreFault;
+import dev.stele.server.storage.rocks.RocksDatabase;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.RocksDBException;

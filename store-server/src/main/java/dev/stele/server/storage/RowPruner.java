@@ -5,7 +5,10 @@ import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Change;
 import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.Position;
-import dev.stele.server.storage.RowCodec.ChangeCodec;
+import dev.stele.server.storage.codec.RowCodec.ChangeCodec;
+import dev.stele.server.storage.rocks.ColumnFamily;
+import dev.stele.server.storage.rocks.RocksDatabase;
+import dev.stele.server.storage.rocks.Throttle;
 import java.util.Optional;
 
 /**

@@ -6,6 +6,7 @@ import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.ReclaimHolds;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.storage.rocks.FileMerger;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;

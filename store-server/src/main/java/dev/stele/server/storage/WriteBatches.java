@@ -17,12 +17,17 @@ import dev.stele.server.core.model.Row;
 import dev.stele.server.core.model.Row.Tombstone;
 import dev.stele.server.storage.MemTable.ChangeList;
 import dev.stele.server.storage.MemTable.VersionedRows;
-import dev.stele.server.storage.MetaCodec.MetaRows;
-import dev.stele.server.storage.MetaCodec.ReclaimedCodec;
-import dev.stele.server.storage.RowCodec.ChangeCodec;
-import dev.stele.server.storage.RowCodec.LeaseRows;
-import dev.stele.server.storage.RowCodec.SessionCodec;
-import dev.stele.server.storage.RowCodec.TombstoneCodec;
+import dev.stele.server.storage.codec.HeadCodec;
+import dev.stele.server.storage.codec.MetaCodec;
+import dev.stele.server.storage.codec.MetaCodec.MetaRows;
+import dev.stele.server.storage.codec.MetaCodec.ReclaimedCodec;
+import dev.stele.server.storage.codec.RowCodec;
+import dev.stele.server.storage.codec.RowCodec.ChangeCodec;
+import dev.stele.server.storage.codec.RowCodec.LeaseRows;
+import dev.stele.server.storage.codec.RowCodec.SessionCodec;
+import dev.stele.server.storage.codec.RowCodec.TombstoneCodec;
+import dev.stele.server.storage.rocks.ColumnFamily;
+import dev.stele.server.storage.rocks.RocksDatabase;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -43,7 +48,7 @@ import org.slf4j.LoggerFactory;
  * and, for a put, the value, each after its length. Numbers are varints. One thread at a time uses
  * it.
  */
-final class WriteBatches {
+public final class WriteBatches {
   private static final int COUNT_OFFSET = 8;
   private static final int HEADER_BYTES = 12;
   private static final int DELETE_IN_FAMILY = 0x04;

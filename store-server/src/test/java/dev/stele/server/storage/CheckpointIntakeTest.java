@@ -13,6 +13,7 @@ import dev.stele.server.port.Manifest;
 import dev.stele.server.port.Receiver.Missing;
 import dev.stele.server.port.Receiver.RefusedException;
 import dev.stele.server.port.Receiver.Staging;
+import dev.stele.server.storage.codec.MetaCodec;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

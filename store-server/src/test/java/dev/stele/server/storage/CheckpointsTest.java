@@ -13,6 +13,7 @@ import dev.stele.server.port.Checkpoints.Checkpoint;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Manifest;
 import dev.stele.server.port.Receiver.RefusedException;
+import dev.stele.server.storage.codec.MetaCodec;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

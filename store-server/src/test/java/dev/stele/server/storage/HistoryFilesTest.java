@@ -11,6 +11,7 @@ import dev.stele.server.core.model.HistoryDistance;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.storage.HistoryPruner.HistoryFiles;
+import dev.stele.server.storage.rocks.ColumnFamily;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -29,7 +29,7 @@ import dev.stele.server.core.model.Stamp;
 import dev.stele.server.crash.StateDigest;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.storage.RowCodec.SessionCodec;
+import dev.stele.server.storage.codec.RowCodec.SessionCodec;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

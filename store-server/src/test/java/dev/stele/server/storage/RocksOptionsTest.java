@@ -3,7 +3,8 @@ package dev.stele.server.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.server.storage.RocksDatabase.RocksOptions;
+import dev.stele.server.storage.rocks.ColumnFamily;
+import dev.stele.server.storage.rocks.RocksDatabase.RocksOptions;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -9,6 +9,7 @@ import dev.stele.server.core.model.Row;
 import dev.stele.server.core.view.PastFact;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.storage.codec.MetaCodec;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -61,7 +61,7 @@ final class EtcdAuth {
   RequestListener<AuthenticateRequest> authenticate(ResponseStream responses) {
     return new OneRequestCall<>(responses, runtime) {
       @Override
-      void begin(AuthenticateRequest request) {
+      protected void begin(AuthenticateRequest request) {
         Call call = step();
         run(
             () ->

@@ -63,7 +63,7 @@ public final class EtcdGate implements ServerInterceptor {
    * Whether calls with hasleader must fail. A brief election does not count: the clients of a dead
    * leader reconnect during it, and Kubernetes lists everything again after a refused watch.
    */
-  static boolean isLeaderless(Leadership.Standing standing) {
+  public static boolean isLeaderless(Leadership.Standing standing) {
     return standing.contactAgeMillis() > MAX_CONTACT_AGE.toMillis();
   }
 

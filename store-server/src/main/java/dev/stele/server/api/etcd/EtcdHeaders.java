@@ -14,7 +14,7 @@ public final class EtcdHeaders {
   public static final String VERSION = "3.6.9";
 
   /** The cluster and storage version that goes with it. */
-  static final String MINOR_VERSION = "3.6.0";
+  public static final String MINOR_VERSION = "3.6.0";
 
   private final ServerContext context;
   private final long memberId;

@@ -41,7 +41,7 @@ import java.util.function.UnaryOperator;
  * Serves etcd's KV service. The log's result for a write has no keys or values, so this node reads
  * them from its own history, as it does for a range.
  */
-final class EtcdKv {
+public final class EtcdKv {
   private static final ReadConsistency LOCAL = new ReadConsistency.Local();
   private static final ReadConsistency LINEARIZABLE = new ReadConsistency.Linearizable();
 
@@ -144,7 +144,7 @@ final class EtcdKv {
    *
    * @return {@link CallResult.Given} or {@link CallResult.Failed}
    */
-  CompletableFuture<CallResult<TxnResponse>> txnWhole(Call call, TxnRequest request) {
+  public CompletableFuture<CallResult<TxnResponse>> txnWhole(Call call, TxnRequest request) {
     try {
       return this.<TxnResponse>txn(
               call,

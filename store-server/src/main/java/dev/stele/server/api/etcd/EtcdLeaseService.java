@@ -53,7 +53,7 @@ import java.util.function.Supplier;
  * Clients know no fencing token, so each call looks it up. Every call needs the permission to write
  * the lease, and {@link EtcdLeaseRights} protects the leases of other callers.
  */
-final class EtcdLeaseService {
+public final class EtcdLeaseService {
   /** etcd's minimum TTL with its default election timeout. */
   static final long MIN_TTL_SECONDS = 2;
 
@@ -105,7 +105,8 @@ final class EtcdLeaseService {
                 requests.atLeader(call, Repeat.READ, () -> remaining(call, request.getID())));
   }
 
-  CompletableFuture<CallResult<LeaseGrantResponse>> grant(Call call, LeaseGrantRequest request) {
+  public CompletableFuture<CallResult<LeaseGrantResponse>> grant(
+      Call call, LeaseGrantRequest request) {
     if (request.getTTL() > Limits.ETCD_LEASE_MAX_TTL_MILLIS / 1_000) {
       throw EtcdError.LEASE_TTL_TOO_LARGE.exception();
     }

@@ -10,20 +10,20 @@ import dev.stele.server.watch.WatchError;
 import io.grpc.Status.Code;
 
 /** What etcd's streaming calls have in common. */
-final class EtcdStreams {
-  static final Failure STOPPING = retry("this node is stopping");
+public final class EtcdStreams {
+  public static final Failure STOPPING = retry("this node is stopping");
 
   static final Failure EXPIRED = retry("the credential of this stream has expired");
 
   private EtcdStreams() {}
 
   /** Ends a stream with UNAVAILABLE: after most other codes Go's client does not reopen it. */
-  static Failure retry(String why) {
+  public static Failure retry(String why) {
     return EtcdErrors.verbatim(Reason.NO_QUORUM, Code.UNAVAILABLE, "stele: " + why);
   }
 
   /** The failure of a call whose watch was refused or ended. */
-  static Failure failure(WatchError why) {
+  public static Failure failure(WatchError why) {
     if (why.equals(WatchError.NO_LEADER)) {
       return EtcdError.NO_LEADER.failure();
     }

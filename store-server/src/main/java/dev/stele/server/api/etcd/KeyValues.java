@@ -18,7 +18,7 @@ public final class KeyValues {
     return of(EtcdHead.of(fact), fact.body());
   }
 
-  static KeyValue of(EtcdHead head, Bytes value) {
+  public static KeyValue of(EtcdHead head, Bytes value) {
     return KeyValue.newBuilder()
         .setKey(wire(EtcdKeys.decode(head.key())))
         .setCreateRevision(head.createRevision())

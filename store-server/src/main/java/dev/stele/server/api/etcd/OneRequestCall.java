@@ -24,39 +24,39 @@ import java.util.function.Supplier;
  *
  * @param <Q> the request
  */
-abstract class OneRequestCall<Q extends Message> implements RequestListener<Q> {
-  final Source source = CallRuntime.SOURCE.get();
-  final boolean needsLeader = EtcdGate.NEEDS_LEADER.get();
-  final ResponseStream responses;
+public abstract class OneRequestCall<Q extends Message> implements RequestListener<Q> {
+  public final Source source = CallRuntime.SOURCE.get();
+  public final boolean needsLeader = EtcdGate.NEEDS_LEADER.get();
+  public final ResponseStream responses;
   final CallRuntime runtime;
   private boolean begun;
   private boolean over;
 
-  OneRequestCall(ResponseStream responses, CallRuntime runtime) {
+  public OneRequestCall(ResponseStream responses, CallRuntime runtime) {
     this.responses = responses;
     this.runtime = runtime;
     responses.expireAt(runtime.ticker().nanos() + CallLimits.REQUEST_TIME.toNanos());
   }
 
   /** Starts to serve the call. May throw {@link RefusedException}. */
-  abstract void begin(Q request);
+  protected abstract void begin(Q request);
 
   /** The call has ended, for any reason. Runs once. */
-  void ended() {}
+  protected void ended() {}
 
-  final boolean isOver() {
+  protected final boolean isOver() {
     return over;
   }
 
   /** A call for one step, which is not cancelled with this one. */
-  final Call step() {
+  protected final Call step() {
     return EtcdStreams.step(source, runtime.ticker());
   }
 
   /**
    * Runs {@code step}, and continues with its outcome on the event loop, even if the call is over.
    */
-  final <T> void run(
+  protected final <T> void run(
       Supplier<CompletableFuture<CallResult<T>>> step,
       Consumer<T> given,
       Consumer<Failure> failed) {
@@ -82,13 +82,13 @@ abstract class OneRequestCall<Q extends Message> implements RequestListener<Q> {
   }
 
   /** Sends the only response. */
-  final void respond(Message response) {
+  protected final void respond(Message response) {
     responses.expireAt(runtime.ticker().nanos() + CallLimits.REPLY_TIME.toNanos());
     responses.send(List.of(Bytes.wrap(response.toByteArray())));
     responses.end();
   }
 
-  final void fail(Failure failure) {
+  public final void fail(Failure failure) {
     responses.fail(failure);
     closed();
   }

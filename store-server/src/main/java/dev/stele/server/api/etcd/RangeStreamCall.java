@@ -50,7 +50,7 @@ final class RangeStreamCall extends OneRequestCall<RangeRequest> {
   }
 
   @Override
-  void begin(RangeRequest request) {
+  protected void begin(RangeRequest request) {
     runtime.timing().began(call, runtime.ticker().nanos());
     run(
         () -> kv.readRange(call, request, snapshot -> CallResult.now(plan(snapshot, request))),
@@ -121,7 +121,7 @@ final class RangeStreamCall extends OneRequestCall<RangeRequest> {
   }
 
   @Override
-  void ended() {
+  protected void ended() {
     call.cancel();
     if (plan != null) {
       plan.release().run();

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.cert;
+
+import dev.stele.cli.CliException;
+import java.time.Duration;
+import picocli.CommandLine.Command;
+
+/** {@code stele cert}. */
+@Command(
+    name = "cert",
+    header = "Issue and inspect the certificates of a cluster's nodes and clients.",
+    description = {
+      "Each command writes NAME.crt and NAME.key. You can use any other CA instead:"
+          + " a certificate needs exactly one URI SAN, spiffe://CLUSTER/node/ID or"
+          + " spiffe://CLUSTER/client/NAME.",
+      "Anyone who has ca.key can impersonate any caller. Keep it off the nodes."
+    },
+    synopsisSubcommandLabel = "COMMAND")
+public final class CertCommand {
+  static final String AUTHORITY = "ca";
+
+  static Duration life(int days) {
+    if (days < 1 || days > 36_500) {
+      throw CliException.badInput("--days", "must be between 1 and 36500, but is " + days);
+    }
+    return Duration.ofDays(days);
+  }
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.cert;
+
+import static dev.stele.cli.command.cert.CertCommand.AUTHORITY;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.Terminal;
+import dev.stele.tls.CertificateIssuer;
+import dev.stele.tls.CertificateName;
+import dev.stele.tls.CertificateProblem;
+import dev.stele.tls.PemFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.PrivateKey;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Option;
+
+/** What the commands have in common. */
+abstract class CertSubcommand implements Callable<Integer> {
+  private final Terminal terminal;
+
+  @Option(
+      names = "--dir",
+      paramLabel = "DIR",
+      description =
+          "The directory for the files, including ca.crt and ca.key (default: the"
+              + " current one).")
+  private Path folder = Path.of("");
+
+  CertSubcommand(Terminal terminal) {
+    this.terminal = terminal;
+  }
+
+  @Override
+  public final Integer call() throws CertificateProblem {
+    try {
+      run(Instant.now());
+      return ExitCode.OK;
+    } catch (IllegalArgumentException name) {
+      throw CliException.badInput("NAME", String.valueOf(name.getMessage()));
+    }
+  }
+
+  abstract void run(Instant now) throws CertificateProblem;
+
+  final CertificateIssuer authority() throws CertificateProblem {
+    return CertificateIssuer.read(file(AUTHORITY, ".crt"), file(AUTHORITY, ".key"));
+  }
+
+  private Path file(String name, String ending) {
+    return folder.resolve(name + ending);
+  }
+
+  final void write(String name, X509Certificate certificate, PrivateKey key, boolean replace) {
+    Path keyFile = file(name, ".key");
+    Path certificateFile = file(name, ".crt");
+    try {
+      if (!replace && Files.exists(certificateFile)) {
+        throw CliException.badInput("NAME", certificateFile + " already exists");
+      }
+      PemFiles.write(keyFile, key, replace);
+      PemFiles.write(certificateFile, List.of(certificate), replace);
+    } catch (IOException failure) {
+      throw CliException.file(keyFile, failure);
+    }
+    terminal
+        .out()
+        .printf(
+            Locale.ROOT,
+            "%s and %s: %s, until %s%n",
+            certificateFile,
+            keyFile,
+            CertificateName.of(certificate).orElseThrow(),
+            certificate.getNotAfter().toInstant());
+  }
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.claim;
+
+import picocli.CommandLine.Command;
+
+/** {@code stele claim}. */
+@Command(
+    name = "claim",
+    header = "Assign the items of a pool to owners.",
+    description = {
+      "A claim is the fact claim/POOL/ITEM: one item of a pool, owned by the holder"
+          + " of a lease. Each change of owner increments its claim epoch. When the lease"
+          + " ends, the claim becomes idle or retired, as its pool specifies.",
+      "Give a lease as NAME:TOKEN. Under 'stele lease hold' and 'stele member"
+          + " register', that is $STELE_LEASE:$STELE_TOKEN."
+    },
+    synopsisSubcommandLabel = "COMMAND")
+public final class ClaimCommand {}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.cluster;
+
+import dev.stele.client.ClusterStatus;
+import dev.stele.client.NodeStatus;
+import java.util.List;
+
+/**
+ * Whether the feature level can be raised.
+ *
+ * @param level the store's current level
+ * @param nodes of the cluster
+ */
+record Levels(int level, List<NodeStatus> nodes) {
+  static Levels of(ClusterStatus status) {
+    return new Levels(status.featureLevel(), status.nodes());
+  }
+
+  int next() {
+    return level + 1;
+  }
+
+  /** Whether any node supports the next level; until then there is nothing to raise. */
+  boolean anyKnowsNext() {
+    return level > 0 && nodes.stream().anyMatch(node -> node.maxFeatureLevel() > level);
+  }
+
+  /** The nodes that do not support the next level, or do not respond. */
+  List<NodeStatus> holdingBack() {
+    return nodes.stream().filter(node -> node.maxFeatureLevel() <= level).toList();
+  }
+
+  boolean canBeRaised() {
+    return anyKnowsNext() && holdingBack().isEmpty();
+  }
+}

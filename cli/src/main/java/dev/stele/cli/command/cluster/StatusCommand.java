@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.cluster;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.Durations;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.StoreCommand;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Table;
+import dev.stele.client.ClusterStatus;
+import dev.stele.client.NodeStatus;
+import dev.stele.client.ResponseInfo;
+import dev.stele.client.StoreClient;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import picocli.CommandLine.Command;
+
+/** {@code stele cluster status}. */
+@Command(
+    name = "status",
+    header = "Show the leader and the state of each node.",
+    description = {
+      "The first reachable node responds, even without a quorum. An unreachable"
+          + " node is shown as unhealthy, with the cause.",
+      "Each hash is of that node's current state, so nodes at different log indexes"
+          + " differ. 'stele hash' compares them at one index.",
+      "Alarms are listed below the table; docs/operations/monitor.md explains each."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {"  stele cluster status", "  stele cluster status -o json | jq -r .leader"})
+public final class StatusCommand extends StoreCommand {
+  /** For this terminal. */
+  public StatusCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  protected int run(StoreClient client) throws Exception {
+    ClusterStatus status = await(client.cluster().status());
+    if (isJson()) {
+      ObjectNode document = json(status);
+      if (context() != null) {
+        document.put("context", context());
+      }
+      print(document);
+    } else {
+      if (context() != null) {
+        print("context " + context());
+      }
+      printTable(status);
+    }
+    return ExitCode.OK;
+  }
+
+  private static ObjectNode json(ClusterStatus status) {
+    ResponseInfo info = status.info();
+    ObjectNode document =
+        Json.object()
+            .put("clusterId", info.clusterId())
+            .put("epoch", info.epoch())
+            .put("leader", info.leader().isEmpty() ? null : info.leader())
+            .put("term", info.term())
+            .put("revision", info.revision())
+            .put("floor", status.floor())
+            .put("featureLevel", status.featureLevel());
+    ArrayNode nodes = document.putArray("nodes");
+    for (NodeStatus node : status.nodes()) {
+      ObjectNode each =
+          nodes
+              .addObject()
+              .put("id", node.id())
+              .put("client", node.client())
+              .put("peer", node.peer())
+              .put("role", node.role().name())
+              .put("healthy", node.healthy())
+              .put("applied", node.applied())
+              .put("revision", node.revision())
+              .put("lagEntries", node.lagEntries())
+              .put("storeBytes", node.storeBytes())
+              .put("version", node.version())
+              .put("hash", hasAnswered(node) ? HashCommand.hex(node.hash()) : null);
+      listeners(node).forEach(each::put);
+      ArrayNode alarms = each.putArray("alarms");
+      node.alarms()
+          .forEach(
+              alarm -> alarms.addObject().put("name", alarm.name()).put("detail", alarm.detail()));
+      if (!node.detail().isEmpty()) {
+        each.put("detail", node.detail());
+      }
+    }
+    return document;
+  }
+
+  private void printTable(ClusterStatus status) {
+    printHeading(status);
+    Table table =
+        new Table(
+            "NODE",
+            "CLIENT",
+            "PEER",
+            "ROLE",
+            "HEALTHY",
+            "APPLIED",
+            "REVISION",
+            "LAG",
+            "STORE",
+            "VERSION");
+    for (NodeStatus node : status.nodes()) {
+      String why = node.detail().isEmpty() ? "no" : "no: " + node.detail();
+      if (hasAnswered(node)) {
+        table.row(
+            node.id(),
+            node.client(),
+            node.peer(),
+            node.role().name().toLowerCase(Locale.ROOT),
+            node.healthy() ? "yes" : why,
+            node.applied(),
+            node.revision(),
+            node.lagEntries(),
+            size(node.storeBytes()),
+            node.version());
+      } else {
+        table.row(node.id(), node.client(), node.peer(), "-", why, "-", "-", "-", "-", "-");
+      }
+    }
+    terminal().out().print(table.text());
+    printListeners(status);
+    printAlarms(status);
+  }
+
+  /** The optional listeners that are on, by name. */
+  private static Map<String, String> listeners(NodeStatus node) {
+    Map<String, String> listeners = new TreeMap<>(Map.of("etcd", node.etcd(), "web", node.web()));
+    listeners.values().removeIf(String::isEmpty);
+    return listeners;
+  }
+
+  /** Below the table, whose columns scripts may depend on. */
+  private void printListeners(ClusterStatus status) {
+    Map<String, String> lines = new TreeMap<>();
+    for (NodeStatus node : status.nodes()) {
+      listeners(node)
+          .forEach(
+              (name, address) ->
+                  lines.merge(name, node.id() + " " + address, (some, next) -> some + ", " + next));
+    }
+    lines.forEach((name, addresses) -> print(name + " listeners: " + addresses));
+  }
+
+  /** For a node that has not responded, only the addresses are known. */
+  private static boolean hasAnswered(NodeStatus node) {
+    return !node.version().isEmpty();
+  }
+
+  private void printAlarms(ClusterStatus status) {
+    for (NodeStatus node : status.nodes()) {
+      node.alarms()
+          .forEach(
+              alarm ->
+                  print("alarm %s at %s: %s".formatted(alarm.name(), node.id(), alarm.detail())));
+    }
+  }
+
+  private void printHeading(ClusterStatus status) {
+    ResponseInfo info = status.info();
+    String leader =
+        info.leader().isEmpty()
+            ? "no leader known; node "
+                + info.member()
+                + " "
+                + Durations.staleness(info.leaderContactAge())
+            : "leader " + info.leader() + " at " + info.leaderEndpoint();
+    print("cluster " + info.clusterId() + ", epoch " + info.epoch());
+    print(leader + ", term " + info.term());
+    print(
+        String.format(
+            Locale.ROOT,
+            "revision %d at node %s, floor %d, feature level %d",
+            info.revision(),
+            info.member(),
+            status.floor(),
+            status.featureLevel()));
+    Levels levels = Levels.of(status);
+    if (levels.canBeRaised()) {
+      print("every node supports feature level " + levels.next() + ": see 'stele cluster level'");
+    }
+  }
+
+  /** Bytes in a unit that fits a table. */
+  public static String size(long bytes) {
+    if (bytes < 1 << 10) {
+      return bytes + " B";
+    }
+    return bytes < 1 << 20 ? (bytes >> 10) + " KiB" : (bytes >> 20) + " MiB";
+  }
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.fact;
+
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.StoreCommand;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.client.Fact;
+import dev.stele.client.ListOptions;
+import dev.stele.client.Page;
+import dev.stele.client.Selector;
+import dev.stele.client.StoreClient;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.util.Locale;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele export}. */
+@Command(
+    name = "export",
+    header = "Write facts as JSON Lines, for 'stele import'.",
+    description = {
+      "Reads one revision. Each line has a key and one of 'body' (JSON), 'text' or 'base64': the"
+          + " first that preserves the stored bytes exactly.",
+      "Permissions are exported only with the prefix stele-auth/. For a backup, use 'stele"
+          + " snapshot save'."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  stele export >all.jsonl",
+      "  stele export desired/prod/ --context prod | stele import - --context staging"
+    })
+public final class ExportCommand extends StoreCommand {
+  @Parameters(
+      paramLabel = "PREFIX",
+      arity = "0..1",
+      description = "Only keys that start with it (default: all facts, and the kinds' policies).")
+  private String prefix = "";
+
+  @Option(
+      names = "--out",
+      paramLabel = "FILE",
+      description = "Replace this file atomically (default: standard output).")
+  private Path file = Path.of("-");
+
+  private long count;
+
+  /** For this terminal. */
+  public ExportCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  protected void prepare() {
+    FileArguments.checkOutput(terminal(), "--out", file);
+  }
+
+  @Override
+  protected int run(StoreClient client) throws IOException {
+    long revision =
+        FileArguments.write(terminal(), file, Optional.empty(), out -> export(client, out));
+    FileArguments.reports(terminal(), file)
+        .println(
+            isJson()
+                ? Json.write(Json.object().put("revision", revision).put("facts", count))
+                : String.format(Locale.ROOT, "exported %,d facts at revision %d", count, revision));
+    return ExitCode.OK;
+  }
+
+  private long export(StoreClient client, OutputStream out) throws IOException {
+    Selector selector = prefix.isEmpty() ? Selector.all() : Selector.prefix(prefix);
+    ListOptions options = ListOptions.defaults();
+    try (FactProgress progress = new FactProgress(terminal())) {
+      while (true) {
+        Page<byte[]> page = client.facts().raw().list(selector, options).join();
+        for (Fact<byte[]> fact : page.facts()) {
+          out.write(FactLines.write(fact));
+        }
+        count += page.facts().size();
+        if (page.next().isEmpty()) {
+          return page.revision();
+        }
+        progress.show("exported %,d facts", count);
+        options = ListOptions.defaults().from(page.next().get());
+      }
+    }
+  }
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.fact;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.output.BodyFormat;
+import dev.stele.cli.output.Json;
+import dev.stele.client.Fact;
+import dev.stele.client.FactChange;
+import dev.stele.client.FactKey;
+import dev.stele.client.Keys;
+import dev.stele.client.LeaseRef;
+import dev.stele.client.OperationResult;
+import dev.stele.client.ReadMode;
+import dev.stele.client.StoreClient;
+import dev.stele.client.TxnResult;
+import dev.stele.client.error.SteleException;
+import dev.stele.client.kind.KindPolicy;
+import dev.stele.client.kind.KindPolicy.BodyType;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletionException;
+import java.util.function.Function;
+
+/** The JSON format of the store's responses. Field names and their order are a contract. */
+public final class FactJson {
+  /** The field that says who made a change. */
+  public static final String BY = "by";
+
+  private final Function<Fact<byte[]>, JsonNode> bodies;
+
+  FactJson(BodyViews bodies) {
+    this(bodies::of);
+  }
+
+  /** Renders bodies with {@code bodies}. */
+  public FactJson(Function<Fact<byte[]>, JsonNode> bodies) {
+    this.bodies = bodies;
+  }
+
+  /** A fact with its body. */
+  public ObjectNode fact(Fact<byte[]> fact) {
+    return fact(fact, true);
+  }
+
+  ObjectNode fact(Fact<byte[]> fact, boolean withBody) {
+    String kind = BodyFormat.kindOf(fact.key().text());
+    ObjectNode node = Json.object().put("key", fact.key().text()).put("kind", kind);
+    if (withBody) {
+      node.set("body", bodies.apply(fact));
+    }
+    node.put("createRevision", fact.createRevision())
+        .put("modRevision", fact.modRevision())
+        .put("version", fact.version());
+    fact.lease().ifPresent(lease -> node.set("lease", lease(lease)));
+    return by(fact.by(), node);
+  }
+
+  /** Adds the author of a change, if known. */
+  static ObjectNode by(String name, ObjectNode node) {
+    return name.isEmpty() ? node : node.put(BY, name);
+  }
+
+  ObjectNode change(FactChange<byte[]> change) {
+    ObjectNode node =
+        Json.object()
+            .put("revision", change.revision())
+            .put("type", change.fact().isPresent() ? "PUT" : "DELETE");
+    change.fact().ifPresent(fact -> node.set("fact", fact(fact)));
+    return by(change.by(), node.put("previousRevision", change.previousRevision()));
+  }
+
+  ObjectNode txn(TxnResult result, List<Boolean> withBodies) {
+    ObjectNode node =
+        Json.object().put("revision", result.revision()).put("succeeded", result.succeeded());
+    ArrayNode results = node.putArray("results");
+    for (int i = 0; i < result.results().size(); i++) {
+      results.add(step(result.results().get(i), withBodies.get(i)));
+    }
+    return node.put("duplicate", result.duplicate());
+  }
+
+  private ObjectNode step(OperationResult result, boolean withBodies) {
+    ObjectNode step = Json.object();
+    if (result instanceof OperationResult.Put) {
+      step.putObject("put");
+    } else if (result instanceof OperationResult.Delete delete) {
+      step.putObject("delete").put("deleted", delete.count());
+    } else if (result instanceof OperationResult.Get get) {
+      step.putObject("get").set("fact", get.fact().map(this::fact).orElse(null));
+    } else if (result instanceof OperationResult.Listed listed) {
+      ObjectNode list = step.putObject("list");
+      ArrayNode facts = list.putArray("facts");
+      listed.facts().forEach(fact -> facts.add(fact(fact, withBodies)));
+      list.put("more", listed.more());
+    }
+    return step;
+  }
+
+  static ObjectNode lease(LeaseRef lease) {
+    return Json.object().put("name", lease.name()).put("token", lease.token());
+  }
+
+  /**
+   * Renders bodies for display. The type of a user-defined kind is in its policy, which is fetched
+   * once from whichever node responds first. Raw bytes must not be shown as JSON just because they
+   * parse as JSON.
+   */
+  static final class BodyViews {
+    private final StoreClient client;
+    private final Map<String, Boolean> bytes = new HashMap<>();
+
+    BodyViews(StoreClient client) {
+      this.client = client;
+    }
+
+    /** The body of {@code fact} as JSON; defined for every body. */
+    JsonNode of(Fact<byte[]> fact) {
+      String kind = BodyFormat.kindOf(fact.key().text());
+      boolean builtIn = BodyFormat.isBuiltIn(kind);
+      return !builtIn && bytes.computeIfAbsent(kind, this::isBytes)
+          ? BodyFormat.base64(fact.body())
+          : BodyFormat.decode(kind, fact.body());
+    }
+
+    /** Without a response, the type is inferred from the body, which is shown in any case. */
+    private boolean isBytes(String kind) {
+      FactKey<KindPolicy> key = Keys.kind(kind);
+      try {
+        Optional<Fact<KindPolicy>> policy = client.facts().get(key, ReadMode.local()).join().fact();
+        return policy.map(fact -> fact.body().bodyType() == BodyType.BYTES).orElse(false);
+      } catch (CompletionException | SteleException unanswered) {
+        return false;
+      }
+    }
+  }
+}

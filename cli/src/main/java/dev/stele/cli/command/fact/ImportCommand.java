@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.fact;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.StoreCommand;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.command.fact.ImportPlan.Action;
+import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Printable;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.SteleException;
+import java.nio.file.Path;
+import java.util.Locale;
+import java.util.Map;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele import}. */
+@Command(
+    name = "import",
+    header = "Write the facts of a file from 'stele export'.",
+    description = {
+      "Checks the whole file first. Then it writes the facts that are missing or different, in"
+          + " batches, and deletes nothing. If it stops halfway (exit code 4), run it again.",
+      "Leases, and facts that are bound to one, are skipped: only their holders can write them."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  stele import all.jsonl --dry-run",
+      "  zcat all.jsonl.gz | stele import - --prefix desired/prod/"
+    })
+public final class ImportCommand extends StoreCommand {
+  @Parameters(paramLabel = "FILE", description = "JSON Lines, or - for standard input.")
+  private Path file = Path.of("");
+
+  @Option(names = "--prefix", paramLabel = "PREFIX", description = "Only keys that start with it.")
+  private String prefix = "";
+
+  @Option(names = "--dry-run", description = "Check the file and list the changes; write nothing.")
+  private boolean dryRun;
+
+  /** For this terminal. */
+  public ImportCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  protected void prepare() {
+    file = FileArguments.readable(terminal(), "FILE", file, Long.MAX_VALUE);
+  }
+
+  @Override
+  protected int run(StoreClient client) throws Exception {
+    ImportPlan plan = new ImportPlan(client, file, prefix);
+    try (FactProgress progress = new FactProgress(terminal())) {
+      plan.make(progress);
+      if (!dryRun) {
+        write(plan, new ImportBatches(client, false), progress);
+      }
+    }
+    if (isJson()) {
+      print(json(plan));
+    } else {
+      printText(plan);
+    }
+    return ExitCode.OK;
+  }
+
+  /**
+   * Facts that others depend on come first. The mode comes last, because it may lock this caller
+   * out.
+   */
+  private static int phase(String key) {
+    if (key.startsWith("kind/")) {
+      return 0;
+    }
+    if (key.startsWith("pool/") || key.startsWith("stele-auth/role/")) {
+      return 1;
+    }
+    return key.equals("stele-auth/mode") ? 3 : 2;
+  }
+
+  private static void write(ImportPlan plan, ImportBatches batches, FactProgress progress)
+      throws Exception {
+    long total = plan.count(Action.CREATE) + plan.count(Action.UPDATE);
+    SortedSet<Integer> phases = new TreeSet<>();
+    plan.actions().entrySet().stream()
+        .filter(each -> each.getValue().writes())
+        .forEach(each -> phases.add(phase(each.getKey())));
+    try {
+      for (int phase : phases) {
+        plan.forEach(
+            line -> {
+              long before = batches.written();
+              if (phase(line.key()) == phase
+                  && plan.actions().getOrDefault(line.key(), Action.SKIP).writes()) {
+                batches.add(plan.put(line));
+              }
+              if (batches.written() > before) {
+                progress.show("imported %,d of %,d facts", batches.written(), total);
+              }
+            });
+        batches.flush();
+      }
+    } catch (CliException | SteleException failure) {
+      if (batches.written() == 0) {
+        throw failure;
+      }
+      throw CliException.incomplete(
+          String.format(
+              Locale.ROOT,
+              "stopped after %,d of %,d facts: %s",
+              batches.written(),
+              total,
+              failure.getMessage()));
+    }
+  }
+
+  private void printText(ImportPlan plan) {
+    if (dryRun) {
+      for (Map.Entry<String, Action> each : plan.actions().entrySet()) {
+        if (each.getValue() != Action.UNCHANGED) {
+          print(name(each.getValue()) + " " + Printable.of(each.getKey()));
+        }
+      }
+    }
+    long skipped = plan.count(Action.SKIP);
+    print(
+        String.format(
+            Locale.ROOT,
+            "%,d created, %,d updated, %,d unchanged, %,d skipped%s%s",
+            plan.count(Action.CREATE),
+            plan.count(Action.UPDATE),
+            plan.count(Action.UNCHANGED),
+            skipped,
+            skipped == 0 ? "" : " (leases and facts bound to them)",
+            dryRun ? "; dry run, nothing was written" : ""));
+  }
+
+  private ObjectNode json(ImportPlan plan) {
+    ObjectNode document =
+        Json.object()
+            .put("dryRun", dryRun)
+            .put("created", plan.count(Action.CREATE))
+            .put("updated", plan.count(Action.UPDATE))
+            .put("unchanged", plan.count(Action.UNCHANGED))
+            .put("skipped", plan.count(Action.SKIP));
+    if (dryRun) {
+      ArrayNode changes = document.putArray("changes");
+      plan.actions().entrySet().stream()
+          .filter(each -> each.getValue() != Action.UNCHANGED)
+          .forEach(
+              each ->
+                  changes
+                      .addObject()
+                      .put("key", each.getKey())
+                      .put("action", name(each.getValue())));
+    }
+    return document;
+  }
+
+  private static String name(Action action) {
+    return action.name().toLowerCase(Locale.ROOT);
+  }
+}

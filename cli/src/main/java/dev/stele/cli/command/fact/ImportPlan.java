@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.fact;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import dev.stele.cli.CliException;
+import dev.stele.cli.command.fact.FactLines.Line;
+import dev.stele.cli.command.fact.ImportBatches.Put;
+import dev.stele.cli.output.BodyFormat;
+import dev.stele.cli.output.Json;
+import dev.stele.client.Fact;
+import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.RefusedException;
+import dev.stele.client.error.SteleException;
+import dev.stele.client.kind.KindPolicy;
+import dev.stele.client.kind.KindPolicy.BodyType;
+import dev.stele.client.kind.Kinds;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+
+/** What an import would do to each fact of a file. Only the keys are kept in memory. */
+final class ImportPlan {
+  private static final int READS_IN_FLIGHT = 128;
+  private static final String POLICY = "kind/";
+
+  private final StoreClient client;
+  private final Path file;
+  private final String prefix;
+  private final KindPolicies policies;
+  private final Map<String, KindPolicy> newPolicies = new HashMap<>();
+  private final Map<String, Action> actions = new LinkedHashMap<>();
+  private final Map<Action, Long> counts = new EnumMap<>(Action.class);
+
+  /** What happens to a fact. */
+  enum Action {
+    CREATE,
+    UPDATE,
+    UNCHANGED,
+    /** A lease, or bound to one: only the holder can write it. */
+    SKIP;
+
+    boolean writes() {
+      return this == CREATE || this == UPDATE;
+    }
+  }
+
+  private record Read(Put put, CompletableFuture<Optional<Fact<byte[]>>> stored) {}
+
+  ImportPlan(StoreClient client, Path file, String prefix) {
+    this.client = client;
+    this.file = file;
+    this.prefix = prefix;
+    this.policies = new KindPolicies(client);
+  }
+
+  /** By key, in the order of the file. */
+  Map<String, Action> actions() {
+    return actions;
+  }
+
+  long count(Action action) {
+    return counts.getOrDefault(action, 0L);
+  }
+
+  /** Visits the facts that have the prefix. */
+  void forEach(FactLines.Visitor visitor) throws Exception {
+    FactLines.read(
+        file,
+        line -> {
+          if (line.key().startsWith(prefix)) {
+            visitor.visit(line);
+          }
+        });
+  }
+
+  Put put(Line line) {
+    return new Put(
+        line.place(),
+        Keys.raw(line.key()),
+        BodyFields.bytes(line.kind(), line.body(), policies::isBytes));
+  }
+
+  /** Checks the whole file and compares it with the store. Changes nothing. */
+  void make(FactProgress progress) throws Exception {
+    forEach(this::note);
+    ImportBatches checks = new ImportBatches(client, true);
+    Deque<Read> reads = new ArrayDeque<>();
+    forEach(
+        line -> {
+          if (!line.leased()) {
+            reads.add(read(put(line)));
+          }
+          if (reads.size() == READS_IN_FLIGHT) {
+            compare(reads.remove(), checks, progress);
+          }
+        });
+    while (!reads.isEmpty()) {
+      compare(reads.remove(), checks, progress);
+    }
+    checks.flush();
+  }
+
+  private void note(Line line) {
+    if (actions.put(line.key(), Action.SKIP) != null) {
+      throw CliException.badInput(
+          line.place(), line.place() + ": the key " + line.key() + " occurs twice; remove one");
+    }
+    if (line.leased()) {
+      counts.merge(Action.SKIP, 1L, Long::sum);
+    } else if (line.key().startsWith(POLICY)) {
+      notePolicy(line);
+    }
+  }
+
+  private void notePolicy(Line line) {
+    Put put = put(line);
+    String kind = line.key().substring(POLICY.length());
+    KindPolicy policy;
+    try {
+      policy = Kinds.KIND.codec().decode(put.body());
+    } catch (IllegalArgumentException | SteleException malformed) {
+      throw line.body().wrong("is not a policy: " + malformed.getMessage());
+    }
+    policies.expect(kind, policy);
+    if (!Arrays.equals(put.body(), stored(read(put)).map(Fact::body).orElse(null))) {
+      newPolicies.put(kind, policy);
+    }
+  }
+
+  private Read read(Put put) {
+    return new Read(put, client.facts().get(put.key()).thenApply(got -> got.fact()));
+  }
+
+  private Optional<Fact<byte[]>> stored(Read read) {
+    try {
+      return read.stored().join();
+    } catch (CompletionException failed) {
+      if (!(failed.getCause() instanceof RefusedException rejected)) {
+        throw failed;
+      }
+      boolean declaredByTheFile =
+          rejected.reason() == Reason.UNKNOWN_KIND
+              && newPolicies.containsKey(BodyFormat.kindOf(read.put().key().text()));
+      if (declaredByTheFile) {
+        return Optional.empty();
+      }
+      throw read.put().rejected(rejected);
+    }
+  }
+
+  private void compare(Read read, ImportBatches checks, FactProgress progress)
+      throws InterruptedException {
+    Put put = read.put();
+    Action action =
+        stored(read)
+            .map(fact -> Arrays.equals(fact.body(), put.body()) ? Action.UNCHANGED : Action.UPDATE)
+            .orElse(Action.CREATE);
+    actions.put(put.key().text(), action);
+    counts.merge(action, 1L, Long::sum);
+    KindPolicy coming = newPolicies.get(BodyFormat.kindOf(put.key().text()));
+    if (action.writes() && coming == null) {
+      checks.add(put);
+    } else if (action.writes() && coming != null) {
+      checkHere(put, coming);
+    }
+    long checked = counts.values().stream().mapToLong(Long::longValue).sum();
+    if (checked % READS_IN_FLIGHT == 0) {
+      progress.show("checked %,d of %,d facts", checked, actions.size());
+    }
+  }
+
+  /** The store cannot check a fact against a policy that it does not have yet. */
+  private static void checkHere(Put put, KindPolicy policy) {
+    String problem = "";
+    if (put.body().length > policy.maxBodyBytes()) {
+      problem = "has " + put.body().length + " bytes, and its kind allows " + policy.maxBodyBytes();
+    } else if (policy.bodyType() == BodyType.JSON) {
+      try {
+        boolean empty = Json.read(new String(put.body(), StandardCharsets.UTF_8)).isMissingNode();
+        problem = empty ? "is empty, and its kind needs JSON" : "";
+      } catch (JsonProcessingException notJson) {
+        problem = "is " + Json.problem(notJson);
+      }
+    }
+    if (!problem.isEmpty()) {
+      throw CliException.badInput(
+          put.place(), put.place() + " (" + put.key() + "): the body " + problem);
+    }
+  }
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.fact;
+
+import dev.stele.cli.PlainArguments;
+import dev.stele.client.ReadMode;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Option;
+
+/** How fresh a read must be. */
+final class ReadOptions {
+  @ArgGroup private @Nullable Choice choice;
+
+  /** Mutually exclusive options. */
+  static final class Choice {
+    @Option(
+        names = "--at",
+        paramLabel = "REVISION",
+        description = "Read at this past revision, unless it is compacted.")
+    private @Nullable Long at;
+
+    @Option(
+        names = "--at-least",
+        paramLabel = "REVISION",
+        description = "Read from any node, once it has applied this revision.")
+    private @Nullable Long atLeast;
+
+    @Option(
+        names = "--local",
+        description =
+            "Read from any node without a quorum check, and report how stale the result"
+                + " may be.")
+    private boolean local;
+  }
+
+  void take(PlainArguments given) {
+    Choice one = new Choice();
+    one.at = given.number("--at");
+    one.atLeast = given.number("--at-least");
+    one.local = given.flag("--local");
+    int chosen = (one.at == null ? 0 : 1) + (one.atLeast == null ? 0 : 1) + (one.local ? 1 : 0);
+    given.only(chosen <= 1);
+    choice = chosen == 0 ? null : one;
+  }
+
+  ReadMode mode() {
+    if (choice == null) {
+      return ReadMode.linearizable();
+    }
+    if (choice.at != null) {
+      return ReadMode.at(choice.at);
+    }
+    return choice.atLeast != null ? ReadMode.atLeast(choice.atLeast) : ReadMode.local();
+  }
+
+  boolean isLocal() {
+    return choice != null && choice.local;
+  }
+}

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.hold;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.StoreCommand;
+import dev.stele.cli.Terminal;
+import dev.stele.client.LeaseChange;
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseState;
+import dev.stele.client.LeaseStatus;
+import dev.stele.client.error.FencedException;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.SteleException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/** A command that holds a lease while it runs, and may run a program under that lease. */
+public abstract class HoldingCommand extends StoreCommand {
+  private static final String EXPIRED_ADVICE =
+      "Work under the lease may be incomplete. Check the credentials with 'stele auth whoami' and"
+          + " the cluster with 'stele cluster status', or use a longer --ttl.";
+  private static final String FENCED_ADVICE =
+      "Work under the lease may be incomplete. 'stele lease list' shows whether it has a new holder.";
+
+  /** How long a program may take to exit after it was asked to stop. */
+  private static final Duration GRACE = Duration.ofSeconds(10);
+
+  /** SIGTERM precedes SIGKILL by the TTL divided by this, up to a maximum. */
+  private static final int WARNING_PART = 6;
+
+  private static final Duration MAX_WARNING = Duration.ofSeconds(5);
+
+  /** How many times per TTL the watchdog's deadline is updated, within bounds. */
+  private static final int LOOKS_A_TTL = 20;
+
+  private static final long MIN_LOOK_MILLIS = 20;
+  private static final long MAX_LOOK_MILLIS = 250;
+
+  protected HoldingCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  /**
+   * A held lease.
+   *
+   * @param environment variables for a program under the lease, besides STELE_LEASE and STELE_TOKEN
+   * @param giveUp releases the lease gracefully
+   */
+  public record Holding(
+      LeaseHandle lease,
+      Map<String, String> environment,
+      Supplier<CompletableFuture<LeaseChange>> giveUp) {}
+
+  /**
+   * Runs {@code program} under the lease, and releases the lease when the program exits.
+   *
+   * @return the program's exit code
+   * @throws CliException if the lease was lost, or the program was stopped because the lease was
+   *     about to be lost
+   */
+  protected final int runUnder(Holding holding, List<String> program) throws Exception {
+    CountDownLatch done = new CountDownLatch(1);
+    try (Watchdog watchdog = start(holding, program)) {
+      Thread ender = new Thread(() -> end(watchdog, done), "end-command");
+      Runtime.getRuntime().addShutdownHook(ender);
+      try {
+        try (ForwardedSignals signals = new ForwardedSignals(name -> pass(watchdog, name))) {
+          watch(watchdog, holding.lease(), signals);
+        }
+        giveUp(holding, watchdog.wasOverdue() ? ended(watchdog.exitCode()) : "");
+      } finally {
+        unhook(ender);
+      }
+      return watchdog.exitCode();
+    } finally {
+      done.countDown();
+    }
+  }
+
+  /**
+   * Holds the lease until Ctrl-C or SIGTERM, and then releases it.
+   *
+   * @throws CliException if the lease was lost
+   */
+  protected final int stayUnder(Holding holding) throws Exception {
+    // Show the output now, not only when the command exits.
+    terminal().out().flush();
+    CompletableFuture<Void> asked = new CompletableFuture<>();
+    CountDownLatch done = new CountDownLatch(1);
+    Thread ender =
+        new Thread(
+            () -> {
+              asked.complete(null);
+              awaitDone(done);
+            },
+            "give-up");
+    Runtime.getRuntime().addShutdownHook(ender);
+    try {
+      await(CompletableFuture.anyOf(holding.lease().lost(), asked));
+      giveUp(holding, "");
+    } finally {
+      done.countDown();
+      unhook(ender);
+    }
+    return ExitCode.OK;
+  }
+
+  private Watchdog start(Holding holding, List<String> program) throws Exception {
+    LeaseHandle lease = holding.lease();
+    Duration warning = lease.ttl().dividedBy(WARNING_PART);
+    Map<String, String> environment = new HashMap<>(holding.environment());
+    environment.put("STELE_LEASE", lease.name());
+    environment.put("STELE_TOKEN", String.valueOf(lease.token()));
+    try {
+      return Watchdog.start(
+          program, environment, warning.compareTo(MAX_WARNING) < 0 ? warning : MAX_WARNING, GRACE);
+    } catch (IOException | CliException notStarted) {
+      await(holding.giveUp().get());
+      throw notStarted;
+    }
+  }
+
+  /** Keeps updating the watchdog's deadline until the program exits. */
+  private static void watch(Watchdog watchdog, LeaseHandle lease, ForwardedSignals signals)
+      throws IOException, InterruptedException {
+    long look = lease.ttl().toMillis() / LOOKS_A_TTL;
+    Duration between =
+        Duration.ofMillis(Math.max(MIN_LOOK_MILLIS, Math.min(MAX_LOOK_MILLIS, look)));
+    boolean abandoned = false;
+    do {
+      // In this order: a pause between the two makes the deadline earlier.
+      long bootMillis = Watchdog.bootMillis();
+      Duration remaining = lease.remaining();
+      if (!remaining.isZero()) {
+        watchdog.until(bootMillis + remaining.toMillis());
+      } else if (!abandoned) {
+        abandoned = true;
+        watchdog.abandon();
+      }
+      signals.poll();
+    } while (!watchdog.awaitEnd(between));
+  }
+
+  private void pass(Watchdog watchdog, String signal) {
+    try {
+      watchdog.pass(signal);
+    } catch (IOException e) {
+      terminal().err().println("stele: cannot pass SIG" + signal + " to the command: " + e);
+    }
+  }
+
+  private static String ended(int exitCode) {
+    return "it was not renewed in time, so COMMAND was stopped; its exit code was " + exitCode;
+  }
+
+  /**
+   * Releases the lease if it is still held.
+   *
+   * @param overdue what the watchdog did to the program because of the lease, or empty
+   */
+  private void giveUp(Holding holding, String overdue) throws Exception {
+    LeaseHandle lease = holding.lease();
+    LeaseStatus status = lease.status();
+    if (status.state() == LeaseState.LOST) {
+      String detail = overdue.isEmpty() ? status.detail() : overdue;
+      throw lost(lease, status.loss().map(Enum::name).orElse("EXPIRED"), detail);
+    }
+    try {
+      CompletableFuture<LeaseChange> givenUp = holding.giveUp().get();
+      if (overdue.isEmpty()) {
+        await(givenUp);
+      } else {
+        // If the store is unreachable, the lease expires before a response arrives.
+        await(CompletableFuture.anyOf(givenUp, lease.lost()));
+      }
+    } catch (FencedException fenced) {
+      throw lost(lease, "FENCED", fenced.getMessage());
+    } catch (SteleException notReleased) {
+      String why = notReleased.reason() + ": " + notReleased.getMessage();
+      terminal()
+          .err()
+          .println("stele: cannot release the lease, so it will expire after its TTL: " + why);
+    }
+    if (!overdue.isEmpty()) {
+      throw lost(lease, "EXPIRED", overdue);
+    }
+  }
+
+  private static CliException lost(LeaseHandle lease, String how, String detail) {
+    String why = detail.isEmpty() ? "" : ": " + detail;
+    String which = "the lease " + lease.name() + " with token " + lease.token();
+    return new CliException(Reason.FENCED, which + " was lost (" + how + ")" + why, null)
+        .withAdvice(how.equals("EXPIRED") ? EXPIRED_ADVICE : FENCED_ADVICE);
+  }
+
+  /** Handles SIGTERM. The lease is renewed until the program exits, and then released. */
+  private void end(Watchdog watchdog, CountDownLatch done) {
+    try {
+      watchdog.end();
+    } catch (IOException e) {
+      // The pipe closes when this process exits, which stops the program.
+      terminal().err().println("stele: cannot signal the command to stop: " + e);
+      return;
+    }
+    awaitDone(done);
+  }
+
+  private void awaitDone(CountDownLatch done) {
+    try {
+      if (!done.await(GRACE.plus(timeout()).toMillis(), TimeUnit.MILLISECONDS)) {
+        terminal().err().println("stele: the command did not exit, or the lease was not released");
+      }
+    } catch (InterruptedException e) {
+      terminal().err().println("stele: cannot wait for the command to exit: " + e);
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private static void unhook(Thread ender) {
+    try {
+      Runtime.getRuntime().removeShutdownHook(ender);
+    } catch (IllegalStateException ending) {
+      // The hook is already running, and waits for this to finish.
+      return;
+    }
+  }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.lease;
+
+import dev.stele.cli.CliException;
+import dev.stele.client.LeaseOptions;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options for holding a lease. */
+final class HoldingOptions {
+  @Option(
+      names = "--ttl",
+      paramLabel = "DURATION",
+      required = true,
+      description = "How long the lease lasts without a renewal, 500ms to 24h.")
+  private Duration ttl = Duration.ZERO;
+
+  @Option(
+      names = "--holder",
+      paramLabel = "NAME",
+      description = "The holder's name (default: host, process id and a random number).")
+  private @Nullable String holder;
+
+  @Option(
+      names = "--wait",
+      paramLabel = "DURATION",
+      defaultValue = "0s",
+      description = "How long to queue for the lease if it is held (default: do not wait).")
+  private Duration wait = Duration.ZERO;
+
+  @Option(
+      names = "--metadata",
+      paramLabel = "TEXT",
+      defaultValue = "",
+      description = "Up to 1 KiB of data to store with the lease.")
+  private String metadata = "";
+
+  LeaseOptions options() {
+    if (wait.compareTo(LeaseOptions.MAX_DURATION) > 0) {
+      throw CliException.badInput(
+          "--wait", "must be at most " + LeaseOptions.MAX_DURATION.toDays() + " days");
+    }
+    if (ttl.compareTo(LeaseOptions.MAX_DURATION) > 0) {
+      throw CliException.badInput("--ttl", "must be between 500ms and 24h");
+    }
+    LeaseOptions options =
+        LeaseOptions.ttl(ttl).waitingUpTo(wait).metadata(metadata.getBytes(StandardCharsets.UTF_8));
+    return holder == null ? options : options.holder(holder);
+  }
+}

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.member;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.CliException;
+import dev.stele.cli.Durations;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.UnsignedArgument;
+import dev.stele.cli.command.hold.HoldingCommand;
+import dev.stele.cli.output.Json;
+import dev.stele.client.LeaseOptions;
+import dev.stele.client.MemberHandle;
+import dev.stele.client.MemberInfo;
+import dev.stele.client.MemberQuery;
+import dev.stele.client.Registration;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.FencedException;
+import dev.stele.client.kind.Endpoint;
+import dev.stele.client.kind.Member;
+import dev.stele.client.kind.Member.Health;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeoutException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele member register}. */
+@Command(
+    name = "register",
+    header = "Register a member for as long as this command runs.",
+    description = {
+      "Keeps the member alive until Ctrl-C, SIGTERM or the exit of COMMAND, then"
+          + " deregisters it. If this program is killed, the member is lost when its TTL"
+          + " expires. The endpoints and claims of an earlier registration end in the"
+          + " same revision.",
+      "",
+      "COMMAND gets the incarnation in STELE_INCARNATION, the lease's name in"
+          + " STELE_LEASE and its fencing token in STELE_TOKEN. If the lease is lost, it"
+          + " is stopped as by 'stele lease hold'.",
+      "",
+      "Exits with COMMAND's code (128 plus the signal number if it was killed), or"
+          + " with 1 if the incarnation is too low or the lease was lost."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  stele member register rack1/node7 --address 10.0.0.7:9000 --capacity slots=8 --label"
+          + " zone=b",
+      "  stele member register web-3 --address 10.0.0.7:9000 --endpoint web=10.0.0.7:8080 -- ./web",
+      "  stele member register node7 --address h:1 --incarnation 12 --wait 1m -- sh -c 'stele claim"
+          + " next shards --lease $STELE_LEASE:$STELE_TOKEN; exec ./worker'"
+    })
+public final class MemberRegisterCommand extends HoldingCommand {
+  @Parameters(index = "0", paramLabel = "NAME", description = "The member's name, without member/.")
+  private String name = "";
+
+  @Parameters(
+      index = "1..*",
+      arity = "0..*",
+      paramLabel = "COMMAND",
+      description = "The command to run, after --.")
+  private List<String> command = new ArrayList<>();
+
+  @Option(
+      names = "--address",
+      paramLabel = "HOST:PORT",
+      required = true,
+      description = "The member's address.")
+  private String address = "";
+
+  @Option(
+      names = "--incarnation",
+      paramLabel = "N",
+      defaultValue = "0",
+      converter = UnsignedArgument.class,
+      description =
+          "Must increase with each registration. A lower one is rejected, and so is the"
+              + " same one while it is alive (default: assigned by the store).")
+  private long incarnation;
+
+  @Option(
+      names = "--ttl",
+      paramLabel = "DURATION",
+      defaultValue = "10s",
+      description = "How long the member lasts without a renewal, 500ms to 24h (default: 10s).")
+  private Duration ttl = Registration.DEFAULT_TTL;
+
+  @Option(
+      names = "--wait",
+      paramLabel = "DURATION",
+      defaultValue = "0s",
+      description =
+          "How long to wait for a live member with the same --incarnation to end"
+              + " (default: do not wait).")
+  private Duration wait = Duration.ZERO;
+
+  @Option(
+      names = "--endpoint",
+      paramLabel = "SERVICE=HOST:PORT",
+      description = "A service endpoint to register with the member. May be repeated.")
+  private Map<String, String> endpoints = Map.of();
+
+  @Mixin private MemberOptions said = new MemberOptions();
+
+  private Registration registration = Registration.of("", "");
+
+  /** For this terminal. */
+  public MemberRegisterCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  protected void prepare() {
+    check("--ttl", ttl);
+    check("--wait", wait);
+    if (incarnation == 0 && !wait.isZero()) {
+      throw CliException.badInput(
+          "--wait",
+          "requires --incarnation: without it, a new registration replaces the old one"
+              + " immediately");
+    }
+    Member member =
+        new Member(
+            address,
+            incarnation,
+            said.capacity().orElse(Map.of()),
+            said.health().orElse(Health.HEALTHY),
+            said.labels().orElse(Map.of()));
+    registration = Registration.of(name, address).withMember(member).withTtl(ttl);
+    endpoints.forEach(
+        (service, at) -> registration = registration.withEndpoint(Endpoint.of(service, at)));
+  }
+
+  private static void check(String option, Duration duration) {
+    if (duration.compareTo(LeaseOptions.MAX_DURATION) > 0) {
+      throw CliException.badInput(
+          option, "must be at most " + LeaseOptions.MAX_DURATION.toDays() + " days");
+    }
+  }
+
+  @Override
+  protected int run(StoreClient client) throws Exception {
+    MemberHandle member = register(client);
+    String life = Long.toUnsignedString(member.incarnation());
+    Holding holding =
+        new Holding(member.lease(), Map.of("STELE_INCARNATION", life), member::deregister);
+    if (!command.isEmpty()) {
+      return runUnder(holding, command);
+    }
+    show(member, life);
+    return stayUnder(holding);
+  }
+
+  private MemberHandle register(StoreClient client) throws Exception {
+    try {
+      return await(client.members().register(registration));
+    } catch (FencedException fenced) {
+      if (wait.isZero()) {
+        throw fenced;
+      }
+      awaitItsEnd(client, fenced);
+    }
+    return await(client.members().register(registration));
+  }
+
+  /** Waits for the same incarnation to end, if it is alive. Other incarnations are ignored. */
+  private void awaitItsEnd(StoreClient client, FencedException fenced) throws Exception {
+    MemberQuery query = MemberQuery.all().withPrefix(name);
+    try {
+      await(client.members().await(query, members -> members.stream().noneMatch(this::isIt), wait));
+    } catch (TimeoutException tooLong) {
+      throw fenced;
+    }
+  }
+
+  private boolean isIt(MemberInfo member) {
+    return member.name().equals(name)
+        && member.lease().isPresent()
+        && member.member().incarnation() == incarnation;
+  }
+
+  private void show(MemberHandle member, String life) {
+    if (isJson()) {
+      ObjectNode document = Json.object().put("name", name);
+      document.set("incarnation", Json.unsigned(member.incarnation()));
+      document.set("lease", MemberView.json(member.lease().ref()));
+      print(document.put("ttlMillis", member.lease().ttl().toMillis()));
+    } else {
+      print("member/" + name + ", incarnation " + life + ", token " + member.lease().token());
+      print("registered until this command exits; TTL " + Durations.show(member.lease().ttl()));
+    }
+  }
+}

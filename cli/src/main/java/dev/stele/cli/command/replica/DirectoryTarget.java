@@ -1,0 +1,325 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.replica;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.CliException;
+import dev.stele.cli.command.replica.ReplicaOutput.ReplicaJson;
+import dev.stele.cli.command.replica.ReplicaOutput.StatusFile;
+import dev.stele.cli.output.Json;
+import dev.stele.client.Fact;
+import dev.stele.client.replica.ReplicaView;
+import dev.stele.snapshot.FileAccess;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileVisitResult;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.Iterator;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A directory with one file per fact, replaced when the fact changes and deleted with it. Nothing
+ * is fsynced, because the next run compares every file with its fact before keeping it.
+ */
+public final class DirectoryTarget implements ReplicaOutput {
+  private static final String STATUS = "status.json";
+
+  /** The file being written. No key segment maps to a name that starts with a dot. */
+  private static final String PART = ".part";
+
+  private final Path folder;
+  private final StatusFile status;
+  private @Nullable ReplicaView shown;
+  private @Nullable IOException failure;
+
+  /** Writes or deletes one file. */
+  @FunctionalInterface
+  private interface Change {
+    void make() throws IOException;
+  }
+
+  private DirectoryTarget(Path folder, StatusFile status) {
+    this.folder = folder;
+    this.status = status;
+  }
+
+  /**
+   * Opens a directory, and creates it if it is missing. Files that belong to no key are deleted, so
+   * it must be empty or previously written by a replica.
+   */
+  static DirectoryTarget open(Path folder) throws IOException {
+    Files.createDirectories(folder);
+    Path real = folder.toRealPath();
+    StatusFile status = new StatusFile(real.resolve(STATUS));
+    if (!status.isOurs()) {
+      try (Stream<Path> files = Files.list(real)) {
+        if (files.anyMatch(file -> !file.endsWith(OutputLock.NAME))) {
+          throw CliException.badInput(
+              "--to-dir",
+              folder
+                  + " contains files that 'stele replica run' did not write: use an empty"
+                  + " directory");
+        }
+      }
+      // Written before the first fact, so that an interrupted run can be resumed.
+      status.write(Json.object());
+    }
+    return new DirectoryTarget(real, status);
+  }
+
+  @Override
+  public void writeStatus(ObjectNode now) throws IOException {
+    if (Files.isSymbolicLink(status.file())) {
+      // Nothing is written outside the directory.
+      Files.delete(status.file());
+    }
+    status.write(now);
+  }
+
+  @Override
+  public void repair(ReplicaView view) throws IOException {
+    shown = null;
+    show(view);
+  }
+
+  @Override
+  public void show(ReplicaView view) throws IOException {
+    ReplicaView before = shown;
+    // An interrupted update leaves the files in an unknown state, so all of them are then compared.
+    shown = null;
+    failure = null;
+    if (before == null) {
+      showFirst(view);
+    } else {
+      showChanges(before, view);
+    }
+    IOException first = failure;
+    if (first != null) {
+      throw first;
+    }
+    shown = view;
+  }
+
+  /** A file that cannot be changed does not prevent updates to the others. */
+  private void attempt(Change change) {
+    try {
+      change.make();
+    } catch (IOException e) {
+      failure = failure == null ? e : failure;
+    }
+  }
+
+  private void showFirst(ReplicaView view) throws IOException {
+    Set<Path> files = new HashSet<>();
+    for (Fact<byte[]> fact : view) {
+      Path file = file(fact);
+      files.add(file);
+      attempt(() -> put(file, fact));
+    }
+    Files.walkFileTree(folder, new Cleaner(files));
+  }
+
+  /** Both are in key order, and a fact that has not changed is the same object in both. */
+  @SuppressWarnings("ReferenceEquality")
+  private void showChanges(ReplicaView before, ReplicaView now) throws IOException {
+    Iterator<Fact<byte[]>> olds = before.iterator();
+    Iterator<Fact<byte[]>> news = now.iterator();
+    Fact<byte[]> old = next(olds);
+    Fact<byte[]> fresh = next(news);
+    while (old != null || fresh != null) {
+      int order = compare(old, fresh);
+      if (order < 0 && old != null) {
+        Path gone = file(old);
+        attempt(() -> delete(gone));
+      } else if (fresh != null && old != fresh) {
+        Fact<byte[]> changed = fresh;
+        attempt(() -> put(file(changed), changed));
+      }
+      old = order <= 0 ? next(olds) : old;
+      fresh = order >= 0 ? next(news) : fresh;
+    }
+  }
+
+  private static @Nullable Fact<byte[]> next(Iterator<Fact<byte[]>> facts) {
+    return facts.hasNext() ? facts.next() : null;
+  }
+
+  /** Null marks the end, and sorts last. */
+  private static int compare(@Nullable Fact<byte[]> one, @Nullable Fact<byte[]> other) {
+    if (one == null || other == null) {
+      return one == null ? 1 : -1;
+    }
+    return Arrays.compareUnsigned(one.key().utf8(), other.key().utf8());
+  }
+
+  private Path file(Fact<byte[]> fact) {
+    return folder.resolve(FactFiles.path(fact.key().text()));
+  }
+
+  private void put(Path file, Fact<byte[]> fact) throws IOException {
+    byte[] text = ReplicaJson.fact(fact);
+    if (!has(file, text)) {
+      makeFolder(file.getParent());
+      Path part = file.resolveSibling(PART);
+      Files.deleteIfExists(part);
+      try (OutputStream out = Files.newOutputStream(part, StandardOpenOption.CREATE_NEW)) {
+        Optional<FileAccess> access = FileAccess.of(file);
+        if (access.isPresent() && !Files.isSymbolicLink(file)) {
+          access.get().giveTo(part, file);
+        }
+        out.write(text);
+      }
+      Files.move(part, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    }
+  }
+
+  /**
+   * One level at a time, so that nothing is created through a symlink placed there. A file in the
+   * way belongs to no fact.
+   */
+  private void makeFolder(Path inner) throws IOException {
+    if (inner.equals(folder) || Files.isDirectory(inner, LinkOption.NOFOLLOW_LINKS)) {
+      return;
+    }
+    if (Files.isSymbolicLink(inner)) {
+      throw new IOException(inner + " is a symbolic link, which could lead outside " + folder);
+    }
+    makeFolder(inner.getParent());
+    Files.deleteIfExists(inner);
+    Files.createDirectory(inner);
+  }
+
+  private static boolean has(Path file, byte[] text) throws IOException {
+    try {
+      return Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
+          && Files.size(file) == text.length
+          && Arrays.equals(Files.readAllBytes(file), text);
+    } catch (NoSuchFileException e) {
+      return false;
+    }
+  }
+
+  /** Also deletes the directories that become empty. */
+  private void delete(Path file) throws IOException {
+    Files.deleteIfExists(file);
+    try {
+      for (Path parent = file.getParent(); !parent.equals(folder); parent = parent.getParent()) {
+        Files.deleteIfExists(parent);
+      }
+    } catch (DirectoryNotEmptyException e) {
+      return;
+    }
+  }
+
+  /** Deletes the files of facts that were deleted while no replica maintained the directory. */
+  private final class Cleaner extends SimpleFileVisitor<Path> {
+    private final Set<Path> wanted;
+
+    Cleaner(Set<Path> wanted) {
+      this.wanted = Collections.unmodifiableSet(wanted);
+    }
+
+    @Override
+    public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
+      if (!wanted.contains(file) && !file.getParent().equals(folder)) {
+        delete(file);
+      }
+      return FileVisitResult.CONTINUE;
+    }
+  }
+
+  /**
+   * Maps keys to file names: {@code desired/prod/web} is {@code desired/prod/web.json}. Two keys
+   * never share a file, no file collides with another key's directory, and no path leaves the root.
+   *
+   * <p>Letters, digits, {@code -}, {@code _} and non-leading dots are unchanged. Every other UTF-8
+   * byte of a segment becomes {@code %} and two hexadecimal digits. A segment that becomes longer
+   * than {@link #MAX_PART} is truncated, and gets {@code %~} and a digest appended.
+   */
+  public static final class FactFiles {
+    static final String SUFFIX = ".json";
+
+    /**
+     * The maximum length of a path segment: file systems allow 255 bytes, and a suffix is appended.
+     */
+    static final int MAX_PART = 200;
+
+    private static final int KEPT = 160;
+    private static final int DIGEST_BYTES = 16;
+    private static final String PLAIN = "-_.";
+
+    // The placeholder for an empty segment or a missing kind; no other segment maps to it. No store
+    // has such keys, but a file may.
+    private static final String EMPTY = "%";
+    private static final String NO_KIND = "%0";
+
+    private FactFiles() {}
+
+    /** The relative path of the fact of {@code key}; always in a subdirectory. */
+    public static Path path(String key) {
+      String[] parts = key.split("/", -1);
+      Path path = Path.of(parts.length == 1 ? NO_KIND : folder(parts[0]));
+      for (String part : Arrays.asList(parts).subList(1, Math.max(1, parts.length - 1))) {
+        path = path.resolve(folder(part));
+      }
+      return path.resolve(escaped(parts[parts.length - 1]) + SUFFIX);
+    }
+
+    /** A directory name never ends with the suffix of a file. */
+    private static String folder(String part) {
+      String name = escaped(part);
+      return name.endsWith(SUFFIX)
+          ? name.substring(0, name.length() - SUFFIX.length()) + "%2E" + SUFFIX.substring(1)
+          : name;
+    }
+
+    private static String escaped(String part) {
+      if (part.isEmpty()) {
+        return EMPTY;
+      }
+      StringBuilder name = new StringBuilder();
+      for (byte octet : part.getBytes(StandardCharsets.UTF_8)) {
+        char character = (char) (octet & 0xFF);
+        boolean letter =
+            (character >= 'a' && character <= 'z')
+                || (character >= 'A' && character <= 'Z')
+                || (character >= '0' && character <= '9');
+        boolean plain = PLAIN.indexOf(character) >= 0 && !(character == '.' && name.isEmpty());
+        if (letter || plain) {
+          name.append(character);
+        } else {
+          name.append(String.format(Locale.ROOT, "%%%02X", (int) character));
+        }
+      }
+      return name.length() <= MAX_PART ? name.toString() : name.substring(0, KEPT) + digest(part);
+    }
+
+    private static String digest(String part) {
+      try {
+        byte[] digest =
+            MessageDigest.getInstance("SHA-256").digest(part.getBytes(StandardCharsets.UTF_8));
+        return "%~" + HexFormat.of().formatHex(digest, 0, DIGEST_BYTES);
+      } catch (NoSuchAlgorithmException e) {
+        throw new IllegalStateException(e);
+      }
+    }
+  }
+}

@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.replica;
+
+import picocli.CommandLine.Command;
+
+/** {@code stele replica}. */
+@Command(
+    name = "replica",
+    header = "Mirror facts to files that stay readable while the store is down.",
+    synopsisSubcommandLabel = "COMMAND")
+public final class ReplicaCommand {}

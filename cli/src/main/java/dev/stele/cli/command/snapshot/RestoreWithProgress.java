@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.snapshot;
+
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.ProgressLine;
+import dev.stele.server.boot.DataRestore;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.restore.SnapshotRestore;
+import dev.stele.server.restore.SnapshotRestore.Restored;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.OptionalLong;
+
+/** Restores a node from a file, and shows the progress. */
+public final class RestoreWithProgress {
+  private final Terminal terminal;
+
+  /** For this terminal. */
+  public RestoreWithProgress(Terminal terminal) {
+    this.terminal = terminal;
+  }
+
+  /**
+   * Checks the start of a file.
+   *
+   * @throws IOException if that shows that the file cannot be restored
+   */
+  public static void check(Path file) throws IOException {
+    SnapshotRestore.open(file, OptionalLong.empty()).close();
+  }
+
+  /**
+   * Creates the data directory of the node with this configuration.
+   *
+   * @param epoch of the new cluster; empty: the one after the snapshot's
+   * @throws IOException if the snapshot cannot be restored
+   */
+  public Restored run(Path file, OptionalLong epoch, StoreConfig config) throws IOException {
+    long size = Math.max(1, Files.size(file));
+    ProgressLine progress = new ProgressLine(terminal.err(), terminal.interactive());
+    String node = config.node().id();
+    try (SnapshotRestore snapshot = SnapshotRestore.open(file, epoch)) {
+      return DataRestore.run(
+          snapshot,
+          config,
+          bytes -> progress.show("restored " + (bytes * 100 / size) + " % into " + node));
+    } finally {
+      progress.end();
+    }
+  }
+}

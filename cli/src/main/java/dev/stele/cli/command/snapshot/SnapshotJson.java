@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.snapshot;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.output.Json;
+import dev.stele.snapshot.SnapshotHeader;
+
+/** A snapshot's metadata as JSON. */
+final class SnapshotJson {
+  private SnapshotJson() {}
+
+  static ObjectNode of(SnapshotHeader header) {
+    ObjectNode document =
+        Json.object()
+            .put("clusterId", header.clusterId())
+            .put("epoch", header.epoch())
+            .put("revision", header.revision())
+            .put("takenAt", header.takenAt().toString())
+            .put("producer", header.producer());
+    header.kinds().forEach(document.withArray("kinds")::add);
+    return document;
+  }
+}

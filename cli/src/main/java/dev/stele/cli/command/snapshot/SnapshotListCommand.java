@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.snapshot;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.cli.output.OutputOption;
+import dev.stele.cli.output.Table;
+import dev.stele.snapshot.place.PublishedSnapshot;
+import dev.stele.snapshot.place.SnapshotPlace;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/** {@code stele snapshot list}. */
+@Command(
+    name = "list",
+    header = "List the snapshots that are published in a place.",
+    description = {
+      "Lists the newest first; 'latest' marks the one that readers use. Needs no" + " cluster.",
+      "Exits with code 1 if the pointer 'latest' is damaged or dangling. Readers"
+          + " then use the newest usable snapshot, and the next publication repairs the"
+          + " pointer."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  stele snapshot list /backups/stele",
+      "  stele snapshot list 's3://backups/stele?endpoint=https://minio:9000' -o json"
+    })
+public final class SnapshotListCommand implements Callable<Integer> {
+  private final Terminal terminal;
+
+  @Mixin private OutputOption output = new OutputOption();
+
+  @Mixin private PlaceArgument place = new PlaceArgument();
+
+  /** For this terminal. */
+  public SnapshotListCommand(Terminal terminal) {
+    this.terminal = terminal;
+  }
+
+  @Override
+  public Integer call() {
+    try (SnapshotPlace opened = place.open(terminal)) {
+      return show(opened);
+    }
+  }
+
+  private int show(SnapshotPlace opened) {
+    List<PublishedSnapshot> published = list(opened);
+    Optional<PublishedSnapshot> latest = Optional.empty();
+    Optional<String> problem = Optional.empty();
+    try {
+      latest = opened.latest();
+      problem =
+          latest
+              .filter(named -> !published.contains(named))
+              .map(
+                  named -> "the pointer 'latest' names " + named.name() + ", which does not exist");
+    } catch (IOException e) {
+      problem = Optional.of(PublisherEvents.message(e));
+    }
+    if (output.isJson()) {
+      terminal.out().println(Json.write(json(published, latest, problem)));
+    } else {
+      print(published, latest);
+      problem.ifPresent(text -> terminal.err().println("stele: " + text));
+    }
+    return problem.isEmpty() ? ExitCode.OK : ExitCode.REFUSED;
+  }
+
+  private static List<PublishedSnapshot> list(SnapshotPlace opened) {
+    try {
+      return new ArrayList<>(opened.list());
+    } catch (IOException e) {
+      throw CliException.place("cannot list the snapshots: " + PublisherEvents.message(e));
+    }
+  }
+
+  private void print(List<PublishedSnapshot> published, Optional<PublishedSnapshot> latest) {
+    Table table = new Table("NAME", "EPOCH", "REVISION", "TAKEN AT", "");
+    for (PublishedSnapshot one : published) {
+      table.row(
+          one.name(),
+          one.epoch(),
+          one.revision(),
+          one.takenAt(),
+          latest.equals(Optional.of(one)) ? "latest" : "");
+    }
+    terminal.out().print(table.text());
+  }
+
+  private static ObjectNode json(
+      List<PublishedSnapshot> published,
+      Optional<PublishedSnapshot> latest,
+      Optional<String> problem) {
+    ObjectNode document = Json.object();
+    document.put("latest", latest.map(PublishedSnapshot::name).orElse(null));
+    problem.ifPresent(text -> document.put("problem", text));
+    ArrayNode snapshots = document.putArray("snapshots");
+    for (PublishedSnapshot one : published) {
+      snapshots.add(PublisherEvents.json(one).put("latest", latest.equals(Optional.of(one))));
+    }
+    return document;
+  }
+}

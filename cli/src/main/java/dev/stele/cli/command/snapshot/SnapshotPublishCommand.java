@@ -1,0 +1,393 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.snapshot;
+
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.ShutdownHook;
+import dev.stele.cli.StoreCommand;
+import dev.stele.cli.Terminal;
+import dev.stele.client.Keys;
+import dev.stele.client.LeaseHandle;
+import dev.stele.client.LeaseOptions;
+import dev.stele.client.ReadMode;
+import dev.stele.client.StoreClient;
+import dev.stele.client.error.LeaseHeldException;
+import dev.stele.client.error.Reason;
+import dev.stele.client.error.SteleException;
+import dev.stele.client.error.WrongEpochException;
+import dev.stele.client.snapshot.SnapshotSaver;
+import dev.stele.snapshot.place.PublisherEvent;
+import dev.stele.snapshot.place.PublisherEvent.Published;
+import dev.stele.snapshot.place.PublisherLock;
+import dev.stele.snapshot.place.PublisherPlan;
+import dev.stele.snapshot.place.Retention;
+import dev.stele.snapshot.place.SnapshotPlace;
+import dev.stele.snapshot.place.SnapshotPublisher;
+import dev.stele.snapshot.place.SnapshotSource;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code stele snapshot publish}. */
+@Command(
+    name = "publish",
+    header = "Publish snapshots to a directory or bucket on a schedule.",
+    description = {
+      "Publishes a snapshot at an interval, or earlier after a number of revisions,"
+          + " and deletes old ones. Runs until Ctrl-C or SIGTERM; failures are reported"
+          + " on standard error and retried.",
+      "You can run it on several machines: a lease elects one publisher, and"
+          + " another takes over if it fails. Even after a crash, 'latest' names a"
+          + " complete snapshot.",
+      "A snapshot is kept while --keep or --keep-age covers it. The newest one, and"
+          + " the one that 'latest' names, are always kept."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  stele snapshot publish /backups/stele --every 1h --keep 48",
+      "  stele snapshot publish 's3://edge/desired?region=eu-central-1' --kind desired --every 1m"
+          + " --after-revisions 1000",
+      "  stele snapshot publish /backups/stele --once"
+    })
+public final class SnapshotPublishCommand extends StoreCommand {
+  @Mixin private PlaceArgument place = new PlaceArgument();
+
+  @Option(
+      names = "--every",
+      paramLabel = "DURATION",
+      defaultValue = "5m",
+      description = "The maximum interval between snapshots, at least 1s (default: 5m).")
+  private Duration every = Duration.ZERO;
+
+  @Option(
+      names = "--after-revisions",
+      paramLabel = "N",
+      defaultValue = "0",
+      description = "Publish earlier after N more revisions (default: never).")
+  private long afterRevisions;
+
+  @Option(
+      names = "--keep",
+      paramLabel = "N",
+      defaultValue = "10",
+      description = "Keep the newest N (default: 10).")
+  private int keep;
+
+  @Option(
+      names = "--keep-age",
+      paramLabel = "DURATION",
+      defaultValue = "0s",
+      description = "Also keep all snapshots younger than this (default: only --keep applies).")
+  private Duration keepAge = Duration.ZERO;
+
+  @Option(
+      names = "--kind",
+      paramLabel = "KIND",
+      description = "Include only this kind. May be repeated.")
+  private List<String> kinds = List.of();
+
+  @Option(names = "--once", description = "Publish one snapshot and exit.")
+  private boolean once;
+
+  @Option(
+      names = "--lease",
+      paramLabel = "NAME",
+      description =
+          "The publishers' lease (default: derived from PLACE and its endpoint). Set it"
+              + " if different directories have the same path, or if one bucket has several"
+              + " endpoints.")
+  private @Nullable String lease;
+
+  private @Nullable PublisherPlan plan;
+
+  /** For this terminal. */
+  public SnapshotPublishCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  protected void prepare() {
+    plan = new PublisherPlan(every(), afterRevisions(), retention());
+    place.open(terminal()).close();
+  }
+
+  private Duration every() {
+    boolean inRange =
+        every.compareTo(PublisherPlan.MIN_EVERY) >= 0
+            && every.compareTo(PublisherPlan.MAX_EVERY) <= 0;
+    if (!inRange) {
+      throw CliException.badInput("--every", "must be between 1s and 744h");
+    }
+    return every;
+  }
+
+  private long afterRevisions() {
+    if (afterRevisions < 0) {
+      throw CliException.badInput("--after-revisions", "must not be negative");
+    }
+    return afterRevisions;
+  }
+
+  private Retention retention() {
+    if (keep < 1 || keep > Retention.MAX_COUNT) {
+      throw CliException.badInput("--keep", "must be between 1 and " + Retention.MAX_COUNT);
+    }
+    if (keepAge.compareTo(Retention.MAX_AGE) > 0) {
+      throw CliException.badInput(
+          "--keep-age", "must be at most " + Retention.MAX_AGE.toHours() + "h");
+    }
+    return new Retention(keep, keepAge);
+  }
+
+  @Override
+  protected int run(StoreClient client) throws Exception {
+    return ShutdownHook.run(() -> publish(client));
+  }
+
+  private int publish(StoreClient client) throws Exception {
+    try (SnapshotPlace opened = place.open(terminal());
+        WorkFile file = WorkFile.create()) {
+      String name = lease == null ? "snapshots/publisher-" + idOf(opened) : lease;
+      try (PublisherLease lock = new PublisherLease(client, name)) {
+        SnapshotPublisher publisher =
+            new SnapshotPublisher(
+                new StoreSource(client, kinds),
+                opened,
+                lock,
+                Objects.requireNonNull(plan),
+                file.path(),
+                new PublisherEvents(terminal(), isJson(), name)
+                    .andThen(event -> report(client, event)));
+        return once ? publishOnce(publisher, name) : publishOn(publisher);
+      }
+    }
+  }
+
+  private void report(StoreClient client, PublisherEvent event) {
+    if (event instanceof Published && kinds.isEmpty()) {
+      SnapshotCommand.reportBackup(client, terminal());
+    }
+  }
+
+  /**
+   * An id that is valid in a lease name, and equal for all publishers that name the location the
+   * same way.
+   */
+  private static String idOf(SnapshotPlace place) {
+    byte[] name = place.toString().getBytes(StandardCharsets.UTF_8);
+    return UUID.nameUUIDFromBytes(name).toString().substring(0, 8);
+  }
+
+  private static int publishOnce(SnapshotPublisher publisher, String name) throws Exception {
+    try {
+      if (!publisher.publishOnce()) {
+        throw new CliException(
+            Reason.LEASE_HELD, "another publisher is active: it holds lease/" + name, null);
+      }
+      return ExitCode.OK;
+    } catch (IOException e) {
+      throw CliException.place("cannot publish: " + PublisherEvents.message(e));
+    }
+  }
+
+  /** Runs until Ctrl-C or SIGTERM interrupts this thread. */
+  private int publishOn(SnapshotPublisher publisher) {
+    try {
+      while (true) {
+        TimeUnit.NANOSECONDS.sleep(publisher.work().toNanos());
+      }
+    } catch (InterruptedException asked) {
+      terminal().err().println("stele: stopped; published snapshots are kept");
+      return ExitCode.OK;
+    }
+  }
+
+  /** Allows one publisher at a time, using a lease in the store that it publishes. */
+  static final class PublisherLease implements PublisherLock, AutoCloseable {
+    /** How long the next publisher waits after one was killed. */
+    static final Duration TTL = Duration.ofSeconds(15);
+
+    private final StoreClient store;
+    private final String name;
+    private @Nullable LeaseHandle lease;
+
+    PublisherLease(StoreClient store, String name) {
+      this.store = store;
+      this.name = name;
+    }
+
+    @Override
+    public boolean acquire(Duration wait) throws IOException, InterruptedException {
+      CompletableFuture<LeaseHandle> asked =
+          store.leases().acquire(name, LeaseOptions.ttl(TTL).waitingUpTo(wait));
+      try {
+        lease = asked.get();
+        return true;
+      } catch (InterruptedException e) {
+        asked.cancel(true);
+        throw e;
+      } catch (ExecutionException e) {
+        if (e.getCause() instanceof LeaseHeldException) {
+          return false;
+        }
+        if (e.getCause() instanceof WrongEpochException) {
+          store.forgetEpoch();
+        }
+        if (e.getCause() instanceof SteleException failure) {
+          throw failure;
+        }
+        throw new IOException(e);
+      }
+    }
+
+    @Override
+    public boolean isHeld() {
+      return lease != null && !lease.remaining().isZero();
+    }
+
+    /** Releases the lease, so that the next publisher need not wait. */
+    @Override
+    public void close() {
+      if (lease != null) {
+        CompletableFuture<?> given = lease.release();
+        // Failure is harmless: the lease then expires after its TTL.
+        given.handle((change, failure) -> null).join();
+      }
+    }
+  }
+
+  /** A cluster that snapshots are taken of. */
+  static final class StoreSource implements SnapshotSource {
+    /** An unused key. Any response about it includes the revision. */
+    private static final String ANY_KEY = "config/stele/none";
+
+    private final StoreClient store;
+    private final SnapshotSaver saver;
+
+    /**
+     * @param kinds the kinds to include; empty for all
+     */
+    StoreSource(StoreClient store, List<String> kinds) {
+      this.store = store;
+      this.saver = SnapshotSaver.of(store).kinds(kinds.toArray(String[]::new));
+    }
+
+    /** From any node: it need not be the newest. */
+    @Override
+    public long revision() {
+      try {
+        return store
+            .facts()
+            .raw()
+            .get(Keys.raw(ANY_KEY), ReadMode.local())
+            .join()
+            .info()
+            .revision();
+      } catch (CompletionException e) {
+        throw e.getCause() instanceof SteleException failure ? noticed(failure) : e;
+      }
+    }
+
+    @Override
+    public void saveTo(Path file) throws IOException {
+      try {
+        WorkFile.repair(file.getParent());
+        saver.saveTo(file);
+      } catch (SteleException e) {
+        throw noticed(e);
+      }
+    }
+
+    /** After a restore, the next attempt must see the new history. */
+    private SteleException noticed(SteleException failure) {
+      if (failure instanceof WrongEpochException) {
+        store.forgetEpoch();
+      }
+      return failure;
+    }
+  }
+
+  /**
+   * Holds a snapshot until it is published, in a directory that only this user can read. The next
+   * publisher deletes what a killed publisher of the same user left behind.
+   */
+  static final class WorkFile implements AutoCloseable {
+    private static final String NAME = "taken.snapshot";
+    private static final String PREFIX = "stele-publish-";
+    private static final Pattern FOLDER = Pattern.compile(PREFIX + "(\\d{1,18})-\\d+");
+
+    private final Path folder;
+
+    private WorkFile(Path folder) {
+      this.folder = folder;
+    }
+
+    static WorkFile create() throws IOException {
+      Path folder = Files.createTempDirectory(PREFIX + ProcessHandle.current().pid() + "-");
+      try (DirectoryStream<Path> others =
+          Files.newDirectoryStream(folder.getParent(), PREFIX + "*")) {
+        for (Path other : others) {
+          if (isLeft(other) && Files.getOwner(other).equals(Files.getOwner(folder))) {
+            delete(other);
+          }
+        }
+      }
+      return new WorkFile(folder);
+    }
+
+    /** Creates the directory again if a cleaner of /tmp has removed it between two snapshots. */
+    static void repair(Path folder) throws IOException {
+      if (Files.notExists(folder, LinkOption.NOFOLLOW_LINKS)) {
+        Files.createDirectory(
+            folder,
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+      }
+    }
+
+    private static boolean isLeft(Path folder) {
+      Matcher name = FOLDER.matcher(folder.getFileName().toString());
+      return name.matches()
+          && Files.isDirectory(folder, LinkOption.NOFOLLOW_LINKS)
+          && ProcessHandle.of(Long.parseLong(name.group(1))).isEmpty();
+    }
+
+    private static void delete(Path folder) throws IOException {
+      try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, NAME + "*")) {
+        for (Path file : files) {
+          Files.deleteIfExists(file);
+        }
+      } catch (NoSuchFileException gone) {
+        return;
+      }
+      Files.deleteIfExists(folder);
+    }
+
+    Path path() {
+      return folder.resolve(NAME);
+    }
+
+    @Override
+    public void close() throws IOException {
+      delete(folder);
+    }
+  }
+}

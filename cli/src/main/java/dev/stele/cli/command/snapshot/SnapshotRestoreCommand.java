@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.snapshot;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.cli.output.OutputOption;
+import dev.stele.cli.server.ConfigOptions;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.NodeTls;
+import dev.stele.server.core.model.ClusterIdentity;
+import dev.stele.server.core.model.KindNames;
+import dev.stele.server.restore.SnapshotRestore.Restored;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele snapshot restore}. */
+@Command(
+    name = "restore",
+    header = "Create a new cluster's data directory from a snapshot.",
+    description = {
+      "Run it for each initial node, with the same FILE, then start them all. A node"
+          + " that was not restored is not admitted; add it with 'stele cluster add'.",
+      "",
+      "The cluster starts a new epoch, with revisions above all of the old cluster's."
+          + " Requests from the old epoch are rejected with WRONG_EPOCH. Client sessions are"
+          + " dropped and leases are ended; bound facts follow their kind's policy."
+          + " A file from 'stele etcd import' keeps its leases.",
+      "",
+      "The data directory must be empty or absent. If the restore is interrupted, run it again."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  stele snapshot restore backup.snapshot --config /etc/stele/server.yaml",
+      "  sudo -u stele stele snapshot restore - --config /etc/stele/server.yaml <backup.snapshot",
+      "  stele snapshot restore backup.snapshot --data data --set node.id=n1",
+      "  stele snapshot restore backup.snapshot --config server.yaml --epoch 3"
+    })
+public final class SnapshotRestoreCommand implements Callable<Integer> {
+  private final Terminal terminal;
+
+  @Mixin private OutputOption output = new OutputOption();
+  @Mixin private ConfigOptions config = new ConfigOptions();
+
+  @Parameters(
+      paramLabel = "FILE",
+      description = "A snapshot of all kinds, or - for standard input.")
+  private Path file = Path.of("");
+
+  @Option(
+      names = "--data",
+      paramLabel = "DIR",
+      description = "The node's data directory (default: node.data-dir of --config).")
+  private @Nullable Path data;
+
+  @Option(
+      names = "--epoch",
+      paramLabel = "N",
+      description =
+          "A higher epoch than the next one; use the same on all nodes. Needed if a cluster"
+              + " that was restored from this same snapshot has been lost too.")
+  private @Nullable Long epoch;
+
+  /** For this terminal. */
+  public SnapshotRestoreCommand(Terminal terminal) {
+    this.terminal = terminal;
+  }
+
+  @Override
+  public Integer call() throws IOException {
+    StoreConfig node = node();
+    OptionalLong wanted = epoch == null ? OptionalLong.empty() : OptionalLong.of(epoch);
+    Path snapshot = FileArguments.readable(terminal, "FILE", file, Long.MAX_VALUE);
+    Restored restored = new RestoreWithProgress(terminal).run(snapshot, wanted, node);
+    if (output.isJson()) {
+      terminal.out().println(json(node, restored));
+    } else {
+      terminal.out().print(text(node, restored));
+    }
+    return ExitCode.OK;
+  }
+
+  private StoreConfig node() {
+    if (data == null && !config.hasFile()) {
+      throw CliException.badInput("--data", "is required unless --config is given");
+    }
+    List<String> place =
+        data == null ? List.of() : List.of("node.data-dir=" + terminal.resolve(data));
+    return config.loadWithoutSecret(terminal, place).config();
+  }
+
+  private static String text(StoreConfig node, Restored restored) {
+    ClusterIdentity identity = restored.meta().identity().orElseThrow();
+    return String.format(
+        Locale.ROOT,
+        "restored %,d facts into %s, for node %s of cluster %s%nepoch %d begins at"
+            + " revision %d; %s; state %s%n%sRestore the same file on the other"
+            + " nodes, then start them all.%n",
+        restored.summary().facts(),
+        node.node().dataDir(),
+        node.node().id(),
+        node.cluster().name(),
+        identity.epoch(),
+        restored.meta().floor(),
+        restored.keptLeases()
+            ? "leases kept"
+            : String.format(Locale.ROOT, "leases ended: %,d", restored.leases()),
+        hash(restored),
+        permissions(node, restored).map(line -> line + System.lineSeparator()).orElse(""));
+  }
+
+  /** What the operator needs to know about permissions in the new cluster. */
+  public static Optional<String> permissions(StoreConfig node, Restored restored) {
+    if (restored.authMode().isEmpty()) {
+      return node.cluster().auth().isEmpty() || node.cluster().auth().equals("open")
+          ? Optional.empty()
+          : Optional.of(
+              "permissions: none in the snapshot, so every caller has full access,"
+                  + " regardless of cluster.auth");
+    }
+    String mode = restored.authMode().get();
+    boolean shut = mode.equals("enforce") && node.tls().mode() == NodeTls.Mode.OFF;
+    return Optional.of(
+        String.format(
+            Locale.ROOT,
+            "permissions: %,d, mode %s%s%nPermissions that were revoked after the snapshot"
+                + " are back: revoke them again before clients connect.",
+            restored.meta().usage().facts(KindNames.AUTH),
+            mode,
+            shut
+                ? "; no caller can authenticate while tls.mode is off, so all requests are"
+                    + " rejected"
+                : ""));
+  }
+
+  private static String json(StoreConfig node, Restored restored) {
+    ClusterIdentity identity = restored.meta().identity().orElseThrow();
+    ObjectNode document =
+        Json.object()
+            .put("data", node.node().dataDir().toString())
+            .put("node", node.node().id())
+            .put("cluster", node.cluster().name())
+            .put("clusterId", identity.clusterId())
+            .put("epoch", identity.epoch())
+            .put("floor", restored.meta().floor())
+            .put("revision", restored.meta().revision())
+            .put("facts", restored.summary().facts())
+            .put("leasesEnded", restored.leases())
+            .put("leasesKept", restored.keptLeases())
+            .put("sha256", restored.summary().sha256())
+            .put("hash", hash(restored));
+    restored
+        .authMode()
+        .ifPresent(
+            mode ->
+                document
+                    .put("permissions", restored.meta().usage().facts(KindNames.AUTH))
+                    .put("authMode", mode));
+    return Json.write(document);
+  }
+
+  /** As 'stele hash' shows it. */
+  private static String hash(Restored restored) {
+    return HexFormat.of().toHexDigits(restored.meta().stateHash());
+  }
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.snapshot;
+
+import static dev.stele.cli.command.snapshot.SnapshotCommand.reportBackup;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.CliException;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.StoreCommand;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.cli.output.ProgressLine;
+import dev.stele.client.StoreClient;
+import dev.stele.client.snapshot.Saved;
+import dev.stele.client.snapshot.SnapshotSaver;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele snapshot save}. */
+@Command(
+    name = "save",
+    header = "Back up a running store.",
+    description = {
+      "Writes every fact at one revision to FILE, without blocking writes. FILE is"
+          + " created or replaced atomically.",
+      "'stele snapshot restore' creates a new cluster from it. A snapshot taken"
+          + " with --kind is for replicas and cannot be restored."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  stele snapshot save backup.snapshot",
+      "  stele snapshot save - | gpg --encrypt --recipient backups >backup.gpg",
+      "  stele snapshot save desired.snapshot --kind desired --kind endpoint",
+      "  stele snapshot save rescued.snapshot --local --endpoints 10.0.0.2:7400"
+    })
+public final class SnapshotSaveCommand extends StoreCommand {
+  @Parameters(paramLabel = "FILE", description = "A file, a pipe, or - for standard output.")
+  private Path file = Path.of("");
+
+  @Option(
+      names = "--kind",
+      paramLabel = "KIND",
+      description = "Include only this kind. May be repeated.")
+  private List<String> kinds = List.of();
+
+  @Option(
+      names = "--local",
+      description =
+          "Save one node's state without a quorum, to rescue a lost cluster. Writes"
+              + " that the node has not received are missing.")
+  private boolean local;
+
+  /** For this terminal. */
+  public SnapshotSaveCommand(Terminal terminal) {
+    super(terminal);
+  }
+
+  @Override
+  protected void prepare() {
+    FileArguments.checkBinaryOutput(terminal(), "FILE", file);
+  }
+
+  @Override
+  protected int run(StoreClient client) {
+    Saved saved = save(client, terminal().resolve(file));
+    if (kinds.isEmpty() && !local) {
+      reportBackup(client, terminal());
+    }
+    PrintStream report = FileArguments.reports(terminal(), file);
+    if (isJson()) {
+      Path written = FileArguments.isStandardOutput(file) ? file : terminal().resolve(file);
+      ObjectNode document =
+          SnapshotJson.of(saved.header())
+              .put("file", written.toString())
+              .put("facts", saved.summary().facts())
+              .put("bytes", saved.summary().bytes())
+              .put("sha256", saved.summary().sha256());
+      report.println(Json.write(document));
+    } else {
+      report.println(
+          String.format(
+              Locale.ROOT,
+              "saved %,d facts at revision %d, %,d bytes: %s",
+              saved.summary().facts(),
+              saved.header().revision(),
+              saved.summary().bytes(),
+              file));
+    }
+    return ExitCode.OK;
+  }
+
+  private Saved save(StoreClient client, Path path) {
+    ProgressLine progress = new ProgressLine(terminal().err(), terminal().interactive());
+    try {
+      SnapshotSaver all = SnapshotSaver.of(client);
+      SnapshotSaver saver =
+          (local ? all.local() : all)
+              .kinds(kinds.toArray(String[]::new))
+              .progress(
+                  facts -> progress.show(String.format(Locale.ROOT, "saved %,d facts", facts)));
+      return FileArguments.isStandardOutput(file)
+          ? FileArguments.write(terminal(), file, Optional.empty(), saver::save)
+          : saver.saveTo(path);
+    } catch (IOException e) {
+      throw CliException.file(path, e);
+    } finally {
+      progress.end();
+    }
+  }
+}

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.snapshot;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.cli.ExitCode;
+import dev.stele.cli.FileArguments;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.cli.output.OutputOption;
+import dev.stele.cli.output.ProgressLine;
+import dev.stele.snapshot.SnapshotHeader;
+import dev.stele.snapshot.SnapshotVerifier;
+import dev.stele.snapshot.Verification;
+import dev.stele.snapshot.Verification.Damage;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele snapshot verify}. */
+@Command(
+    name = "verify",
+    header = "Verify a snapshot file.",
+    description = {
+      "Checks every byte, and shows the file's cluster, revision and any damage."
+          + " Needs no cluster.",
+      "Exits with code 0 if the file is intact, and 1 if not."
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  stele snapshot verify backup.snapshot",
+      "  stele snapshot verify backup.snapshot -o json | jq .damages"
+    })
+public final class SnapshotVerifyCommand implements Callable<Integer> {
+  private final Terminal terminal;
+
+  @Mixin private OutputOption output = new OutputOption();
+
+  @Parameters(paramLabel = "FILE", description = "The snapshot, or - for standard input.")
+  private Path file = Path.of("");
+
+  /** For this terminal. */
+  public SnapshotVerifyCommand(Terminal terminal) {
+    this.terminal = terminal;
+  }
+
+  @Override
+  public Integer call() throws IOException {
+    Path path = FileArguments.readable(terminal, "FILE", file, Long.MAX_VALUE);
+    Verification verified = verify(path, Math.max(1, Files.size(path)));
+    if (output.isJson()) {
+      terminal.out().println(Json.write(json(verified)));
+    } else {
+      print(verified);
+    }
+    return verified.isSound() ? ExitCode.OK : ExitCode.REFUSED;
+  }
+
+  private Verification verify(Path path, long size) throws IOException {
+    ProgressLine progress = new ProgressLine(terminal.err(), terminal.interactive());
+    try {
+      return SnapshotVerifier.verify(
+          path, bytes -> progress.show("verified " + (bytes * 100 / size) + " %"));
+    } finally {
+      progress.end();
+    }
+  }
+
+  private void print(Verification verified) {
+    verified
+        .header()
+        .ifPresent(
+            header -> {
+              terminal
+                  .out()
+                  .printf(
+                      Locale.ROOT,
+                      "cluster %s, epoch %d, revision %d, taken at %s%n",
+                      header.clusterId(),
+                      header.epoch(),
+                      header.revision(),
+                      header.takenAt());
+              terminal.out().println(contents(header, verified));
+            });
+    for (Damage damage : verified.damages()) {
+      terminal.out().println(damage.problem() + ": " + damage.message());
+    }
+    terminal.out().println(verified.isSound() ? "sound" : "NOT SOUND: do not restore it");
+  }
+
+  private static String contents(SnapshotHeader header, Verification verified) {
+    String kinds = header.isWhole() ? "all kinds" : "only " + String.join(", ", header.kinds());
+    return String.format(
+        Locale.ROOT, "%,d facts, %,d bytes, %s", verified.facts(), verified.bytes(), kinds);
+  }
+
+  private static ObjectNode json(Verification verified) {
+    ObjectNode document = verified.header().map(SnapshotJson::of).orElseGet(Json::object);
+    document
+        .put("sound", verified.isSound())
+        .put("facts", verified.facts())
+        .put("bytes", verified.bytes())
+        .put("sha256", verified.sha256().orElse(null));
+    ArrayNode damages = document.putArray("damages");
+    for (Damage damage : verified.damages()) {
+      damages
+          .addObject()
+          .put("problem", damage.problem().name())
+          .put("offset", damage.offset())
+          .put("message", damage.message());
+    }
+    return document;
+  }
+}

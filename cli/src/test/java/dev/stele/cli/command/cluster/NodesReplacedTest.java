@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.cli.Cli;
+import dev.stele.cli.Terminal;
+import dev.stele.client.Keys;
+import dev.stele.client.NodeStatus;
+import dev.stele.client.StoreClient;
+import dev.stele.client.kind.DesiredState;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.testing.LocalCluster;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Every node of a cluster is replaced by the command, and a client goes on all the while. */
+final class NodesReplacedTest {
+  @Test
+  @Tag("long")
+  void aClientOutlivesTheNodesThatItWasConfiguredWith() throws InterruptedException {
+    try (LocalCluster cluster = LocalCluster.start(3);
+        StoreClient client =
+            StoreClient.builder()
+                .endpoints(String.join(",", cluster.endpoints()))
+                .requestTimeout(Duration.ofSeconds(30))
+                .build()) {
+      for (int old = 0; old < 3; old++) {
+        put(client, old);
+        NodeAddress next = cluster.address(cluster.startNewcomer());
+        // Asked at a node that stays, or came: new clients need one that there is.
+        String endpoint = cluster.endpoints().get(old + 1);
+        int code =
+            Cli.run(
+                Terminal.system(),
+                "cluster",
+                "replace",
+                "n" + old,
+                "--with",
+                next.id(),
+                "--api",
+                next.api(),
+                "--raft",
+                next.raft(),
+                "--wait",
+                "60s",
+                "--endpoints",
+                endpoint);
+        assertThat(code).isZero();
+        cluster.node(old).awaitStopped();
+        put(client, old);
+      }
+      assertThat(client.cluster().status().join().nodes())
+          .extracting(NodeStatus::id)
+          .containsExactly("n3", "n4", "n5");
+    }
+  }
+
+  private static void put(StoreClient client, int replicas) {
+    client.facts().put(Keys.desired("prod/web"), DesiredState.replicas(replicas)).join();
+    assertThat(client.facts().get(Keys.desired("prod/web")).join().fact()).isPresent();
+  }
+}

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stele.cli.Cli;
+import dev.stele.cli.CliRun.Result;
+import dev.stele.cli.PatientClient;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.output.Json;
+import dev.stele.client.Keys;
+import dev.stele.client.StoreClient;
+import dev.stele.client.kind.DesiredState;
+import dev.stele.server.testing.LocalCluster;
+import dev.stele.snapshot.SnapshotFact;
+import dev.stele.snapshot.SnapshotHeader;
+import dev.stele.snapshot.SnapshotWriter;
+import dev.stele.snapshot.place.PublishedSnapshot;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Files for other programs, written from published snapshots while no store is there. */
+final class ReplicaRunCommandTest {
+  // Nobody listens on it.
+  private static final String NOBODY = "127.0.0.1:1";
+
+  @TempDir private Path directory;
+  private Path published;
+
+  @BeforeEach
+  void makeFolder() throws IOException {
+    published = Files.createDirectory(directory.resolve("published"));
+  }
+
+  private void publish(long revision, String... keys) throws IOException {
+    SnapshotHeader header =
+        new SnapshotHeader("c-1", 1, revision, 1, 0, Instant.now(), List.of(), "test");
+    Path file = published.resolve(PublishedSnapshot.of(header).name());
+    try (OutputStream out = Files.newOutputStream(file);
+        SnapshotWriter writer = new SnapshotWriter(out, header)) {
+      for (String key : Stream.of(keys).sorted().toList()) {
+        byte[] body = ("{\"r\":" + revision + "}").getBytes(StandardCharsets.UTF_8);
+        writer.write(new SnapshotFact(key, body, 1, revision, 1, Optional.empty()));
+      }
+      writer.finish();
+    }
+  }
+
+  private Result run(String... more) {
+    return runAt(NOBODY, "2s", more);
+  }
+
+  private Result runAt(String store, String longest, String... more) {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    ByteArrayOutputStream err = new ByteArrayOutputStream();
+    Terminal terminal =
+        new Terminal(
+            new PrintStream(out, true, StandardCharsets.UTF_8),
+            new PrintStream(err, true, StandardCharsets.UTF_8),
+            new ByteArrayInputStream(new byte[0]),
+            Map.of(),
+            directory,
+            false,
+            (endpoints, timeout) ->
+                StoreClient.builder().endpoints(store).requestTimeout(timeout).build());
+    List<String> args = new ArrayList<>(List.of("replica", "run", "--once", "--timeout", longest));
+    args.addAll(List.of(more));
+    if (!args.contains("--selector")) {
+      args.addAll(List.of("--from", published.toString()));
+      args.addAll(args.contains("--key") ? List.of() : List.of("--selector", "settings/"));
+    }
+    int code = Cli.run(terminal, args.toArray(String[]::new));
+    return new Result(
+        code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+  }
+
+  private JsonNode json(String file) throws IOException {
+    return Json.read(Files.readString(directory.resolve(file)));
+  }
+
+  private List<String> files(String folder) throws IOException {
+    try (Stream<Path> files = Files.walk(directory.resolve(folder))) {
+      return files
+          .filter(Files::isRegularFile)
+          .map(file -> directory.resolve(folder).relativize(file).toString())
+          .sorted()
+          .toList();
+    }
+  }
+
+  @Test
+  void eachFactHasAFileThatIsDeletedWithIt() throws IOException {
+    publish(10, "settings/a", "settings/b/c", "other/x");
+    assertThat(run("--to-dir", "facts").out()).isEqualTo("revision 10: 2 facts\n");
+    assertThat(files("facts"))
+        .containsExactly("settings/a.json", "settings/b/c.json", "status.json");
+    assertThat(json("facts/settings/a.json").path("key").asText()).isEqualTo("settings/a");
+    assertThat(json("facts/status.json").path("revision").asLong()).isEqualTo(10);
+    assertThat(json("facts/status.json").path("ageMillis").isIntegralNumber()).isTrue();
+
+    publish(11, "settings/a");
+    assertThat(run("--to-dir", "facts").code()).isZero();
+    assertThat(files("facts")).containsExactly("settings/a.json", "status.json");
+    assertThat(json("facts/settings/a.json").path("modRevision").asLong()).isEqualTo(11);
+  }
+
+  @Test
+  void singleKeyIsNotTreatedAsAPrefix() throws IOException {
+    publish(10, "settings/a", "settings/ab");
+    assertThat(run("--to-dir", "facts", "--key", "settings/a").code()).isZero();
+    assertThat(files("facts")).containsExactly("settings/a.json", "status.json");
+  }
+
+  @Test
+  void directoryWithForeignFilesIsLeftAlone() throws IOException {
+    publish(10, "settings/a");
+    Files.writeString(Files.createDirectory(directory.resolve("mine")).resolve("letter"), "dear");
+    Result result = run("--to-dir", "mine");
+    assertThat(result.code()).isEqualTo(2);
+    assertThat(result.err()).contains("--to-dir");
+    assertThat(files("mine")).containsExactly("letter");
+  }
+
+  @Test
+  void doesNotWriteThroughSymlinks() throws IOException {
+    publish(10, "settings/a");
+    assertThat(run("--to-dir", "facts").code()).isZero();
+    Files.delete(directory.resolve("facts/settings/a.json"));
+    Files.delete(directory.resolve("facts/settings"));
+    Path outside = Files.createDirectory(directory.resolve("outside"));
+    Files.createSymbolicLink(directory.resolve("facts/settings"), outside);
+    Result result = run("--to-dir", "facts");
+    assertThat(result.code()).isEqualTo(3);
+    assertThat(result.err()).contains("FILE_FAILED", "is a symbolic link").doesNotContain("quorum");
+    assertThat(files("outside")).isEmpty();
+  }
+
+  @Test
+  void allFactsMayBeInOneFile() throws IOException {
+    publish(10, "settings/a", "settings/b");
+    assertThat(run("--to-file", "facts.json").code()).isZero();
+    JsonNode file = json("facts.json");
+    assertThat(file.path("revision").asLong()).isEqualTo(10);
+    assertThat(file.path("epoch").asLong()).isEqualTo(1);
+    assertThat(file.path("facts")).hasSize(2);
+    assertThat(file.path("facts").path(1).path("body").path("r").asLong()).isEqualTo(10);
+    assertThat(json("facts.json.status").path("source").asText()).isEqualTo("SNAPSHOT");
+  }
+
+  @Test
+  void stateRejectedByTheCheckIsNotWritten() throws IOException {
+    publish(10, "settings/a");
+    publish(11, "settings/a", "settings/bad");
+    String check =
+        "! grep -q settings/bad \"$STELE_CANDIDATE\" || { echo; echo bad is bad; exit 7; }";
+    assertThat(run("--to-file", "facts.json", "--check", check).code()).isZero();
+    assertThat(json("facts.json").path("revision").asLong()).isEqualTo(10);
+
+    Result none = run("--to-file", "none.json", "--check", "echo no; false");
+    assertThat(none.code()).isEqualTo(3);
+    assertThat(none.err()).contains("refused: no");
+    assertThat(directory.resolve("none.json")).doesNotExist();
+  }
+
+  @Test
+  void theNextRunBeginsWithTheCache() throws IOException {
+    publish(10, "settings/a");
+    assertThat(run("--to-file", "facts.json", "--cache", "cache").code()).isZero();
+    assertThat(files("cache")).hasSize(1);
+    assertThat(run("--to-file", "facts.json", "--cache", "cache").code()).isZero();
+    assertThat(json("facts.json.status").path("source").asText()).isEqualTo("DISK_COPY");
+  }
+
+  @Test
+  void aRunThatBeginsWithTheCacheShowsWhatTheStoreHasNow() throws Exception {
+    String[] args = {"--to-file", "facts.json", "--cache", "cache", "--selector", "desired/"};
+    try (LocalCluster cluster = LocalCluster.start(1);
+        StoreClient store = PatientClient.connect(cluster)) {
+      String endpoints = String.join(",", cluster.endpoints());
+      for (int replicas = 1; replicas <= 3; replicas++) {
+        store.facts().put(Keys.desired("web"), DesiredState.replicas(replicas)).join();
+        assertThat(runAt(endpoints, "30s", args))
+            .extracting(Result::code, Result::err)
+            .containsExactly(0, "");
+        assertThat(json("facts.json").at("/facts/0/body/replicas").asInt()).isEqualTo(replicas);
+      }
+    }
+    Result away = run(args);
+    assertThat(away.code()).isZero();
+    assertThat(away.err()).contains("the store did not respond");
+    assertThat(json("facts.json").at("/facts/0/body/replicas").asInt()).isEqualTo(3);
+  }
+
+  @Test
+  void wrongInputIsNamed() {
+    assertThat(run("--to-file", "no/folder/x").err()).contains("--to-file");
+    assertThat(run("--to-file", "x", "--name", "a b").err()).contains("--name");
+    assertThat(run("--to-file", "x", "--from", "ftp://x").err()).contains("--from");
+    assertThat(run().code()).isEqualTo(2);
+  }
+}

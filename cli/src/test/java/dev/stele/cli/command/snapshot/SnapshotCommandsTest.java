@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.command.snapshot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.stele.cli.CliRun;
+import dev.stele.cli.CliRun.Result;
+import dev.stele.cli.ScriptedStore;
+import dev.stele.client.ClusterStatus;
+import dev.stele.client.ListOptions;
+import dev.stele.client.Page;
+import dev.stele.client.PageToken;
+import dev.stele.client.ReadMode;
+import dev.stele.client.error.CompactedException;
+import dev.stele.snapshot.SnapshotFact;
+import dev.stele.snapshot.SnapshotHeader;
+import dev.stele.snapshot.SnapshotReader;
+import dev.stele.snapshot.SnapshotWriter;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class SnapshotCommandsTest {
+  private static final byte[] BODY = {1};
+
+  @TempDir Path directory;
+
+  private final CliRun cli = new CliRun();
+  private Path file;
+
+  @BeforeEach
+  void workInAFolder() {
+    cli.in(directory);
+    file = directory.resolve("a.snapshot");
+  }
+
+  @Test
+  void aBackupThatCannotBeReportedIsKeptWithAWarning() {
+    answerPage(Optional.empty(), "config/a");
+    answerStatus();
+    cli.store.backupReport = CompletableFuture.failedFuture(new TimeoutException("no response"));
+    Result saved = cli.run("snapshot", "save", "a.snapshot");
+    assertThat(saved.code()).isZero();
+    assertThat(saved.err()).contains("stele_backup_age_seconds was not reset: no response");
+    assertThat(cli.run("snapshot", "verify", "a.snapshot").code()).isZero();
+  }
+
+  @Test
+  void savedSnapshotIsValid() {
+    answerPage(Optional.of(PageToken.of(BODY, 7)), "config/a", "config/b");
+    answerStatus();
+    answerPage(Optional.empty(), "desired/a");
+    assertThat(cli.run("snapshot", "save", "a.snapshot").out())
+        .startsWith("saved 3 facts at revision 7");
+    Result verified = cli.run("snapshot", "verify", "a.snapshot");
+    assertThat(verified.code()).isZero();
+    assertThat(verified.out())
+        .contains("cluster c-1, epoch 1, revision 7", "3 facts", "all kinds")
+        .endsWith("sound\n");
+  }
+
+  @Test
+  void localOptionSavesWithLocalReads() {
+    answerPage(Optional.empty(), "config/a");
+    answerStatus();
+    assertThat(cli.run("snapshot", "save", "a.snapshot", "--local").code()).isZero();
+    assertThat(cli.store.argumentsOf("list"))
+        .contains(ListOptions.defaults().mode(ReadMode.local()));
+  }
+
+  @Test
+  void permissionsAreSavedInKeyOrderInFormatTwo() throws IOException {
+    answerPage(Optional.of(PageToken.of(BODY, 7)), "config/a");
+    cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info()));
+    answerPage(Optional.empty(), "zone/a", "zone/b");
+    answerPage(Optional.of(PageToken.of(BODY, 7)), "stele-auth/grant/a");
+    answerPage(Optional.empty(), "stele-auth/mode");
+    assertThat(cli.run("snapshot", "save", "a.snapshot").out()).startsWith("saved 5 facts");
+    List<String> keys = new ArrayList<>();
+    try (SnapshotReader reader = SnapshotReader.open(file)) {
+      assertThat(reader.header().format()).isEqualTo(2);
+      for (var fact = reader.next(); fact.isPresent(); fact = reader.next()) {
+        keys.add(fact.get().key());
+      }
+    }
+    assertThat(keys)
+        .containsExactly("config/a", "stele-auth/grant/a", "stele-auth/mode", "zone/a", "zone/b");
+  }
+
+  @Test
+  void permissionsThatSortLastAreSaved() {
+    answerPage(Optional.empty(), "config/a");
+    cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info()));
+    answerPage(Optional.empty(), "stele-auth/mode");
+    assertThat(cli.run("snapshot", "save", "a.snapshot").out()).startsWith("saved 2 facts");
+  }
+
+  /** They are for programs, of any release. */
+  @Test
+  void aFileOfSomeKindsIsOfFormatOne() throws IOException {
+    answerPage(Optional.empty(), "config/a");
+    cli.store.answer(new ClusterStatus(1, 3, List.of(), true, ScriptedStore.info()));
+    cli.run("snapshot", "save", "a.snapshot", "--kind", "config");
+    try (SnapshotReader reader = SnapshotReader.open(file)) {
+      assertThat(reader.header().format()).isOne();
+    }
+  }
+
+  @Test
+  void restoreReportsRestoredPermissions() throws IOException {
+    SnapshotHeader header =
+        new SnapshotHeader("c-1", 0, 7, 0, 3, Instant.EPOCH, List.of(), "test", 2);
+    byte[] enforce = "enforce".getBytes(StandardCharsets.UTF_8);
+    try (OutputStream out = Files.newOutputStream(file);
+        SnapshotWriter writer = new SnapshotWriter(out, header)) {
+      writer.write(new SnapshotFact("stele-auth/mode", enforce, 3, 3, 1, Optional.empty(), "n0"));
+      assertThat(writer.finish().facts()).isOne();
+    }
+    assertThat(cli.run("snapshot", "restore", "a.snapshot", "--data", "data").out())
+        .contains(
+            """
+            permissions: 1, mode enforce; no caller can authenticate while tls.mode is off, so all requests are rejected
+            Permissions that were revoked after the snapshot are back: revoke them again before clients connect.
+            """);
+  }
+
+  @Test
+  void corruptionIsReportedWithItsLocation() throws IOException {
+    answerPage(Optional.empty(), "config/a");
+    answerStatus();
+    cli.run("snapshot", "save", "a.snapshot");
+    byte[] bytes = Files.readAllBytes(file);
+    bytes[bytes.length / 2] ^= 1;
+    Files.write(file, bytes);
+    Result verified = cli.run("snapshot", "verify", "a.snapshot", "-o", "json");
+    assertThat(verified.code()).isEqualTo(1);
+    assertThat(verified.out()).contains("\"sound\":false", "\"problem\":\"DAMAGED\",\"offset\":");
+  }
+
+  @Test
+  void saveRetriesAfterCompaction() {
+    answerPage(Optional.of(PageToken.of(BODY, 7)), "config/a");
+    answerStatus();
+    cli.store.fail(new CompactedException("compacted", null, 8));
+    answerPage(Optional.empty(), "config/a", "config/b");
+    answerStatus();
+    assertThat(cli.run("snapshot", "save", "a.snapshot").out()).startsWith("saved 2 facts");
+  }
+
+  @Test
+  void tooShortHistoryIsReportedAndTheOldFileIsKept() throws IOException {
+    Files.write(file, BODY);
+    for (int i = 0; i < 3; i++) {
+      cli.store.fail(new CompactedException("compacted", null, 8));
+    }
+    Result result = cli.run("snapshot", "save", "a.snapshot");
+    assertThat(result.code()).isEqualTo(1);
+    assertThat(result.err()).contains("COMPACTED");
+    assertThat(file).hasBinaryContent(BODY);
+    assertThat(directory).isDirectoryNotContaining("glob:**.part");
+  }
+
+  @Test
+  void invalidPathFailsBeforeAnyRequest() {
+    Result result = cli.run("snapshot", "save", "nowhere/a.snapshot");
+    assertThat(result.code()).isEqualTo(2);
+    assertThat(result.err()).contains("nowhere");
+    assertThat(cli.store.opened).isEmpty();
+    assertThat(cli.run("snapshot", "verify", "nowhere").code()).isEqualTo(2);
+  }
+
+  private void answerStatus() {
+    cli.store.answer(new ClusterStatus(1, 2, List.of(), ScriptedStore.info()));
+  }
+
+  private void answerPage(Optional<PageToken> next, String... keys) {
+    cli.store.answer(
+        new Page<>(
+            7,
+            List.of(keys).stream().map(key -> ScriptedStore.fact(key, BODY)).toList(),
+            next,
+            ScriptedStore.info()));
+  }
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.storage.rocks;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.JarURLConnection;
+import java.net.URL;
+import java.net.URLConnection;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.jar.JarEntry;
+import java.util.zip.CRC32;
+import java.util.zip.CheckedInputStream;
+import org.rocksdb.RocksDB;
+import org.rocksdb.util.Environment;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * RocksDB's native library. RocksDB itself unpacks it into a new temporary file at each start, and
+ * leaves that file behind if the process is killed: 17 MB each time. This class unpacks it once.
+ */
+public final class NativeLibrary {
+  private static final Logger LOG = LoggerFactory.getLogger(NativeLibrary.class);
+
+  private static final String NAME_IN_JAR = "rocksdb";
+
+  /** The name that RocksDB looks for. It differs from the one in the jar. */
+  private static final String NAME = "rocksdbjni";
+
+  private NativeLibrary() {}
+
+  /**
+   * Loads the library from {@code directory}. If it is missing there, or belongs to another
+   * version, it is unpacked first. If the directory is not writable, or nothing may be run from it,
+   * RocksDB loads the library in its own way. Does nothing if this process has already loaded it.
+   */
+  public static synchronized void load(Path directory) {
+    // Only the library knows its version.
+    if (RocksDB.rocksdbVersion() != null) {
+      return;
+    }
+    try {
+      if (unpack(directory)) {
+        RocksDB.loadLibrary(List.of(directory.toAbsolutePath().toString()));
+        return;
+      }
+    } catch (IOException | UnsatisfiedLinkError e) {
+      LOG.atInfo()
+          .addKeyValue("directory", directory)
+          .setCause(e)
+          .log(
+              "cannot cache RocksDB's native library in {}; it is unpacked at every start",
+              directory);
+    }
+    RocksDB.loadLibrary();
+  }
+
+  /** Unpacks the library if necessary. Returns false if it is not in a jar. */
+  static boolean unpack(Path directory) throws IOException {
+    String name = Environment.getJniLibraryFileName(NAME_IN_JAR);
+    URL packed = RocksDB.class.getResource("/" + name);
+    URLConnection connection = packed == null ? null : packed.openConnection();
+    if (!(connection instanceof JarURLConnection jar)) {
+      return false;
+    }
+    Path file = directory.resolve(Environment.getJniLibraryFileName(NAME));
+    JarEntry entry = jar.getJarEntry();
+    if (!isThere(file, entry)) {
+      Files.createDirectories(directory);
+      Path unpacked = directory.resolve("unpacking");
+      try (InputStream in = jar.getInputStream()) {
+        Files.copy(in, unpacked, StandardCopyOption.REPLACE_EXISTING);
+      }
+      // An atomic move: if the process exits before it, the old file is still there.
+      Files.move(unpacked, file, StandardCopyOption.ATOMIC_MOVE);
+    }
+    return true;
+  }
+
+  /**
+   * Whether the correct library is present. Its content is compared too: a corrupt library of the
+   * same length would crash the process without a message.
+   */
+  private static boolean isThere(Path file, JarEntry entry) throws IOException {
+    if (!Files.isRegularFile(file) || Files.size(file) != entry.getSize()) {
+      return false;
+    }
+    CRC32 checksum = new CRC32();
+    try (InputStream in = new CheckedInputStream(Files.newInputStream(file), checksum)) {
+      long unusedBytes = in.transferTo(OutputStream.nullOutputStream());
+    }
+    return checksum.getValue() == entry.getCrc();
+  }
+}
