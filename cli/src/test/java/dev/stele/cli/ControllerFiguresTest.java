@@ -29,6 +29,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
@@ -189,14 +190,18 @@ final class ControllerFiguresTest {
   void theQueueAlone() throws InterruptedException {
     for (int round = 0; round < 10; round++) {
       try (WorkQueue<Integer> queue = WorkQueue.create()) {
+        BitSet taken = new BitSet(FACTS);
         long begun = cpuNanos();
         for (int i = 0; i < FACTS; i++) {
           queue.add(i, Lane.CHANGE, Duration.ZERO);
         }
         for (int i = 0; i < FACTS; i++) {
-          queue.take().close();
+          try (WorkQueue.Work<Integer> work = queue.take()) {
+            taken.set(work.key());
+          }
         }
         say("queue alone, round " + round, FACTS * 1e9 / (cpuNanos() - begun), "keys/s");
+        assertThat(taken.cardinality()).as("each key is taken once").isEqualTo(FACTS);
       }
     }
   }

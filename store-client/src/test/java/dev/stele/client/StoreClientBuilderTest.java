@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests settings at their limits and beyond. */
@@ -22,16 +23,19 @@ final class StoreClientBuilderTest {
   }
 
   @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "http://127.0.0.1:7400",
-        "HTTP://a:1/ , http://b:2,",
-        "a:1,",
-        ",a:1,,b:1",
-        "a:1, b:1 ,\n"
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "http://127.0.0.1:7400     | 127.0.0.1:7400",
+        "HTTP://a:1/ , http://b:2, | a:1 b:2",
+        "a:1,                      | a:1",
+        ",a:1,,b:1                 | a:1 b:1",
+        "'a:1, b:1 ,\n'            | a:1 b:1"
       })
-  void parsesCommonEndpointFormats(String endpoints) {
-    StoreClient.connect(endpoints).close();
+  void parsesCommonEndpointFormats(String written, String parsed) {
+    assertThat(StoreClient.builder().endpoints(written))
+        .extracting("endpoints")
+        .isEqualTo(List.of(parsed.split(" ")));
   }
 
   @ParameterizedTest

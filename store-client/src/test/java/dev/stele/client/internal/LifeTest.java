@@ -19,6 +19,7 @@ import io.grpc.Status;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationHandler;
 import io.micrometer.observation.ObservationRegistry;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -103,7 +104,10 @@ final class LifeTest {
         work -> {
           throw new RejectedExecutionException("shut down");
         };
-    cluster.client("a:1").facts().put(WEB, THREE).join();
+    CompletableFuture<?> write = cluster.client("a:1").facts().put(WEB, THREE);
+
+    assertThat(write).succeedsWithin(Duration.ofSeconds(30)).isNotNull();
+    assertThat(cluster.a.calls()).isEqualTo(1);
   }
 
   @Test

@@ -174,9 +174,16 @@ final class DataDirectoryTest {
   @Test
   void startInterruptedBeforeMarkerIsResumed() throws IOException {
     open().close();
+    String lost = Files.readString(marker());
     Files.delete(marker());
+
     open().close();
+
+    String resumed = Files.readString(marker());
+    assertThat(resumed).contains("\"n0\"").isNotEqualTo(lost);
+    // The directories carry the new marker's ID, or this would be refused.
     open().close();
+    assertThat(marker()).hasContent(resumed);
   }
 
   private static void run(Path data, String node) throws IOException {
@@ -192,9 +199,17 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aNodeThatNeverRanMayBeEmpty() {
+  void aNodeThatNeverRanMayBeEmpty() throws IOException {
     open().close();
-    open().close();
+    String first = Files.readString(marker());
+
+    try (DataDirectory again = open()) {
+      assertThat(again.lastVersion()).isEmpty();
+      for (DataParts part : DataParts.values()) {
+        assertThat(part.hasData(data)).as("%s has data", part).isFalse();
+      }
+    }
+    assertThat(marker()).hasContent(first);
   }
 
   @Test

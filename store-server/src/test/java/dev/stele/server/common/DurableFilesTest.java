@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,20 +23,16 @@ final class DurableFilesTest {
   }
 
   @Test
-  void concurrentInterruptsDoNotFailSync() throws Exception {
+  void concurrentInterruptsDoNotFailSyncAndAreNotLost() throws Exception {
     Thread syncing = Thread.currentThread();
-    Thread interrupting =
-        new Thread(
-            () -> {
-              for (int i = 0; i < 200; i++) {
-                syncing.interrupt();
-                LockSupport.parkNanos(50_000);
-              }
-            });
-    interrupting.start();
-    while (interrupting.isAlive()) {
-      DurableFiles.REAL.sync(directory);
-      Thread.interrupted();
+    for (int round = 0; round < 50; round++) {
+      Thread interrupting = new Thread(syncing::interrupt);
+      interrupting.start();
+      do {
+        DurableFiles.REAL.sync(directory);
+      } while (interrupting.isAlive());
+
+      assertThat(Thread.interrupted()).as("the interrupt of round %s", round).isTrue();
     }
   }
 
