@@ -16,13 +16,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Kubernetes, Patroni and etcd's clients run unchanged on three real nodes. */
+@Tag("ci")
 final class EtcdUsersIT {
   private static final int NOT_INSTALLED = 77;
 
   @TempDir Path directory;
 
   @ParameterizedTest
-  @ValueSource(strings = {"clients", "kubernetes"})
+  @ValueSource(strings = {"clients", "kubernetes-quick"})
   void theyWork(String scenario) throws IOException, InterruptedException {
     Path log = directory.resolve("run.log");
     ProcessBuilder builder =
@@ -50,6 +51,7 @@ final class EtcdUsersIT {
   @ParameterizedTest
   @ValueSource(
       strings = {
+        "kubernetes",
         "kubernetes-large",
         "kubernetes-tls",
         "kubernetes-kills",

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * release, set {@code -Dmemory.release} to its {@code lib} directory, and {@code -Dmemory.gauges}
  * to a regex for its gauges.
  */
+@Tag("ci")
 final class MemoryOracleIT {
   @TempDir Path directory;
   private Oracle oracle;
@@ -38,7 +39,13 @@ final class MemoryOracleIT {
 
   @Test
   void mixesOfAllMethodsAreAccounted() throws IOException {
-    check(1, Plan.ONLY.pattern().isEmpty() ? Plan.MIXED : Plan.SELECTED);
+    check(1, Plan.ONLY.pattern().isEmpty() ? Plan.SHORT : Plan.SELECTED);
+  }
+
+  @Test
+  @Tag("long")
+  void mixesAreAccountedWithEveryBehavior() throws IOException {
+    check(1, Plan.MIXED);
   }
 
   @Test

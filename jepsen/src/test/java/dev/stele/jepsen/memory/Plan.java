@@ -17,6 +17,9 @@ enum Plan {
    * finds what a transport misses, and a method that misses much.
    */
   MIXED,
+
+  /** The part of {@link #MIXED} with one behavior for each mix. */
+  SHORT,
   /** Isolates each sample. Generated shapes are large enough to stand out within their service. */
   BY_METHOD,
   /** The part of {@link #BY_METHOD} that a follower forwards or relays. */
@@ -41,7 +44,7 @@ enum Plan {
       List<String> generated = catalog.generatedNames(endpoint);
       int turn = endpoints.indexOf(endpoint);
       names.addAll(
-          this == MIXED && !generated.isEmpty()
+          isMixed() && !generated.isEmpty()
               ? List.of(generated.get(turn % generated.size()))
               : generated);
       names.stream()
@@ -73,6 +76,7 @@ enum Plan {
           one.behavior != Behavior.UNREAD_SOCKET
               && (!one.http1 || one.behavior.isSlow())
               && (one.behavior != Behavior.NORMAL || !shape.isGenerated());
+      case SHORT -> one.behavior == behaviorInShortRun(shape, one);
       case FORWARDED ->
           one.endpoint.grpc()
               && (one.behavior == Behavior.PAUSED_APPLY
@@ -83,6 +87,21 @@ enum Plan {
     };
   }
 
+  private boolean isMixed() {
+    return this == MIXED || this == SHORT;
+  }
+
+  /** Together these hold unfinished requests, queued work and unread responses at each listener. */
+  private static Behavior behaviorInShortRun(Shape shape, Case one) {
+    if (one.http1) {
+      return Behavior.SLOW_RESPONSE;
+    }
+    if (shape.isGenerated()) {
+      return Behavior.PAUSED_APPLY;
+    }
+    return one.shape.equals(Samples.MIN) ? Behavior.SLOW_REQUEST : Behavior.SLOW_RESPONSE;
+  }
+
   private String group(Shape shape, Case one) {
     Endpoint endpoint = one.endpoint;
     boolean isMin = one.shape.equals(Samples.MIN);
@@ -90,7 +109,7 @@ enum Plan {
     if (this == SELECTED) {
       return shape.toString();
     }
-    if (this == MIXED) {
+    if (isMixed()) {
       return all
           + (one.http1 ? "any" : shape.isGenerated() ? "generated" : isMin ? "min" : "large");
     }
