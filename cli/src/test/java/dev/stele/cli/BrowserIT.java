@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A real browser runs one page from two loopback origins against a node without permissions. The
  * origin in {@code web.origins} shows that the page's requests work, and then opens the other one.
  */
+@Tag("ci")
 final class BrowserIT {
   private static final String PAGE =
       """

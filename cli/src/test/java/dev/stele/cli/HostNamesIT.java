@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A cluster with Ed25519 certificates, under host names that resolve but that gRPC or the JDK would
  * reject. It runs in a process of its own, because a JVM reads its hosts file only once.
  */
+@Tag("ci")
 final class HostNamesIT {
   /** From Docker Compose; with a last label that starts with a digit; the scheme of a resolver. */
   private static final List<String> HOSTS = List.of("stele_n0_1", "n1.2nd", "stele");

@@ -19,6 +19,8 @@ import java.util.stream.Collectors;
 import javax.tools.JavaCompiler;
 import javax.tools.JavaFileObject;
 import javax.tools.SimpleJavaFileObject;
+import javax.tools.StandardJavaFileManager;
+import javax.tools.StandardLocation;
 import javax.tools.ToolProvider;
 
 /** The Java code of a page, compiled as it stands there. */
@@ -27,6 +29,11 @@ final class PageCode {
   private static final Pattern IMPORT = Pattern.compile("(?m)^import .*;$");
   private static final Pattern TYPE = Pattern.compile("(?m)^(?:\\w+ )*(?:class|record) (\\w+)");
   private static final String STORE = StoreClient.class.getName() + " store";
+  private static final JavaCompiler COMPILER = ToolProvider.getSystemJavaCompiler();
+
+  /** Shared, because opening the jars of the class path takes longer than compiling an example. */
+  private static final StandardJavaFileManager FILES =
+      COMPILER.getStandardFileManager(null, null, null);
 
   private final Path directory;
 
@@ -82,16 +89,15 @@ final class PageCode {
   /** Compiles a block that declares a class. */
   URLClassLoader compile(String name, String source) throws IOException {
     Path classes = Files.createDirectories(directory.resolve("classes"));
-    JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
-    assertThat(compiler).as("a JDK, not a JRE").isNotNull();
+    FILES.setLocationFromPaths(StandardLocation.CLASS_OUTPUT, List.of(classes));
     StringWriter messages = new StringWriter();
     boolean compiled =
-        compiler
+        COMPILER
             .getTask(
                 messages,
+                FILES,
                 null,
-                null,
-                List.of("-proc:none", "-nowarn", "-d", classes.toString()),
+                List.of("-proc:none", "-nowarn"),
                 null,
                 List.of(new Source(name, source)))
             .call();

@@ -4,11 +4,13 @@ package dev.stele.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Types the console sessions of the README and the quick start into bash. */
+@Tag("ci")
 final class QuickStartIT {
   @ParameterizedTest
   @ValueSource(strings = {"README.md", "docs/guides/quick-start.md"})

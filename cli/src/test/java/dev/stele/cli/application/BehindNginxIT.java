@@ -16,10 +16,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** nginx limits a request body to 1 MiB by default, and counts a whole stream as one request. */
+@Tag("ci")
 final class BehindNginxIT {
   private static final Path NGINX = Path.of("/usr/sbin/nginx");
 

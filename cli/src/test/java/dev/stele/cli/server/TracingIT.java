@@ -14,10 +14,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code stele server} from the shipped jars, with and without {@code trace.endpoint}. */
+@Tag("ci")
 final class TracingIT {
   private static final Duration PATIENCE = Duration.ofSeconds(90);
   private static final String SPAN = "1".repeat(16);

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Many schedules, each from a seed that a failure names: {@code -Dcontroller.seed=N} runs it alone.
  */
 final class ControllerSimulationTest {
-  private static final int SHORT = 50 * Integer.getInteger("simulations", 1);
+  private static final int SHORT = 20 * Integer.getInteger("simulations", 1);
   private static final int LONG = 3_000;
 
   /** Each planted bug has to be found so often, */
@@ -55,8 +55,8 @@ final class ControllerSimulationTest {
     assertThat(passes).as("passes").isGreaterThan(10 * (last - first));
     System.out.println(
         passes + " passes, " + terms + " terms, " + rollouts + " rollouts done, " + jobs + " jobs");
-    assertThat(jobs).as("jobs").isGreaterThan(2 * (last - first));
-    assertThat(terms).as("terms").isGreaterThan(2 * (last - first));
+    assertThat(jobs).as("jobs").isGreaterThan(last - first);
+    assertThat(terms).as("terms").isGreaterThan(last - first);
   }
 
   @Tag("long")

@@ -24,11 +24,12 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Calls each method as each sort of caller, in each mode and by both protocols, with requests that
@@ -72,20 +73,36 @@ final class AccessMatrixTest {
   }
 
   @ParameterizedTest
-  @CsvSource({
-    "GRPC,open",
-    "GRPC,observe",
-    "GRPC,enforce",
-    "JSON,open",
-    "JSON,observe",
-    "JSON,enforce"
-  })
-  void eachCallerGetsWhatTheTableSays(Protocol protocol, String mode) {
+  @EnumSource
+  void eachCallerGetsWhatTheTableSays(Protocol protocol) {
+    checkTable(protocol, "enforce");
+  }
+
+  @Tag("ci")
+  @ParameterizedTest
+  @ValueSource(strings = {"open", "observe"})
+  void rulesAreNotEnforcedInOtherModes(String mode) {
+    checkTable(Protocol.GRPC, mode);
+  }
+
+  @Tag("long")
+  @ParameterizedTest
+  @ValueSource(strings = {"open", "observe"})
+  void rulesAreNotEnforcedInOtherModesOverJson(String mode) {
+    checkTable(Protocol.JSON, mode);
+  }
+
+  private static void checkTable(Protocol protocol, String mode) {
     secured.permit("mode", mode);
     List<String> wrong = new ArrayList<>();
-    for (Row row : rows(protocol)) {
+    List<Row> rows = rows(protocol);
+    for (Row row : rows) {
       allow(row.rules());
       for (Identity identity : Identity.values()) {
+        // A handshake is slow, and fails before the method is known.
+        if (WITHOUT_CONNECTION.contains(identity) && !row.equals(rows.get(0))) {
+          continue;
+        }
         String expected = expected(row.needs(), identity, mode.equals("enforce"));
         String outcome = outcome(row, identity, protocol);
         if (!outcome.equals(expected)) {

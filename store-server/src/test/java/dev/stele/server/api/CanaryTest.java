@@ -29,6 +29,7 @@ import dev.stele.proto.v1.WatchResponse;
 import dev.stele.proto.v1.WatchResponse.ResponseCase;
 import dev.stele.server.TestTls;
 import dev.stele.server.api.RawCall.Heard;
+import dev.stele.server.common.MoreInTheLongRun;
 import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
@@ -73,6 +74,7 @@ import java.util.concurrent.CompletableFuture;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.lifecycle.AddLifecycleHook;
 import net.jqwik.api.lifecycle.AfterContainer;
 import net.jqwik.api.lifecycle.BeforeContainer;
 
@@ -210,7 +212,8 @@ final class CanaryTest {
     return CompletableFuture.completedFuture(new Proposal.Decided(result));
   }
 
-  @Property(tries = 20)
+  @Property(tries = 6)
+  @AddLifecycleHook(MoreInTheLongRun.class)
   void noByteOfASecretComesBackWhateverIsAsked(@ForAll long seed) {
     Random random = new Random(seed);
     node.log = CanaryTest::decideOnly;

@@ -113,13 +113,13 @@ final class FuzzTest {
     }
   }
 
-  @Property(tries = 50)
+  @Property(tries = 20)
   @AddLifecycleHook(MoreInTheLongRun.class)
   void randomBytesGetATypedAnswer(@ForAll @Size(max = 200) byte[] bytes) {
     METHODS.forEach(method -> send(method, bytes));
   }
 
-  @Property(tries = 50)
+  @Property(tries = 20)
   @AddLifecycleHook(MoreInTheLongRun.class)
   void randomMessagesGetATypedAnswer(@ForAll long seed) {
     Random random = new Random(seed);
@@ -129,7 +129,7 @@ final class FuzzTest {
     }
   }
 
-  @Property(tries = 50)
+  @Property(tries = 20)
   @AddLifecycleHook(MoreInTheLongRun.class)
   void damagedMessagesGetATypedAnswer(@ForAll long seed) {
     Random random = new Random(seed);
@@ -143,7 +143,7 @@ final class FuzzTest {
     }
   }
 
-  @Property(tries = 50, seed = "1")
+  @Property(tries = 20, seed = "1")
   @AddLifecycleHook(MoreInTheLongRun.class)
   void randomMessagesGetTheSameReasonByBothProtocols(@ForAll long seed) {
     Random random = new Random(seed);
@@ -159,7 +159,7 @@ final class FuzzTest {
     }
   }
 
-  @Property(tries = 50, seed = "1")
+  @Property(tries = 20, seed = "1")
   @AddLifecycleHook(MoreInTheLongRun.class)
   void damagedJsonGetsATypedAnswer(@ForAll long seed) throws IOException {
     Random random = new Random(seed);

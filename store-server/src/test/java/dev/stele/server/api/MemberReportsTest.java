@@ -35,6 +35,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What members say of themselves, again and again, and what of it reaches the log. */
@@ -116,6 +117,7 @@ final class MemberReportsTest {
   }
 
   @Test
+  @Tag("ci")
   void tenThousandMembersBelowTheThresholdPutNothingIntoTheLog() {
     register(MEMBERS);
     long index = node.store.applied().index();
@@ -131,6 +133,7 @@ final class MemberReportsTest {
   }
 
   @Test
+  @Tag("ci")
   void tenThousandMembersBeyondTheThresholdWriteNoMoreThanTheBudget() {
     register(MEMBERS);
     long revision = node.revision();

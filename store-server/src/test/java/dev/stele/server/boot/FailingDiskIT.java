@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.stele.server.boot.FaultPolicies.ProcessFaults;
 import io.grpc.StatusRuntimeException;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -13,6 +14,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Runs a server process whose disk fails: once under the Raft log, and once under the store. */
 @Timeout(180)
+@Tag("ci")
 final class FailingDiskIT {
   private static final int MOST_PUTS = 5_000;
 

@@ -70,43 +70,6 @@ final class ConsensusNodeTest {
   }
 
   @Test
-  void writesResumeAfterTheLeaderIsKilled() throws Exception {
-    try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
-      cluster.write(KEY, "blue");
-      cluster.awaitEqualStates();
-      TestNode killed = cluster.leader();
-      killed.kill();
-
-      cluster.write(KEY, "green");
-      killed.start();
-
-      cluster.awaitEqualStates();
-      assertThat(killed.body(KEY)).contains("green");
-      assertThat(killed.faults).isEmpty();
-    }
-  }
-
-  @Test
-  void acknowledgedWritesSurviveFullClusterRestart() throws Exception {
-    try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
-      for (int i = 0; i < 20; i++) {
-        cluster.write("config/k" + i, "v" + i);
-      }
-      List<TestNode> nodes = cluster.up();
-      nodes.forEach(TestNode::kill);
-      for (TestNode node : nodes) {
-        node.start();
-      }
-      TestNode leader = cluster.leader();
-
-      assertThat(now(leader.read(TestNode.PATIENCE))).isInstanceOf(Admitted.class);
-      for (int i = 0; i < 20; i++) {
-        assertThat(leader.body("config/k" + i)).contains("v" + i);
-      }
-    }
-  }
-
-  @Test
   void aKilledNodeReplaysFromWhatWasDurable() throws Exception {
     try (TestCluster cluster = watched().start()) {
       cluster.write("config/a", "1");

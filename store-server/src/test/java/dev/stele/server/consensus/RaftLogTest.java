@@ -13,7 +13,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -108,7 +110,10 @@ final class RaftLogTest {
 
       assertThat(node.faults).hasSize(1);
       assertThat(node.faults.get(0)).contains("cannot write the Raft log");
-      assertThat(now(node.write("config/after", "1"))).isNotInstanceOf(Proposal.Decided.class);
+      long deadlineNanos = TestNode.deadlineNanos(Duration.ofSeconds(1));
+      assertThat(
+              now(node.consensus.log().propose(TestNode.put("config/after", "1"), deadlineNanos)))
+          .isNotInstanceOf(Proposal.Decided.class);
     }
   }
 
@@ -128,7 +133,12 @@ final class RaftLogTest {
 
   private static void fillUntilItStops(TestNode node) throws Exception {
     for (int i = 0; i < WRITES_OF_THREE_FILES && node.faults.isEmpty(); i++) {
-      assertThat(now(node.write("config/fill", BODY))).isNotNull();
+      // The write that meets the failure is pending until its deadline.
+      CompletableFuture<Proposal> write = node.write("config/fill", BODY);
+      await()
+          .atMost(TestNode.PATIENCE)
+          .pollInterval(Duration.ofMillis(2))
+          .until(() -> write.isDone() || !node.faults.isEmpty());
     }
     await().atMost(TestNode.PATIENCE).until(() -> !node.faults.isEmpty());
   }

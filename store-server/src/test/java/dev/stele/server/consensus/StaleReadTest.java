@@ -37,47 +37,13 @@ final class StaleReadTest {
   @TempDir Path directory;
 
   @Test
-  void deposedLeaderDoesNotServeLinearizableRead() throws Exception {
+  void deposedLeaderServesNoLinearizableReadUntilItHasRejoined() throws Exception {
     try (TestCluster cluster = clusterThatBelievesLong()) {
       TestNode old = firstLeader(cluster);
       assertThat(now(old.write(KEY, "blue"))).isInstanceOf(Proposal.Decided.class);
       // After this read Ratis asks no other node any more.
-      assertThat(now(old.read(TestNode.PATIENCE))).isInstanceOf(Admitted.class);
-      assertThat(old.body(KEY)).contains("blue");
-
-      cluster.links.isolate(old.id);
-      cluster.write(KEY, "green");
-
-      assertStillBelieves(old);
-      Admission admission = now(old.read(READ_DEADLINE));
-      assertStillBelieves(old);
-      assertThat(old.body(KEY)).as("what an admitted read would have seen").contains("blue");
-      assertThat(admission).isInstanceOf(Denied.class);
-    }
-  }
-
-  @Test
-  void deposedLeaderReadsNewValueAfterRejoining() throws Exception {
-    try (TestCluster cluster = clusterThatBelievesLong()) {
-      TestNode old = firstLeader(cluster);
-      assertThat(now(old.write(KEY, "blue"))).isInstanceOf(Proposal.Decided.class);
-      cluster.links.isolate(old.id);
-      cluster.write(KEY, "green");
-      assertStillBelieves(old);
-
-      cluster.links.heal(old.id);
-
-      assertThat(now(old.read(TestNode.PATIENCE))).isInstanceOf(Admitted.class);
-      assertThat(old.body(KEY)).contains("green");
-    }
-  }
-
-  @Test
-  void plainRatisReadReturnsStaleValue() throws Exception {
-    try (TestCluster cluster = clusterThatBelievesLong()) {
-      TestNode old = firstLeader(cluster);
-      assertThat(now(old.write(KEY, "blue"))).isInstanceOf(Proposal.Decided.class);
       assertThat(ratisAdmits(old, 1)).isTrue();
+      assertThat(now(old.read(TestNode.PATIENCE))).isInstanceOf(Admitted.class);
       assertThat(old.body(KEY)).contains("blue");
 
       cluster.links.isolate(old.id);
@@ -85,8 +51,15 @@ final class StaleReadTest {
 
       assertStillBelieves(old);
       assertThat(ratisAdmits(old, 2)).as("Ratis lets the stale read through").isTrue();
-      assertThat(old.body(KEY)).as("and this is what it reads").contains("blue");
+      Admission admission = now(old.read(READ_DEADLINE));
       assertStillBelieves(old);
+      assertThat(old.body(KEY)).as("what an admitted read would have seen").contains("blue");
+      assertThat(admission).isInstanceOf(Denied.class);
+
+      cluster.links.heal(old.id);
+
+      assertThat(now(old.read(TestNode.PATIENCE))).isInstanceOf(Admitted.class);
+      assertThat(old.body(KEY)).contains("green");
     }
   }
 

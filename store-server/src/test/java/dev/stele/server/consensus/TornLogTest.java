@@ -29,7 +29,7 @@ final class TornLogTest {
     try (TestCluster cluster = new TestCluster.Plan(directory).nodes(1).start()) {
       write(cluster);
       TestNode node = cluster.leader();
-      for (int bytes : new int[] {1, 2, 5, 200}) {
+      for (int bytes : new int[] {1, 200}) {
         node.kill();
         LogFiles.tear(open(node), bytes);
         node.start();

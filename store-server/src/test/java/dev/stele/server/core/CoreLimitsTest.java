@@ -37,6 +37,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Each limit of the core, exactly reached and exceeded by one. */
@@ -80,6 +81,7 @@ final class CoreLimitsTest {
   }
 
   @Test
+  @Tag("ci")
   void oneCommandDeletesAHundredThousandFactsAndNotOneMore() {
     Command all = deletePrefix("desired/");
     View atLimit = new Synthetic(Limits.DELETE_MAX_FACTS, 0, Usage.NONE);

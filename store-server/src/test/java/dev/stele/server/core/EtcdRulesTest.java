@@ -46,6 +46,7 @@ import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The limits, feature level and compaction rules of the etcd commands. */
@@ -200,6 +201,7 @@ final class EtcdRulesTest {
   }
 
   @Test
+  @Tag("ci")
   void aDeleteIsLimitedInTheBytesOfItsKeys() {
     form(4);
     int most = (int) (Limits.ETCD_DELETE_MAX_KEY_BYTES / Limits.ETCD_KEY_MAX_BYTES);

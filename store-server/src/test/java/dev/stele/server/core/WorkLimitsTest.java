@@ -42,6 +42,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The limits of the work budget, at feature level 4 and below it. */
@@ -52,6 +53,7 @@ final class WorkLimitsTest {
       new Put(Key.of("config/a"), Bytes.EMPTY, Expect.ANYTHING, Optional.empty(), List.of());
 
   @Test
+  @Tag("ci")
   void aCommandVisitsAMillionRowsAndNotOneMore() {
     // The scan itself costs one row.
     int most = (int) Limits.COMMAND_MAX_ROWS - 1;
@@ -93,6 +95,7 @@ final class WorkLimitsTest {
   }
 
   @Test
+  @Tag("ci")
   void aDeleteIsRefusedIfItsChangesNeedTooMuchMemory() {
     int facts = Limits.DELETE_MAX_FACTS;
     assertThat(decide(new Rows(4, facts, "k".repeat(300), false), DELETE).results())

@@ -42,6 +42,7 @@ final class CrashPointsIT {
   }
 
   @Test
+  @Tag("ci")
   void stateIsRecoveredAfterPowerLossAtAnyPoint() throws Exception {
     try (LoopDisk disk = LoopDisk.makeOrSkip(directory)) {
       Campaign.Report report =

@@ -23,6 +23,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Reads outside the log have no meter. Their deadline bounds their time, so they must check it for
  * every row that they pass, and they may keep only what they return.
  */
+@Tag("ci")
 final class ReadBudgetTest {
   /** Heap of a returned fact without its key and body. */
   private static final long FACT_BYTES = 256;

@@ -23,10 +23,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The number of files and the size of the MANIFEST do not grow with the number of flushes. */
+@Tag("ci")
 final class FileMergerTest {
   private static final int FLUSHES = 150;
 

@@ -27,6 +27,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -38,6 +39,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * really retain. {@code -Dbudget.seed=N} repeats a run.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("ci")
 final class WorkBudgetTest {
   private static final long SEED = Long.getLong("budget.seed", new Random().nextLong());
   private static final int ROUNDS = Integer.getInteger("simulations", 1);

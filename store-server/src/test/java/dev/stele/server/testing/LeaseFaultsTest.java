@@ -82,6 +82,7 @@ final class LeaseFaultsTest {
   }
 
   @Test
+  @Tag("long")
   void aLeaseThatIsRenewedOutlivesALeaderThatIsCutOffAndNobodyElseGetsIt() throws Exception {
     int old = STORE.leader();
     int other = (old + 1) % 3;

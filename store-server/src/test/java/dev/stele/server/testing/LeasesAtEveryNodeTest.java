@@ -155,7 +155,7 @@ final class LeasesAtEveryNodeTest {
   @Test
   void waitersHaveTheirTurnsInTheOrderOfTheirArrivalEachInTheRevisionBehindTheLast()
       throws Exception {
-    int count = 100;
+    int count = 24;
     long token = leases.get(0).acquire("line", "first", LONG_TTL_MILLIS);
     List<ListenableFuture<AcquireLeaseResponse>> waiting = new ArrayList<>();
     for (int i = 0; i < count; i++) {

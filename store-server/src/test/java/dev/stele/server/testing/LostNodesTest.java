@@ -20,6 +20,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What a cluster preserves, and what it refuses, when nodes fail. */
@@ -106,6 +107,7 @@ final class LostNodesTest {
   }
 
   @Test
+  @Tag("long")
   void stoppedClusterResumesWithItsState() throws InterruptedException {
     long revision = clients[0].put("config/a", "kept").getRevision();
     IntStream.range(0, 3).forEach(cluster::stop);
@@ -170,6 +172,7 @@ final class LostNodesTest {
   }
 
   @Test
+  @Tag("long")
   void partitionedLeaderServesNoStaleRead() throws InterruptedException {
     int old = cluster.awaitLeader(SOON);
     int other = (old + 1) % 3;

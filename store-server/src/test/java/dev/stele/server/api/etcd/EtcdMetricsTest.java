@@ -4,6 +4,7 @@ package dev.stele.server.api.etcd;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.stele.proto.etcd.PutRequest;
 import dev.stele.server.testing.FreePorts;
 import dev.stele.server.testing.LocalCluster;
 import java.io.IOException;
@@ -15,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
@@ -117,7 +119,13 @@ final class EtcdMetricsTest {
                   .containsEntry("etcd_server_has_leader", 0.0)
                   .containsEntry("etcd_server_is_leader", 0.0));
       etcd.with("hasleader", "true");
-      assertThatThrownBy(() -> etcd.put("a", "2")).hasMessageContaining("UNAVAILABLE");
+      // A put that arrives just after the leader was lost waits for the next one until its
+      // deadline.
+      PutRequest put = PutRequest.newBuilder().setKey(EtcdCaller.bytes("a")).build();
+      eventually(
+          () ->
+              assertThatThrownBy(() -> etcd.kv().withDeadlineAfter(1, TimeUnit.SECONDS).put(put))
+                  .hasMessageContaining("UNAVAILABLE: etcdserver: no leader"));
       awaitPositive(
           cluster,
           "etcd_server_proposals_failed_total",

@@ -36,6 +36,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -43,6 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A leader below feature level 4 may have put more changes into one entry than fit into the heap.
  * Such an entry is stored in parts, and a crash between them loses and repeats nothing.
  */
+@Tag("ci")
 final class OversizedEntryTest {
   /** With long keys, one delete of this many facts exceeds what an entry may retain. */
   private static final int FACTS = 30_000;

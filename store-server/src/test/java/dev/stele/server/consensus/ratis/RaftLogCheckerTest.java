@@ -60,7 +60,11 @@ final class RaftLogCheckerTest {
 
   @Test
   void aNewNodeHasNothingToCheck() throws IOException {
-    new RaftLogChecker("n1", raft.resolve("not-yet"), GROUP, LogPosition.NONE).run();
+    Path missing = raft.resolve("not-yet");
+
+    new RaftLogChecker("n1", missing, GROUP, LogPosition.NONE).run();
+
+    assertThat(missing).doesNotExist();
   }
 
   @ParameterizedTest
@@ -68,7 +72,7 @@ final class RaftLogCheckerTest {
   void tornRecordBeforeZerosIsTruncated(int entryBytes) throws IOException {
     Written log = files.open(0, 100, 700, entryBytes);
     byte[] whole = log.bytes();
-    for (int cut = log.offset(2) + 1; cut < log.end(); cut++) {
+    for (int cut : positions(log.offset(2) + 1, log.end(), 16)) {
       byte[] torn = whole.clone();
       Arrays.fill(torn, cut, torn.length, (byte) 0);
       assertCutOff(log, torn, whole);
@@ -80,7 +84,7 @@ final class RaftLogCheckerTest {
   void tornRecordAtEndOfFileIsTruncated(int entryBytes) throws IOException {
     Written log = files.open(0, 100, 700, entryBytes);
     byte[] whole = log.bytes();
-    for (int cut = log.offset(2) + 1; cut < log.end(); cut++) {
+    for (int cut : positions(log.offset(2) + 1, log.end(), 16)) {
       assertCutOff(log, Arrays.copyOf(whole, cut), whole);
     }
   }
@@ -129,7 +133,7 @@ final class RaftLogCheckerTest {
     Written log = files.open(0, 100, 700, 120);
     byte[] padded = log.bytes();
     byte[] exact = Arrays.copyOf(padded, log.end());
-    for (int bit = log.offset(2) * 8; bit < log.end() * 8; bit++) {
+    for (int bit : positions(log.offset(2) * 8, log.end() * 8, 40)) {
       for (byte[] whole : new byte[][] {padded, exact}) {
         byte[] damaged = whole.clone();
         damaged[bit / 8] ^= (byte) (1 << bit % 8);
@@ -167,7 +171,7 @@ final class RaftLogCheckerTest {
   void anyByteThatChangedBeforeAWholeRecordIsRefused() throws IOException {
     Written log = files.open(0, 100, 300, 120);
     byte[] whole = log.bytes();
-    for (int at = log.offset(1); at < log.offset(2); at++) {
+    for (int at : positions(log.offset(1), log.offset(2), 8)) {
       for (int value : new int[] {whole[at] ^ 0x10, ~whole[at], 0}) {
         byte[] damaged = whole.clone();
         damaged[at] = (byte) value;
@@ -367,6 +371,17 @@ final class RaftLogCheckerTest {
     files.open(0, 10);
     Path other = Files.createDirectory(raft.resolve(RaftDirectory.groupId("other")));
     refused(-1).hasMessageContaining(other + " is the Raft log of another cluster");
+  }
+
+  /**
+   * Each check syncs the file. So the short run takes only a record's edges, which hold its length
+   * and checksum, and every 29th position between them.
+   */
+  private static int[] positions(int from, int to, int edge) {
+    int step = Integer.getInteger("simulations", 1) > 1 ? 1 : 29;
+    return IntStream.range(from, to)
+        .filter(at -> at < from + edge || at >= to - edge || at % step == 0)
+        .toArray();
   }
 
   private void assertCutOff(Written log, byte[] torn, byte[] whole) throws IOException {
