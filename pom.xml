@@ -54,12 +54,14 @@
     <project.reporting.outputEncoding>UTF-8</project.reporting.outputEncoding>
     <!-- Fixed, so that two builds of one commit give the same bytes; moved at each release. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
-    <!-- What takes long and proves a promise once more is left to -Plong, with nine in ten simulated schedules. -->
-    <tests.left-out>long</tests.left-out>
+    <!-- The tags that -Pci and -Plong add. CONTRIBUTING.md says which tests have them. -->
+    <tests.left-out>ci,long</tests.left-out>
     <tests.simulations>1</tests.simulations>
     <tests.tries>300</tests.tries>
-    <!-- Error Prone takes minutes to check the tests, so only -Plong includes them, and .ci/run the new ones. -->
-    <errorprone.left-out>target/generated-|src/test/</errorprone.left-out>
+    <!-- Each JVM costs seconds of CPU to warm up. Only modules whose tests mostly wait have more. -->
+    <tests.forks>2</tests.forks>
+    <!-- .ci/run adds the files that have already passed. -->
+    <errorprone.left-out>target/generated-</errorprone.left-out>
     <!--
       No test runs the same code long enough to gain from the second compiler, or from a collector with threads. That
       collector leaves no garbage behind here, since tests of leaks measure the heap.
@@ -67,7 +69,7 @@
     <tests.jvm>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:MarkSweepDeadRatio=0 ${jvm.pages} ${tests.common-pool}</tests.jvm>
     <!-- Tests make blocking calls with supplyAsync. On JDK 25 with two CPUs, these would share a single thread. -->
     <tests.common-pool>-Djava.util.concurrent.ForkJoinPool.common.parallelism=64</tests.common-pool>
-    <!-- For tests and compilers. .ci/run asks for large pages where the kernel has them; elsewhere the JVM would complain. -->
+    <!-- .ci/run asks for large pages where the kernel has them; elsewhere the JVM would complain. -->
     <jvm.pages>-XX:-UseLargePages</jvm.pages>
     <!-- Each module names its own. -->
     <automatic.module.name>dev.stele.parent</automatic.module.name>
@@ -554,8 +556,7 @@
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
             <!-- The same order on every machine: the default is that of the files on the disk. -->
             <runOrder>alphabetical</runOrder>
-            <!-- Most of them wait for others most of the time. Those that load real processes (*IT) run alone. -->
-            <forkCount>5</forkCount>
+            <forkCount>${tests.forks}</forkCount>
             <argLine>${tests.jvm}</argLine>
             <trimStackTrace>true</trimStackTrace>
             <excludedGroups>${tests.left-out}</excludedGroups>
@@ -764,6 +765,13 @@
   </build>
 
   <profiles>
+    <!-- The tests of .ci/run. -->
+    <profile>
+      <id>ci</id>
+      <properties>
+        <tests.left-out>long</tests.left-out>
+      </properties>
+    </profile>
     <!-- All tests: CONTRIBUTING.md says what that adds. -->
     <profile>
       <id>long</id>
@@ -771,7 +779,6 @@
         <tests.left-out>none</tests.left-out>
         <tests.simulations>10</tests.simulations>
         <tests.tries>10000</tests.tries>
-        <errorprone.left-out>target/generated-</errorprone.left-out>
       </properties>
     </profile>
     <!--
@@ -883,48 +890,14 @@
               <groupId>org.apache.maven.plugins</groupId>
               <artifactId>maven-compiler-plugin</artifactId>
               <configuration>
-                <!-- Error Prone looks into javac, which a forked one can be told to allow on every JDK. -->
-                <fork>true</fork>
-                <executable>${java.home}/bin/javac</executable>
-                <compilerArgs>
+                <compilerArgs combine.children="append">
                   <!--
                     Named one by one, so that every JDK warns of the same. Left out as noise: processing, serial,
                     classfile, options, overloads, path, and try (AutoCloseable held for its scope only).
                   -->
                   <arg>-Xlint:auxiliaryclass,cast,deprecation,dep-ann,divzero,empty,fallthrough,finally,overrides,preview,rawtypes,removal,static,strictfp,synchronization,text-blocks,unchecked,varargs</arg>
                   <arg>-Werror</arg>
-                  <arg>-XDstringConcat=inline</arg>
-                  <arg>-XDcompilePolicy=simple</arg>
-                  <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                  <arg>--should-stop=ifError=FLOW</arg>
-                  <!--
-                    Javadoc may begin with its subject: MissingSummary would force boilerplate. DefaultLocale is off by
-                    default: numbers would be written in the digits of the machine's language.
-                  -->
-                  <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/(${errorprone.left-out}).* -Xep:MissingSummary:OFF -Xep:DefaultLocale:WARN</arg>
-                  <!-- Half of the processor time, and no longer. -->
-                  <arg>-J-XX:+UseSerialGC</arg>
-                  <arg>-J-XX:TieredStopAtLevel=1</arg>
-                  <arg>-J-Xms512m</arg>
-                  <arg>-J${jvm.pages}</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
                 </compilerArgs>
-                <annotationProcessorPaths>
-                  <path>
-                    <groupId>com.google.errorprone</groupId>
-                    <artifactId>error_prone_core</artifactId>
-                    <version>${errorprone.version}</version>
-                  </path>
-                </annotationProcessorPaths>
               </configuration>
             </plugin>
           </plugins>
@@ -957,20 +930,40 @@
               </execution>
             </executions>
           </plugin>
-          <plugin>
-            <groupId>com.diffplug.spotless</groupId>
-            <artifactId>spotless-maven-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>format</id>
-                <phase>verify</phase>
-                <goals>
-                  <goal>check</goal>
-                </goals>
-              </execution>
-            </executions>
-          </plugin>
         </plugins>
+      </build>
+    </profile>
+    <!-- Error Prone, which takes several times as long as the compiler. .mvn/jvm.config gives it access to javac. -->
+    <profile>
+      <id>analysis</id>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <compilerArgs combine.children="append">
+                  <arg>-XDcompilePolicy=simple</arg>
+                  <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+                  <arg>--should-stop=ifError=FLOW</arg>
+                  <!--
+                    Javadoc may begin with its subject: MissingSummary would force boilerplate. DefaultLocale is off by
+                    default: numbers would be written in the digits of the machine's language.
+                  -->
+                  <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/(${errorprone.left-out}).* -Xep:MissingSummary:OFF -Xep:DefaultLocale:WARN</arg>
+                </compilerArgs>
+                <annotationProcessorPaths>
+                  <path>
+                    <groupId>com.google.errorprone</groupId>
+                    <artifactId>error_prone_core</artifactId>
+                    <version>${errorprone.version}</version>
+                  </path>
+                </annotationProcessorPaths>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
       </build>
     </profile>
     <!--

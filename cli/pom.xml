@@ -16,6 +16,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.cli</automatic.module.name>
+    <tests.forks>5</tests.forks>
   </properties>
 
   <dependencies>
@@ -312,4 +313,35 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <id>ci</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <!-- Halves the CPU time of each node that a test starts with the launcher. -->
+                <id>archive-classes</id>
+                <phase>pre-integration-test</phase>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <configuration>
+                  <executable>${project.basedir}/../stele</executable>
+                  <commandlineArgs>--archive-classes</commandlineArgs>
+                  <environmentVariables>
+                    <STELE_NO_BUILD>1</STELE_NO_BUILD>
+                  </environmentVariables>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -69,7 +69,6 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <fork>false</fork>
           <showWarnings>false</showWarnings>
           <showDeprecation>false</showDeprecation>
           <compilerArgs combine.self="override">

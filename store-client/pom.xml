@@ -18,6 +18,7 @@
     <automatic.module.name>dev.stele.client</automatic.module.name>
     <!-- Without "lib" in it: Netty's native code takes its package to begin behind the last one. -->
     <inside>dev.stele.client.internal.inside</inside>
+    <tests.forks>3</tests.forks>
   </properties>
 
   <dependencies>

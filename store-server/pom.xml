@@ -16,6 +16,7 @@
 
   <properties>
     <automatic.module.name>dev.stele.server</automatic.module.name>
+    <tests.forks>5</tests.forks>
   </properties>
 
   <dependencies>
