@@ -14,7 +14,9 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.HelpCommand;
 import picocli.CommandLine.IVersionProvider;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.TypeConversionException;
@@ -102,17 +104,27 @@ public final class CommandRunner {
     commands.setExpandAtFiles(false);
     commands.setUsageHelpAutoWidth(true);
     commands.registerConverter(Duration.class, CommandRunner::duration);
-    addHelp(commands);
+    attach(terminal, commands);
     return commands;
   }
 
-  private static void addHelp(CommandLine parent) {
-    for (CommandLine command : parent.getSubcommands().values()) {
-      if (!(command.getCommand() instanceof HelpCommand)) {
-        command.getCommandSpec().mixinStandardHelpOptions(true);
-        command.getCommandSpec().versionProvider(new Version());
-        addHelp(command);
+  private static void attach(Terminal terminal, CommandLine command) {
+    if (command.getCommand() instanceof CliCommand own) {
+      own.attach(terminal);
+    }
+    for (CommandLine below : command.getSubcommands().values()) {
+      if (!(below.getCommand() instanceof HelpCommand)) {
+        addHelp(below.getCommandSpec());
+        attach(terminal, below);
       }
+    }
+  }
+
+  private static void addHelp(CommandSpec command) {
+    command.mixinStandardHelpOptions(true).versionProvider(new Version());
+    UsageMessageSpec help = command.usageMessage().synopsisSubcommandLabel("COMMAND");
+    if (help.footer().length > 0 && help.footerHeading().isEmpty()) {
+      help.footerHeading("%nExamples:%n");
     }
   }
 

@@ -18,7 +18,7 @@ public final class Main {
       // on the class path for a logger, which takes 0.1 s.
       Runtime.getRuntime().halt(PlainArguments.run(plain, terminal, args));
     }
-    CommandRunner.main(args, within -> Cli.commands(within, args));
+    CommandRunner.main(args, unused -> Cli.selectable(args));
   }
 
   /**

@@ -33,7 +33,7 @@ public final class ShortCommands {
         Main.silenceLibraries();
         PlainArguments.run(plain, terminal, args);
       } else {
-        CommandRunner.run(terminal, within -> Cli.commands(within, args), args);
+        CommandRunner.run(terminal, unused -> Cli.selectable(args), args);
       }
     }
     Main.main(new String[] {"--help"});

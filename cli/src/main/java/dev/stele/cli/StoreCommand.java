@@ -1,28 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.client.StoreClient;
 import java.time.Duration;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 
 /** A command that sends requests to the cluster. */
-public abstract class StoreCommand implements Callable<Integer> {
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
+public abstract class StoreCommand extends OutputCommand {
 
   @Mixin private StoreOptions store = new StoreOptions();
-
-  protected StoreCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
 
   @Override
   public final Integer call() throws Exception {
@@ -34,12 +23,12 @@ public abstract class StoreCommand implements Callable<Integer> {
 
   /** Opens the client that the command uses. */
   protected StoreClient open(StoreOptions options) {
-    return options.open(terminal);
+    return options.open(terminal());
   }
 
-  /** Consumes the arguments that it recognizes, for commands that are parsed without picocli. */
+  @Override
   protected void take(PlainArguments given) {
-    output.take(given);
+    super.take(given);
     store.take(given);
   }
 
@@ -49,10 +38,6 @@ public abstract class StoreCommand implements Callable<Integer> {
   /** Runs the command. Returns its exit code. */
   protected abstract int run(StoreClient client) throws Exception;
 
-  protected final Terminal terminal() {
-    return terminal;
-  }
-
   /** The request timeout. */
   protected final Duration timeout() {
     return store.timeout();
@@ -60,21 +45,7 @@ public abstract class StoreCommand implements Callable<Integer> {
 
   /** The name of the cluster that this command talks to; null when it has none. */
   protected final @Nullable String context() {
-    return store.target(terminal).context();
-  }
-
-  protected final boolean isJson() {
-    return output.isJson();
-  }
-
-  /** One line on standard output. */
-  protected final void print(String line) {
-    terminal.out().println(line);
-  }
-
-  /** One JSON document on standard output. */
-  protected final void print(JsonNode document) {
-    print(Json.write(document));
+    return store.target(terminal()).context();
   }
 
   /**

@@ -71,4 +71,10 @@ public record Terminal(
   public Path resolve(Path path) {
     return directory.resolve(path).normalize();
   }
+
+  /** Prints progress or a warning on standard error. */
+  public void note(String text) {
+    err.println("stele: " + text);
+    err.flush();
+  }
 }

@@ -73,7 +73,7 @@ final class PlainArgumentsTest {
     if (plain == null) {
       return;
     }
-    CommandLine all = CommandRunner.equip(TERMINAL, Cli.commands(TERMINAL, args));
+    CommandLine all = CommandRunner.equip(TERMINAL, Cli.selectable(args));
     Object parsed;
     try {
       parsed = all.parseArgs(args).subcommand().commandSpec().userObject();

@@ -2,7 +2,6 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.Denials.Denial;
 import dev.stele.client.error.Reason;
 import java.util.List;
@@ -14,13 +13,8 @@ import picocli.CommandLine.Command;
     name = "allow",
     header = "Undo 'stele auth deny'.",
     description = "The caller's granted roles apply again.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele auth allow alice", "  stele auth allow found.crt"})
 public final class AllowCommand extends DenialSubcommand {
-  /** For this terminal. */
-  public AllowCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   boolean denies() {

@@ -16,5 +16,16 @@ import picocli.CommandLine.Command;
           + " client's short name, such as alice. A trailing * is a wildcard, and 'anonymous'"
           + " means callers without credentials."
     },
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = {
+      AuthListCommand.class,
+      GrantCommand.class,
+      RevokeCommand.class,
+      RoleCommands.class,
+      TokenCommands.class,
+      DenyCommand.class,
+      AllowCommand.class,
+      ModeCommand.class,
+      CanCommand.class,
+      WhoAmICommand.class
+    })
 public final class AuthCommand {}

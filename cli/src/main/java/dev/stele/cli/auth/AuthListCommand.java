@@ -4,7 +4,6 @@ package dev.stele.cli.auth;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.Denials.Denial;
 import dev.stele.cli.auth.Token.Stored;
 import dev.stele.cli.output.Json;
@@ -23,13 +22,8 @@ import picocli.CommandLine.Command;
 @Command(
     name = "list",
     header = "List callers, roles and limits.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele auth list", "  stele auth list -o json"})
 public final class AuthListCommand extends AuthSubcommand {
-  /** For this terminal. */
-  public AuthListCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   int work(StoreClient client) throws Exception {

@@ -5,7 +5,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.StoreOptions;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Printable;
 import dev.stele.cli.server.ServiceVariables;
 import dev.stele.client.Fact;
@@ -39,10 +38,6 @@ abstract class AuthSubcommand extends StoreCommand {
               + " Use it for the first grant, or when no admin is left. --endpoints overrides"
               + " the file's addresses.")
   private @Nullable Path node;
-
-  AuthSubcommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected final StoreClient open(StoreOptions options) {
@@ -80,7 +75,7 @@ abstract class AuthSubcommand extends StoreCommand {
   abstract int work(StoreClient client) throws Exception;
 
   final void warn(String text) {
-    terminal().err().println("stele: " + Printable.of(text));
+    note(Printable.of(text));
   }
 
   static AuthFacts read(StoreClient client) throws Exception {

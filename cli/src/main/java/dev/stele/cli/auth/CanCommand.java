@@ -3,7 +3,6 @@ package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.Token.Stored;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
@@ -36,7 +35,6 @@ import picocli.CommandLine.Parameters;
     description =
         "Exits with code 0 for yes and 1 for no. The result is what mode enforce would"
             + " decide.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele auth can alice 'write desired/prod/web'",
       "  stele auth can token:ci 'read desired/'",
@@ -62,11 +60,6 @@ public final class CanCommand extends AuthSubcommand {
       paramLabel = "GROUP",
       description = "A group in the caller's JWT. May be repeated.")
   private List<String> groups = List.of();
-
-  /** For this terminal. */
-  public CanCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   int work(StoreClient client) throws Exception {

@@ -3,7 +3,6 @@ package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.CallerName;
@@ -18,10 +17,6 @@ abstract class DenialSubcommand extends AuthSubcommand {
       description =
           "A caller, or a certificate file, which covers every certificate with the same" + " key.")
   private String who = "";
-
-  DenialSubcommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   final int work(StoreClient client) throws Exception {

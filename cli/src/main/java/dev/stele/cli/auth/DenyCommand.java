@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
-import dev.stele.cli.Terminal;
 import picocli.CommandLine.Command;
 
 /** {@code stele auth deny}. */
@@ -10,13 +9,8 @@ import picocli.CommandLine.Command;
     header = "Deny a caller all access, in every mode and regardless of its roles.",
     description =
         "Its streams end and its connections are closed. For a stolen key, install a new certificate first, then deny the old one: its owner reconnects.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele auth deny alice", "  stele auth deny stolen.crt"})
 public final class DenyCommand extends DenialSubcommand {
-  /** For this terminal. */
-  public DenyCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   boolean denies() {

@@ -2,7 +2,6 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.server.core.model.FeatureLevels;
 import java.util.Optional;
 import java.util.Set;
@@ -13,17 +12,12 @@ import picocli.CommandLine.Command;
 @Command(
     name = "grant",
     header = "Grant roles to callers.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele auth grant deploy alice token:ci",
       "  stele auth grant read,deploy 'spiffe://prod/client/team-*'",
       "  stele auth grant admin alice --as-node server.yaml"
     })
 public final class GrantCommand extends GrantSubcommand {
-  /** For this terminal. */
-  public GrantCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   void check(AuthFacts facts, Set<String> wanted) {

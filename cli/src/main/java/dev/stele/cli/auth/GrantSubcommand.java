@@ -4,7 +4,6 @@ package dev.stele.cli.auth;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.StoreClient;
@@ -29,10 +28,6 @@ abstract class GrantSubcommand extends AuthSubcommand {
       arity = "1..*",
       description = "The callers, such as alice, spiffe://prod/client/alice or token:ci.")
   private List<String> names = List.of();
-
-  GrantSubcommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   final int work(StoreClient client) throws Exception {

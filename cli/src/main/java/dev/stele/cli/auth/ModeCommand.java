@@ -4,7 +4,6 @@ package dev.stele.cli.auth;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.NodeStatus;
 import dev.stele.client.StoreClient;
@@ -29,7 +28,6 @@ import picocli.CommandLine.Parameters;
           + " each caller: 'mode enforce would refuse a call'. Switch to enforce once the"
           + " counts stop growing."
     },
-    footerHeading = "%nExamples:%n",
     footer = {"  stele auth mode", "  stele auth mode observe", "  stele auth mode enforce"})
 public final class ModeCommand extends AuthSubcommand {
   @Parameters(paramLabel = "MODE", arity = "0..1", description = "${COMPLETION-CANDIDATES}")
@@ -52,11 +50,6 @@ public final class ModeCommand extends AuthSubcommand {
     public String toString() {
       return name().toLowerCase(Locale.ROOT);
     }
-  }
-
-  /** For this terminal. */
-  public ModeCommand(Terminal terminal) {
-    super(terminal);
   }
 
   @Override
@@ -117,11 +110,9 @@ public final class ModeCommand extends AuthSubcommand {
               return old;
             });
     if (before == Mode.OPEN && wanted == Mode.ENFORCE) {
-      terminal()
-          .err()
-          .println(
-              "stele: mode observe was not used first, so requests may now be rejected"
-                  + " unexpectedly; 'stele auth mode observe' serves and counts them instead");
+      note(
+          "mode observe was not used first, so requests may now be rejected"
+              + " unexpectedly; 'stele auth mode observe' serves and counts them instead");
     }
     return wanted;
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
-import dev.stele.cli.Terminal;
 import java.util.Collection;
 import picocli.CommandLine.Command;
 
@@ -12,13 +11,8 @@ import picocli.CommandLine.Command;
     description =
         "Applies to every write that has not completed yet. To block a caller regardless"
             + " of its roles, use 'stele auth deny'.",
-    footerHeading = "%nExample:%n",
     footer = "  stele auth revoke deploy alice")
 public final class RevokeCommand extends GrantSubcommand {
-  /** For this terminal. */
-  public RevokeCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   GrantOutcome change(Grants grants, String role, String name) {

@@ -9,7 +9,10 @@ import java.util.List;
 import picocli.CommandLine.Command;
 
 /** {@code stele auth role}. */
-@Command(name = "role", header = "Manage roles.", synopsisSubcommandLabel = "COMMAND")
+@Command(
+    name = "role",
+    header = "Manage roles.",
+    subcommands = {RoleListCommand.class, RoleSetCommand.class, RoleDeleteCommand.class})
 public final class RoleCommands {
   /** For a cluster that defines a role with the name of the built-in one. */
   static final String OWN_BACKUP =

@@ -2,8 +2,6 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
@@ -17,16 +15,10 @@ import picocli.CommandLine.Parameters;
     name = "delete",
     header = "Delete a role.",
     description = "Its callers keep only the rights of their other roles.",
-    footerHeading = "%nExample:%n",
     footer = "  stele auth role delete deploy")
 public final class RoleDeleteCommand extends AuthSubcommand {
   @Parameters(paramLabel = "ROLE", description = "The role's name, such as deploy.")
   private String role = "";
-
-  /** For this terminal. */
-  public RoleDeleteCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   int work(StoreClient client) throws Exception {
@@ -53,11 +45,8 @@ public final class RoleDeleteCommand extends AuthSubcommand {
               grants.dropRole(role);
               return names.size();
             });
-    if (isJson()) {
-      print(Json.object().put("role", role).put("callers", callers));
-    } else {
-      print("role " + role + " deleted; " + callers + " callers had it");
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object().put("role", role).put("callers", callers),
+        "role " + role + " deleted; " + callers + " callers had it");
   }
 }

@@ -6,7 +6,6 @@ import static dev.stele.cli.auth.RoleCommands.table;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.StoreClient;
 import picocli.CommandLine.Command;
@@ -15,13 +14,8 @@ import picocli.CommandLine.Command;
 @Command(
     name = "list",
     header = "List all roles with their rules.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele auth role list", "  stele auth role list -o json"})
 public final class RoleListCommand extends AuthSubcommand {
-  /** For this terminal. */
-  public RoleListCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   int work(StoreClient client) throws Exception {
@@ -31,7 +25,7 @@ public final class RoleListCommand extends AuthSubcommand {
       document.set("roles", json(facts));
       print(document);
     } else {
-      terminal().out().print(table(facts).text());
+      print(table(facts));
     }
     return ExitCode.OK;
   }

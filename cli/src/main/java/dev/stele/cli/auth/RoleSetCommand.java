@@ -4,8 +4,6 @@ package dev.stele.cli.auth;
 import static dev.stele.cli.auth.RoleCommands.OWN_BACKUP;
 import static dev.stele.cli.auth.RoleCommands.json;
 
-import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.client.ListOptions;
 import dev.stele.client.Page;
 import dev.stele.client.Selector;
@@ -31,7 +29,6 @@ import picocli.CommandLine.Parameters;
       "  watcher:NAME       a named watcher's reports; a trailing * is a wildcard",
       "The given rules replace the role's existing ones."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele auth role set read 'read /' 'read cluster'",
       "  stele auth role set deploy 'read desired/' 'write desired/prod/'"
@@ -42,11 +39,6 @@ public final class RoleSetCommand extends AuthSubcommand {
 
   @Parameters(index = "1..*", paramLabel = "RULE", arity = "1..*", description = "See above.")
   private List<String> rules = List.of();
-
-  /** For this terminal. */
-  public RoleSetCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   int work(StoreClient client) throws Exception {
@@ -65,12 +57,7 @@ public final class RoleSetCommand extends AuthSubcommand {
     for (String rule : rules) {
       doubt(client, rule).ifPresent(this::warn);
     }
-    if (isJson()) {
-      print(json(role, rules));
-    } else {
-      print("role " + role + (isNew ? " created" : " changed"));
-    }
-    return ExitCode.OK;
+    return show(json(role, rules), "role " + role + (isNew ? " created" : " changed"));
   }
 
   /** Why the valid {@code rule} probably covers less than its author thinks. */

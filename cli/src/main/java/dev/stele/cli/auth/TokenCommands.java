@@ -10,5 +10,10 @@ import picocli.CommandLine.Command;
     description =
         "The caller with the token NAME has the identity token:NAME. The store keeps only"
             + " a token's hash, so replace a lost token with 'rotate'.",
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = {
+      TokenCreateCommand.class,
+      TokenListCommand.class,
+      TokenRotateCommand.class,
+      TokenDeleteCommand.class
+    })
 public final class TokenCommands {}

@@ -2,7 +2,6 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.Token.Stored;
 import dev.stele.client.error.Reason;
 import java.time.Instant;
@@ -15,16 +14,11 @@ import picocli.CommandLine.Command;
     header = "Create a token.",
     description =
         "A new token has no permissions. Grant some with 'stele auth grant ROLE" + " token:NAME'.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele auth token create ci --for 30d",
       "  stele auth token create ci --out ci.token"
     })
 public final class TokenCreateCommand extends TokenIssueCommand {
-  /** For this terminal. */
-  public TokenCreateCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   List<Stored> kept(AuthFacts facts, List<Stored> before, Instant now) {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
-import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.StoreClient;
 import java.util.List;
@@ -14,13 +12,8 @@ import picocli.CommandLine.Command;
 @Command(
     name = "delete",
     header = "Delete a token, and revoke its roles.",
-    footerHeading = "%nExample:%n",
     footer = "  stele auth token delete ci")
 public final class TokenDeleteCommand extends TokenSubcommand {
-  /** For this terminal. */
-  public TokenDeleteCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   int work(StoreClient client) throws Exception {
@@ -36,14 +29,10 @@ public final class TokenDeleteCommand extends TokenSubcommand {
               grants.dropName(caller());
               return had;
             });
-    if (isJson()) {
-      print(Json.object().put("name", caller()));
-    } else {
-      print(
-          caller()
-              + " is deleted"
-              + (roles.isEmpty() ? "" : ", with its roles: " + String.join(", ", roles)));
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object().put("name", caller()),
+        caller()
+            + " is deleted"
+            + (roles.isEmpty() ? "" : ", with its roles: " + String.join(", ", roles)));
   }
 }

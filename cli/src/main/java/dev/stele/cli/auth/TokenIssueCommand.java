@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.Token.Stored;
 import dev.stele.cli.output.Json;
 import dev.stele.client.StoreClient;
@@ -39,10 +38,6 @@ abstract class TokenIssueCommand extends TokenSubcommand {
               + " by you.")
   private @Nullable Path out;
 
-  TokenIssueCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   protected final void prepare() {
     if (life != null && life.isZero()) {
@@ -67,12 +62,9 @@ abstract class TokenIssueCommand extends TokenSubcommand {
     }
     Path file = terminal().resolve(out);
     storeAndWrite(client, stored, now, token, file);
-    if (isJson()) {
-      print(json(until).put("file", file.toString()));
-    } else {
-      print("wrote the token for " + caller() + " to " + file + ", valid " + end(until));
-    }
-    return ExitCode.OK;
+    return show(
+        json(until).put("file", file.toString()),
+        "wrote the token for " + caller() + " to " + file + ", valid " + end(until));
   }
 
   /** The file is opened before the store knows the token, and replaced only afterwards. */
@@ -136,13 +128,7 @@ abstract class TokenIssueCommand extends TokenSubcommand {
     }
     print(token.text());
     terminal().out().flush();
-    terminal()
-        .err()
-        .println(
-            "stele: this token is shown only once; it identifies "
-                + caller()
-                + ", valid "
-                + end(until));
+    note("this token is shown only once; it identifies " + caller() + ", valid " + end(until));
   }
 
   private ObjectNode json(Optional<Instant> until) {

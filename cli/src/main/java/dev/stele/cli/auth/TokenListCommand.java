@@ -4,7 +4,6 @@ package dev.stele.cli.auth;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.Token.Stored;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
@@ -24,15 +23,9 @@ import picocli.CommandLine.Command;
     name = "list",
     header = "Show all tokens, with their roles and expiry.",
     description = "PREVIOUS UNTIL is when the token from before the last rotation stops working.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele auth token list", "  stele auth token list -o json"})
 public final class TokenListCommand extends AuthSubcommand {
   private static final String NEVER = "never";
-
-  /** For this terminal. */
-  public TokenListCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   int work(StoreClient client) throws Exception {
@@ -69,7 +62,7 @@ public final class TokenListCommand extends AuthSubcommand {
     if (isJson()) {
       print(document);
     } else {
-      terminal().out().print(table.text());
+      print(table);
     }
     return ExitCode.OK;
   }

@@ -2,7 +2,6 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.Token.Stored;
 import java.time.Duration;
 import java.time.Instant;
@@ -15,7 +14,6 @@ import picocli.CommandLine.Option;
     name = "rotate",
     header = "Replace a token with a new one.",
     description = "The old token stays valid for a grace period, so that programs can switch over.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele auth token rotate ci --for 30d --out ci.token",
       "  stele auth token rotate ci --keep 0s"
@@ -26,11 +24,6 @@ public final class TokenRotateCommand extends TokenIssueCommand {
       paramLabel = "DURATION",
       description = "How long the old token stays valid (default: 1d).")
   private Duration keep = Duration.ofDays(1);
-
-  /** For this terminal. */
-  public TokenRotateCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   List<Stored> kept(AuthFacts facts, List<Stored> before, Instant now) {

@@ -2,7 +2,6 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.client.error.Reason;
 import picocli.CommandLine.Parameters;
 
@@ -10,10 +9,6 @@ import picocli.CommandLine.Parameters;
 abstract class TokenSubcommand extends AuthSubcommand {
   @Parameters(paramLabel = "NAME", description = "The token's name, such as ci.")
   private String given = "";
-
-  TokenSubcommand(Terminal terminal) {
-    super(terminal);
-  }
 
   /** The token's name, without the prefix of its caller name. */
   final String name() {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
-import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.CallerName;
 import dev.stele.client.StoreClient;
@@ -13,22 +11,13 @@ import picocli.CommandLine.Command;
     name = "whoami",
     header = "Show your identity, as the cluster sees it.",
     description = "Roles are granted to this identity.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele auth whoami", "  stele auth whoami --cert bob.crt --ca ca.crt"})
 public final class WhoAmICommand extends AuthSubcommand {
-  /** For this terminal. */
-  public WhoAmICommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   int work(StoreClient client) throws Exception {
     CallerName caller = await(client.cluster().whoAmI());
-    if (isJson()) {
-      print(Json.object().put("name", caller.name()).put("cluster", caller.cluster()));
-    } else {
-      print(caller.name());
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object().put("name", caller.name()).put("cluster", caller.cluster()), caller.name());
   }
 }

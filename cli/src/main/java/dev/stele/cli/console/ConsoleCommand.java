@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.console;
 
+import dev.stele.cli.CliCommand;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.Target;
-import dev.stele.cli.Terminal;
 import dev.stele.client.Calls;
 import dev.stele.client.StoreClient;
 import dev.stele.server.api.console.ConsoleProxy;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -25,19 +24,12 @@ import picocli.CommandLine.Mixin;
       "",
       "Each link signs in one browser tab. When it is used, the next one is printed."
     },
-    footerHeading = "%nExamples:%n",
     footer = {"  stele console", "  stele console --context prod --port 7499 --no-browser"})
-public final class ConsoleCommand implements Callable<Integer> {
-  private final Terminal terminal;
+public final class ConsoleCommand extends CliCommand {
 
   @Mixin private ConsoleOptions console = new ConsoleOptions();
 
   @Mixin private StoreOptions store = new StoreOptions();
-
-  /** For this terminal. */
-  public ConsoleCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
 
   @Override
   public Integer call() {
@@ -49,24 +41,17 @@ public final class ConsoleCommand implements Callable<Integer> {
   }
 
   private int serve() throws InterruptedException {
-    Target target = store.reusableTarget(terminal);
+    Target target = store.reusableTarget(terminal());
     String caller;
     // Wrong endpoints or credentials fail here, with the advice of every other command.
-    try (StoreClient client = store.open(terminal, target)) {
+    try (StoreClient client = store.open(terminal(), target)) {
       caller = Calls.await(client.cluster().whoAmI()).name();
     }
     try (NodeConnector connector = new NodeConnector(target.tls(), store.timeout());
         ConsoleProxy proxy =
-            console.listen(terminal, target.endpoints(), connector, store.timeout())) {
-      terminal
-          .err()
-          .println(
-              "stele: connected to "
-                  + target.endpoints()
-                  + " as "
-                  + caller
-                  + "; running until Ctrl-C");
-      console.show(terminal, proxy);
+            console.listen(terminal(), target.endpoints(), connector, store.timeout())) {
+      note("connected to " + target.endpoints() + " as " + caller + "; running until Ctrl-C");
+      console.show(terminal(), proxy);
       new CountDownLatch(1).await();
     }
     return ExitCode.OK;

@@ -76,7 +76,7 @@ final class ConsoleDemo {
       try {
         workload.step(tick);
       } catch (SteleException | StatusRuntimeException | IllegalArgumentException e) {
-        terminal.err().println("stele: the demo skips a change: " + e.getMessage());
+        terminal.note("the demo skips a change: " + e.getMessage());
       }
     }
   }

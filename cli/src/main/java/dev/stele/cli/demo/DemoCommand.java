@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.demo;
 
+import dev.stele.cli.CliCommand;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.ShutdownHook;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.console.ConsoleOptions;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -26,10 +25,8 @@ import picocli.CommandLine.Option;
       "",
       "With --console, it instead runs a secure cluster with changing data until Ctrl-C, and opens the web console."
     },
-    footerHeading = "%nExamples:%n",
     footer = {"  stele demo", "  stele demo --console"})
-public final class DemoCommand implements Callable<Integer> {
-  private final Terminal terminal;
+public final class DemoCommand extends CliCommand {
 
   @Option(
       names = "--controller-of",
@@ -45,15 +42,10 @@ public final class DemoCommand implements Callable<Integer> {
 
   @Mixin private ConsoleOptions consoleOptions = new ConsoleOptions();
 
-  /** For this terminal. */
-  public DemoCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() throws Exception {
     if (endpoints != null) {
-      DemoController.run(terminal, endpoints);
+      DemoController.run(terminal(), endpoints);
       return ExitCode.OK;
     }
     if (!console && consoleOptions.isGiven()) {
@@ -61,7 +53,7 @@ public final class DemoCommand implements Callable<Integer> {
     }
     try {
       return ShutdownHook.run(
-          () -> console ? ConsoleDemo.run(terminal, consoleOptions) : Demo.play(terminal));
+          () -> console ? ConsoleDemo.run(terminal(), consoleOptions) : Demo.play(terminal()));
     } catch (InterruptedException enough) {
       // Ctrl-C, or the reader is gone.
       return ExitCode.OK;

@@ -131,7 +131,7 @@ public final class DevCluster {
     boolean isGiven = given.stream().anyMatch(setting -> setting.startsWith("web.listen="));
     boolean web = !isGiven && isFree(node.webPort());
     if (!isGiven && !web) {
-      say(
+      terminal.note(
           "node "
               + node.id()
               + " starts without the JSON API: port "
@@ -166,7 +166,7 @@ public final class DevCluster {
         if (Readiness.isReady(process.node().http())) {
           waiting.remove(process);
           Duration took = Duration.ofNanos(System.nanoTime() - start);
-          say("  " + process + " is ready after " + Durations.show(took));
+          terminal.note("  " + process + " is ready after " + Durations.show(took));
         }
       }
       if (System.nanoTime() - start > START_BOUND.toNanos()) {
@@ -182,11 +182,6 @@ public final class DevCluster {
         TimeUnit.MILLISECONDS.sleep(POLL.toMillis());
       }
     }
-  }
-
-  private void say(String line) {
-    terminal.err().println("stele: " + line);
-    terminal.err().flush();
   }
 
   /** The variables for a node's JVM; this process's other STELE_ variables are not passed on. */

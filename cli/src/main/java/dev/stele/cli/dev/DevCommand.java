@@ -6,14 +6,13 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.StoreOptions;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.auth.FirstGrants;
 import dev.stele.cli.command.snapshot.RestoreWithProgress;
 import dev.stele.cli.command.snapshot.SnapshotRestoreCommand;
 import dev.stele.cli.dev.DevCluster.DevDirectory;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Table;
 import dev.stele.client.StoreClient;
 import dev.stele.server.boot.config.ConfigLoader;
@@ -27,14 +26,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code stele dev}. */
@@ -49,7 +46,6 @@ import picocli.CommandLine.Option;
       "Node i listens on port + 10·i (clients), + 1 (Raft), + 2 (metrics and health), + 3"
           + " (etcd clients, with --etcd) and + 4 (JSON API and web console, if that port is free)."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele dev --detach",
       "  stele dev --nodes 5 --port 8400 --data /tmp/five",
@@ -60,13 +56,9 @@ import picocli.CommandLine.Option;
       "  stele dev --stop",
       "  stele dev --stop --fresh"
     })
-public final class DevCommand implements Callable<Integer> {
+public final class DevCommand extends OutputCommand {
   private static final int DEFAULT_NODES = 3;
   private static final int DEFAULT_PORT = 7400;
-
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
 
   @Option(
       names = "--nodes",
@@ -123,11 +115,6 @@ public final class DevCommand implements Callable<Integer> {
   @Option(names = "--fresh", description = "Delete the cluster's data first, or after --stop.")
   private boolean fresh;
 
-  /** For this terminal. */
-  public DevCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() throws Exception {
     if (stop && restore != null) {
@@ -137,7 +124,7 @@ public final class DevCommand implements Callable<Integer> {
       throw CliException.badInput("--stop", "cannot be combined with --detach");
     }
     Path snapshot = snapshot();
-    Path directory = terminal.resolve(data);
+    Path directory = terminal().resolve(data);
     List<NodeProcess> processes;
     DevPlan running;
     try (DevDirectory taken = DevDirectory.open(directory)) {
@@ -158,7 +145,7 @@ public final class DevCommand implements Callable<Integer> {
           return ExitCode.OK;
         }
       }
-      DevCluster cluster = new DevCluster(terminal, plan(directory, saved));
+      DevCluster cluster = new DevCluster(terminal(), plan(directory, saved));
       if (!detach && !cluster.running().isEmpty()) {
         throw CliException.badInput(
             "--data",
@@ -167,7 +154,7 @@ public final class DevCommand implements Callable<Integer> {
       if (snapshot != null) {
         restore(snapshot, taken, cluster.plan(), saved);
       }
-      say("starting " + cluster.plan().nodes() + " nodes in " + directory);
+      note("starting " + cluster.plan().nodes() + " nodes in " + directory);
       processes = cluster.start(settings, !detach, etcd);
       running = cluster.plan();
       if (running.secure()) {
@@ -175,6 +162,7 @@ public final class DevCommand implements Callable<Integer> {
       }
     }
     printRunning(running, processes);
+    terminal().out().flush();
     if (!detach) {
       return stayUntilTheEnd(processes);
     }
@@ -185,9 +173,9 @@ public final class DevCommand implements Callable<Integer> {
   private void grant(DevPlan plan) throws Exception {
     String endpoints = plan.all().stream().map(DevNode::client).collect(Collectors.joining(","));
     try (StoreClient node =
-        terminal.stores().open(endpoints, plan.nodeFiles(), StoreOptions.TIMEOUT_MAX)) {
+        terminal().stores().open(endpoints, plan.nodeFiles(), StoreOptions.TIMEOUT_MAX)) {
       if (node.cluster().status().join().featureLevel() < FeatureLevels.PERMISSIONS) {
-        say("permissions are not enabled yet: run 'stele cluster level --raise'");
+        note("permissions are not enabled yet: run 'stele cluster level --raise'");
         return;
       }
       FirstGrants.make(node, plan.admin().uri(), plan.reader().uri(), restore != null);
@@ -199,7 +187,7 @@ public final class DevCommand implements Callable<Integer> {
     if (restore == null) {
       return null;
     }
-    Path snapshot = FileArguments.readable(terminal, "--restore", restore, Long.MAX_VALUE);
+    Path snapshot = FileArguments.readable(terminal(), "--restore", restore, Long.MAX_VALUE);
     RestoreWithProgress.check(snapshot);
     return snapshot;
   }
@@ -259,7 +247,7 @@ public final class DevCommand implements Callable<Integer> {
     if (saved.isEmpty()) {
       return List.of();
     }
-    List<NodeProcess> running = new DevCluster(terminal, saved.get()).running();
+    List<NodeProcess> running = new DevCluster(terminal(), saved.get()).running();
     DevCluster.stop(running);
     return running;
   }
@@ -273,18 +261,18 @@ public final class DevCommand implements Callable<Integer> {
               try {
                 DevCluster.stop(processes);
               } catch (IOException | InterruptedException e) {
-                say("cannot stop every node: " + e);
+                note("cannot stop every node: " + e);
               }
             },
             "stop-nodes");
     Runtime.getRuntime().addShutdownHook(stopper);
-    say("running until Ctrl-C");
+    note("running until Ctrl-C");
     List<NodeProcess> alive = processes;
     while (!alive.isEmpty()) {
       TimeUnit.MILLISECONDS.sleep(500);
       for (NodeProcess process : alive) {
         if (!process.isAlive() && !stopping.get()) {
-          say(process + " has exited; see " + process.node().log());
+          note(process + " has exited; see " + process.node().log());
         }
       }
       alive = alive.stream().filter(NodeProcess::isAlive).toList();
@@ -300,7 +288,7 @@ public final class DevCommand implements Callable<Integer> {
     List<String> endpoints = sorted.stream().map(process -> process.node().client()).toList();
     List<String> etcdUrls = urls(plan, OptionalListeners::etcd);
     List<String> webUrls = urls(plan, OptionalListeners::web);
-    if (output.isJson()) {
+    if (isJson()) {
       ObjectNode document = Json.object();
       ArrayNode list = document.putArray("endpoints");
       endpoints.forEach(list::add);
@@ -314,13 +302,13 @@ public final class DevCommand implements Callable<Integer> {
       }
       ArrayNode nodeList = document.put("data", plan.data().toString()).putArray("nodes");
       sorted.forEach(process -> nodeList.add(json(process)));
-      print(Json.write(document) + "\n");
+      print(document);
       return;
     }
     if (!webUrls.isEmpty()) {
       // Not on standard output, whose lines scripts may count on.
-      say("JSON API at " + webUrls.get(0));
-      say(
+      note("JSON API at " + webUrls.get(0));
+      note(
           plan.secure()
               ? "web console: run 'stele console' with the endpoints and variables below"
               : "web console at " + webUrls.get(0) + "/ui/");
@@ -330,14 +318,14 @@ public final class DevCommand implements Callable<Integer> {
       DevNode node = process.node();
       table.row(node.id(), process.pid(), node.client(), node.peer(), node.http(), node.log());
     }
-    print(table.text());
-    print("endpoints " + String.join(",", endpoints) + "\n");
+    print(table);
+    print("endpoints " + String.join(",", endpoints));
     if (!etcdUrls.isEmpty()) {
-      print("etcd " + String.join(",", etcdUrls) + "\n");
+      print("etcd " + String.join(",", etcdUrls));
     }
     if (plan.secure()) {
-      print("export STELE_CA='%s' STELE_CERT='%s'%n".formatted(plan.authority(), plan.adminFile()));
-      print("for read-only access: --cert '%s'%n".formatted(plan.readerFile()));
+      print("export STELE_CA='%s' STELE_CERT='%s'".formatted(plan.authority(), plan.adminFile()));
+      print("for read-only access: --cert '%s'".formatted(plan.readerFile()));
     }
   }
 
@@ -366,40 +354,30 @@ public final class DevCommand implements Callable<Integer> {
   }
 
   private void printStopped(Path directory, List<NodeProcess> stopped) {
-    if (output.isJson()) {
+    if (isJson()) {
       ObjectNode document = Json.object().put("data", directory.toString());
       ArrayNode list = document.putArray("stopped");
       stopped.forEach(
           process -> list.addObject().put("id", process.node().id()).put("pid", process.pid()));
-      print(Json.write(document) + "\n");
+      print(document);
     } else if (stopped.isEmpty()) {
-      print("nothing was running in " + directory + "\n");
+      print("nothing was running in " + directory);
     } else {
-      print("stopped " + stopped.size() + (stopped.size() == 1 ? " node\n" : " nodes\n"));
+      print("stopped " + stopped.size() + (stopped.size() == 1 ? " node" : " nodes"));
     }
-  }
-
-  private void print(String text) {
-    terminal.out().print(text);
-    terminal.out().flush();
-  }
-
-  private void say(String line) {
-    terminal.err().println("stele: " + line);
-    terminal.err().flush();
   }
 
   /** Restores every node's data from a snapshot. */
   private void restoreNodes(DevPlan plan, Path snapshot) throws IOException {
     plan.saveNodes();
-    RestoreWithProgress restorer = new RestoreWithProgress(terminal);
+    RestoreWithProgress restorer = new RestoreWithProgress(terminal());
     Optional<String> permissions = Optional.empty();
     for (DevNode node : plan.all()) {
       StoreConfig config = ConfigLoader.load(ConfigSources.none().withFile(node.config())).config();
       Restored restored = restorer.run(snapshot, OptionalLong.empty(), config);
       permissions = SnapshotRestoreCommand.permissions(config, restored);
     }
-    say("restored " + restore + " into " + plan.nodes() + " nodes");
-    permissions.ifPresent(this::say);
+    note("restored " + restore + " into " + plan.nodes() + " nodes");
+    permissions.ifPresent(this::note);
   }
 }

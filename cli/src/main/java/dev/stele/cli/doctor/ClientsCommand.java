@@ -2,7 +2,6 @@
 package dev.stele.cli.doctor;
 
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.cluster.StatusCommand;
 import dev.stele.cli.output.Table;
 import dev.stele.proto.v1.ClientsRequest;
@@ -17,19 +16,15 @@ import picocli.CommandLine.Command;
     header = "Show the busiest connected clients.",
     description =
         "Lists up to 100 clients of all nodes and protocols. A row sums the open connections to one node that have the same caller, host, protocol and user agent.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele cluster clients", "  stele cluster clients -o json"})
 public final class ClientsCommand extends DiagnosticCommand {
-  public ClientsCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   int run(Nodes nodes) {
     ClientsResponse response =
         nodes.callAny(DiagnosticsGrpc.getClientsMethod(), ClientsRequest.getDefaultInstance());
-    terminal.out().print(output.isJson() ? json(response) + "\n" : table(response));
-    terminal.out().flush();
+    terminal().out().print(isJson() ? json(response) + "\n" : table(response));
+    terminal().out().flush();
     warnOf(response.getMissingList());
     return ExitCode.OK;
   }

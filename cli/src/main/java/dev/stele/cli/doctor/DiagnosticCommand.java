@@ -2,30 +2,22 @@
 package dev.stele.cli.doctor;
 
 import com.google.protobuf.Message;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.StoreOptions;
-import dev.stele.cli.Terminal;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Printable;
 import dev.stele.proto.v1.MissingNode;
 import dev.stele.server.api.json.MessageWriter;
 import java.io.IOException;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Mixin;
 
 /** A command that calls the Diagnostics service. */
-abstract class DiagnosticCommand implements Callable<Integer> {
-  final Terminal terminal;
-  @Mixin OutputOption output = new OutputOption();
+abstract class DiagnosticCommand extends OutputCommand {
   @Mixin private StoreOptions store = new StoreOptions();
-
-  DiagnosticCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
 
   @Override
   public final Integer call() throws IOException, InterruptedException {
-    try (Nodes nodes = new Nodes(terminal, store)) {
+    try (Nodes nodes = new Nodes(terminal(), store)) {
       return run(nodes);
     }
   }
@@ -40,7 +32,7 @@ abstract class DiagnosticCommand implements Callable<Integer> {
 
   final void warnOf(List<MissingNode> missing) {
     for (MissingNode node : missing) {
-      terminal
+      terminal()
           .err()
           .println(
               Printable.of(

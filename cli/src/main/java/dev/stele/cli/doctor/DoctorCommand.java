@@ -3,7 +3,6 @@ package dev.stele.cli.doctor;
 
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Printable;
 import dev.stele.proto.v1.Finding;
 import dev.stele.server.diagnostics.Doctor;
@@ -28,7 +27,6 @@ import picocli.CommandLine.Option;
       "Calls every node directly, and needs no quorum. Prints the findings, the worst first.",
       "Exits with code 0 if all is well, 1 with findings or an incomplete bundle, and 3 if no node answers. See docs/operations/doctor.md."
     },
-    footerHeading = "%nExamples:%n",
     footer = {"  stele doctor", "  stele doctor --bundle support.zip"})
 public final class DoctorCommand extends DiagnosticCommand {
   /** Longer than an election with the default timeouts. */
@@ -41,14 +39,10 @@ public final class DoctorCommand extends DiagnosticCommand {
           "Also write a zip archive for support, without bodies or secrets; - for standard output. Needs the role admin.")
   private @Nullable Path bundle;
 
-  public DoctorCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   int run(Nodes nodes) throws IOException, InterruptedException {
     if (bundle != null) {
-      FileArguments.checkBinaryOutput(terminal, "--bundle", bundle);
+      FileArguments.checkBinaryOutput(terminal(), "--bundle", bundle);
     }
     long beganNanos = System.nanoTime();
     Examination examination = Examination.of(nodes);
@@ -56,8 +50,8 @@ public final class DoctorCommand extends DiagnosticCommand {
       TimeUnit.NANOSECONDS.sleep(RECHECK_AFTER.toNanos() - (System.nanoTime() - beganNanos));
       examination = Examination.of(nodes);
     }
-    PrintStream out = bundle == null ? terminal.out() : FileArguments.reports(terminal, bundle);
-    if (output.isJson()) {
+    PrintStream out = bundle == null ? terminal().out() : FileArguments.reports(terminal(), bundle);
+    if (isJson()) {
       out.println(json(examination.response()));
     } else {
       print(examination, out);
@@ -93,8 +87,9 @@ public final class DoctorCommand extends DiagnosticCommand {
   /** Returns whether every node contributed. */
   private boolean write(SupportBundle collected, Path file) throws IOException {
     int files =
-        FileArguments.write(terminal, file, Optional.of(FileAccess.OWNER_ONLY), collected::writeTo);
-    terminal
+        FileArguments.write(
+            terminal(), file, Optional.of(FileAccess.OWNER_ONLY), collected::writeTo);
+    terminal()
         .err()
         .println(
             "wrote "
@@ -102,7 +97,7 @@ public final class DoctorCommand extends DiagnosticCommand {
                 + " files to "
                 + (FileArguments.isStandardOutput(file) ? "standard output" : file));
     for (String failure : collected.failures()) {
-      terminal.err().println("stele: the bundle lacks " + Printable.of(failure));
+      note("the bundle lacks " + Printable.of(failure));
     }
     return collected.failures().isEmpty();
   }

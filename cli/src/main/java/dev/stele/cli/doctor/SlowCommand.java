@@ -3,7 +3,6 @@ package dev.stele.cli.doctor;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Table;
 import dev.stele.proto.v1.DiagnosticsGrpc;
 import dev.stele.proto.v1.SlowCall;
@@ -23,7 +22,6 @@ import picocli.CommandLine.Option;
     header = "Show recent slow requests, and where their time went.",
     description =
         "Lists the requests that took at least log.slow, the newest first. Each node keeps its last 256. Keys that you cannot read are hidden.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele cluster slow", "  stele cluster slow --limit 0 -o json"})
 public final class SlowCommand extends DiagnosticCommand {
   /** The table omits stages with a smaller share of the time. */
@@ -35,10 +33,6 @@ public final class SlowCommand extends DiagnosticCommand {
       description = "The number of requests to show; 0 for all (default: 50).")
   private int limit = 50;
 
-  public SlowCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   int run(Nodes nodes) {
     if (limit < 0) {
@@ -48,20 +42,18 @@ public final class SlowCommand extends DiagnosticCommand {
         nodes.callAny(DiagnosticsGrpc.getSlowMethod(), SlowRequest.getDefaultInstance());
     List<SlowCall> calls =
         all.getCallsList().stream().limit(limit == 0 ? Long.MAX_VALUE : limit).toList();
-    if (output.isJson()) {
-      terminal.out().println(json(all.toBuilder().clearCalls().addAllCalls(calls).build()));
+    if (isJson()) {
+      print(json(all.toBuilder().clearCalls().addAllCalls(calls).build()));
     } else if (!calls.isEmpty()) {
-      terminal.out().print(table(calls));
+      terminal().out().print(table(calls));
     } else if (all.getThresholdMicros() == 0) {
-      terminal.out().println("slow requests are not recorded, because log.slow is 0s");
+      print("slow requests are not recorded, because log.slow is 0s");
     } else {
-      terminal
-          .out()
-          .println("no request has taken " + millis(all.getThresholdMicros()) + " or more");
+      print("no request has taken " + millis(all.getThresholdMicros()) + " or more");
     }
-    terminal.out().flush();
+    terminal().out().flush();
     if (calls.size() < all.getCallsCount()) {
-      terminal
+      terminal()
           .err()
           .println(
               "showing " + calls.size() + " of " + all.getCallsCount() + "; use --limit 0 for all");

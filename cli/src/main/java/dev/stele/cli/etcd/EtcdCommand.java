@@ -4,5 +4,5 @@ package dev.stele.cli.etcd;
 import picocli.CommandLine.Command;
 
 /** {@code stele etcd}. */
-@Command(name = "etcd", header = "Migrate from etcd.", synopsisSubcommandLabel = "COMMAND")
+@Command(name = "etcd", header = "Migrate from etcd.", subcommands = EtcdImportCommand.class)
 public final class EtcdCommand {}

@@ -202,7 +202,6 @@ final class EtcdImport {
   }
 
   private void say(String line) {
-    terminal.err().println("stele: " + line);
-    terminal.err().flush();
+    terminal.note(line);
   }
 }

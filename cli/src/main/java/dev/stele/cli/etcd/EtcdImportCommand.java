@@ -5,17 +5,15 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
-import dev.stele.cli.Terminal;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.etcd.ImportFile.Imported;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -38,7 +36,6 @@ import picocli.CommandLine.Parameters;
           + " versions, and leases their ids and TTLs. Users and roles are not copied. See"
           + " docs/operations/migrate-from-etcd.md."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele etcd import etcd.snapshot --from http://127.0.0.1:2379",
       "  stele etcd import etcd.snapshot --from-snapshot backup.db",
@@ -46,10 +43,8 @@ import picocli.CommandLine.Parameters;
       "      --cert client.crt --cert-key client.key",
       "  stele etcd import etcd.snapshot --from 10.0.0.1:2379 --user root --password-file -"
     })
-public final class EtcdImportCommand implements Callable<Integer> {
-  private final Terminal terminal;
+public final class EtcdImportCommand extends OutputCommand {
 
-  @Mixin private OutputOption output = new OutputOption();
   @Mixin private EtcdOptions etcd = new EtcdOptions();
 
   @Parameters(paramLabel = "FILE", description = "The snapshot to create; must not exist.")
@@ -73,11 +68,6 @@ public final class EtcdImportCommand implements Callable<Integer> {
       description = "Fail if writes continue this long after the first copy (default: 30m).")
   private Duration wait = Duration.ofMinutes(30);
 
-  /** For this terminal. */
-  public EtcdImportCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() throws IOException, InterruptedException {
     if (snapshot == null ? !etcd.hasUrl() : etcd.isUsed()) {
@@ -87,21 +77,18 @@ public final class EtcdImportCommand implements Callable<Integer> {
     Path target = target();
     Imported imported = snapshot == null ? copy(target) : convert(snapshot, target);
     if (imported.keysWithMissingLease() > 0) {
-      terminal
-          .err()
-          .println(
-              "stele: "
-                  + imported.keysWithMissingLease()
-                  + " keys name a lease that etcd does not have; as in etcd, they will never expire");
+      note(
+          imported.keysWithMissingLease()
+              + " keys name a lease that etcd does not have; as in etcd, they will never expire");
     }
-    terminal.out().println(output.isJson() ? json(target, imported) : text(imported));
+    print(isJson() ? json(target, imported) : text(imported));
     return ExitCode.OK;
   }
 
   private Imported copy(Path target) throws IOException, InterruptedException {
-    try (EtcdSource source = etcd.connect(terminal)) {
+    try (EtcdSource source = etcd.connect(terminal())) {
       try (LocalCopy copy = new LocalCopy(target.getParent(), LocalCopy.BUFFER_BYTES)) {
-        return new EtcdImport(source, copy, terminal).run(target, quietPeriod, wait);
+        return new EtcdImport(source, copy, terminal()).run(target, quietPeriod, wait);
       } catch (IOException e) {
         throw CliException.file(target, e);
       }
@@ -109,17 +96,17 @@ public final class EtcdImportCommand implements Callable<Integer> {
   }
 
   private Imported convert(Path given, Path target) throws InterruptedException {
-    Path source = FileArguments.readable(terminal, "--from-snapshot", given, Long.MAX_VALUE);
+    Path source = FileArguments.readable(terminal(), "--from-snapshot", given, Long.MAX_VALUE);
     try {
-      return SnapshotImport.run(terminal, source, target);
+      return SnapshotImport.run(terminal(), source, target);
     } catch (IOException e) {
       throw CliException.file(target, e);
     }
   }
 
   private Path target() throws IOException {
-    FileArguments.checkOutput(terminal, "FILE", file);
-    Path target = terminal.resolve(file);
+    FileArguments.checkOutput(terminal(), "FILE", file);
+    Path target = terminal().resolve(file);
     if (FileArguments.isStandardOutput(file) || WholeFile.isStream(target)) {
       throw CliException.badInput("FILE", "must be a regular file, but is " + file);
     }

@@ -54,12 +54,10 @@ final class SnapshotImport {
                           "converted %,d of " + String.format(Locale.ROOT, "%,d keys", keys)),
                       out));
       if (snapshot.users() > 0) {
-        terminal
-            .err()
-            .println(
-                "stele: warning: the snapshot has "
-                    + snapshot.users()
-                    + " etcd users, which are not imported; create tokens and roles with 'stele auth'");
+        terminal.note(
+            "warning: the snapshot has "
+                + snapshot.users()
+                + " etcd users, which are not imported; create tokens and roles with 'stele auth'");
       }
       return imported;
     } catch (SnapshotException e) {

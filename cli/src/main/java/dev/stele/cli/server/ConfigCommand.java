@@ -7,5 +7,5 @@ import picocli.CommandLine.Command;
 @Command(
     name = "config",
     header = "Inspect a node's configuration.",
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = ConfigPrintCommand.class)
 public final class ConfigCommand {}

@@ -4,12 +4,10 @@ package dev.stele.cli.server;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Table;
 import dev.stele.server.boot.config.LoadedConfig;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -21,27 +19,18 @@ import picocli.CommandLine.Mixin;
         "Without --config, shows the defaults with environment variables and --set"
             + " applied. Secrets are masked. If the configuration is invalid, lists every"
             + " problem and exits with code 2.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele config print --config config/server.yaml",
       "  stele config print --config node.yaml --set raft.election-timeout-max=1s"
     })
-public final class ConfigPrintCommand implements Callable<Integer> {
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
+public final class ConfigPrintCommand extends OutputCommand {
 
   @Mixin private ConfigOptions config = new ConfigOptions();
 
-  /** For this terminal. */
-  public ConfigPrintCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() {
-    LoadedConfig loaded = config.load(terminal);
-    if (output.isJson()) {
+    LoadedConfig loaded = config.load(terminal());
+    if (isJson()) {
       ObjectNode document = Json.object();
       ArrayNode values = document.putArray("values");
       for (LoadedConfig.Effective value : loaded.values()) {
@@ -53,14 +42,14 @@ public final class ConfigPrintCommand implements Callable<Integer> {
       }
       ArrayNode warnings = document.putArray("warnings");
       loaded.warnings().forEach(warnings::add);
-      terminal.out().println(Json.write(document));
+      print(document);
     } else {
       Table table = new Table("KEY", "VALUE", "FROM");
       for (LoadedConfig.Effective value : loaded.values()) {
         table.row(value.key(), value.value(), value.origin());
       }
-      terminal.out().print(table.text());
-      loaded.warnings().forEach(warning -> terminal.err().println("stele: warning: " + warning));
+      print(table);
+      loaded.warnings().forEach(warning -> note("warning: " + warning));
     }
     return ExitCode.OK;
   }

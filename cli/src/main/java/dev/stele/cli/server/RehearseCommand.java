@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.server;
 
+import dev.stele.cli.CliCommand;
 import dev.stele.cli.Contexts;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Target;
-import dev.stele.cli.Terminal;
 import dev.stele.client.Compare;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
@@ -22,7 +22,6 @@ import dev.stele.server.testing.LocalCluster;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
@@ -38,14 +37,11 @@ import picocli.CommandLine.Parameters;
     hidden = true,
     header = "Start nodes in this process, exercise them, and exit.",
     description = "Takes a few seconds, listens only on free loopback ports, and leaves no files.",
-    footerHeading = "%nExamples:%n",
     footer = "  stele rehearse --config config/server.yaml")
-public final class RehearseCommand implements Callable<Integer> {
+public final class RehearseCommand extends CliCommand {
   private static final int NODES = 3;
   private static final long COMMAND_SECONDS = 180;
   private static final Duration LEASE_TTL = Duration.ofSeconds(3);
-
-  private final Terminal terminal;
 
   @Mixin private ConfigOptions config = new ConfigOptions();
 
@@ -55,14 +51,9 @@ public final class RehearseCommand implements Callable<Integer> {
       description = "A command to run against the nodes while they are up.")
   private List<String> command = List.of();
 
-  /** For this terminal. */
-  public RehearseCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() throws IOException, InterruptedException {
-    LoadedConfig loaded = config.load(terminal);
+    LoadedConfig loaded = config.load(terminal());
     ServerLog.open(loaded.config().log(), "rehearsal");
     try (LocalCluster cluster = LocalCluster.start(NODES);
         StoreClient store = StoreClient.connect(String.join(",", cluster.endpoints()))) {

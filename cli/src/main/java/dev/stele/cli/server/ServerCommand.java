@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.server;
 
+import dev.stele.cli.CliCommand;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.server.boot.ServerProcess;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.LoadedConfig;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -24,23 +23,16 @@ import picocli.CommandLine.Option;
       "Exits with code 2 if the configuration or the data directory is unusable, 70"
           + " after an internal error, and 74 if the disk is full or fails."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele server --config config/server.yaml",
       "  stele server --config node.yaml --set log.format=json"
     })
-public final class ServerCommand implements Callable<Integer> {
-  private final Terminal terminal;
+public final class ServerCommand extends CliCommand {
 
   @Mixin private ConfigOptions config = new ConfigOptions();
 
   @Option(names = "--until-stdin-ends", hidden = true, description = "Stop when stdin is closed.")
   private boolean untilStdinEnds;
-
-  /** For this terminal. */
-  public ServerCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
 
   @Override
   public Integer call() throws InterruptedException {
@@ -48,10 +40,10 @@ public final class ServerCommand implements Callable<Integer> {
       throw CliException.badInput(
           "--config", "is required; config/server.yaml is a commented template");
     }
-    LoadedConfig loaded = config.load(terminal);
+    LoadedConfig loaded = config.load(terminal());
     ServerLog.open(loaded.config().log(), loaded.config().node().id());
     if (untilStdinEnds) {
-      Thread watcher = new Thread(() -> exitWhenClosed(terminal.in()), "stdin-watch");
+      Thread watcher = new Thread(() -> exitWhenClosed(terminal().in()), "stdin-watch");
       watcher.setDaemon(true);
       watcher.start();
     }

@@ -234,7 +234,7 @@ final class ConsoleProxyTest {
   }
 
   private static CliRun.Result run(Path browser, int port) {
-    CliRun cli = new CliRun(terminal -> new CommandLine(new ConsoleCommand(terminal)));
+    CliRun cli = new CliRun(terminal -> new CommandLine(new ConsoleCommand()));
     cli.environment.put("BROWSER", browser.toString());
     return cli.run(
         "--endpoints=" + cluster.endpoints().get(0),

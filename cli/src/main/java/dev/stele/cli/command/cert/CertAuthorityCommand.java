@@ -4,7 +4,6 @@ package dev.stele.cli.command.cert;
 import static dev.stele.cli.command.cert.CertCommand.AUTHORITY;
 import static dev.stele.cli.command.cert.CertCommand.life;
 
-import dev.stele.cli.Terminal;
 import dev.stele.tls.CertificateIssuer;
 import java.time.Instant;
 import picocli.CommandLine.Command;
@@ -14,7 +13,6 @@ import picocli.CommandLine.Option;
 @Command(
     name = AUTHORITY,
     header = "Create the CA that signs the other certificates.",
-    footerHeading = "%nExamples:%n",
     footer = "  stele cert ca --cluster prod")
 public final class CertAuthorityCommand extends CertSubcommand {
   @Option(
@@ -29,11 +27,6 @@ public final class CertAuthorityCommand extends CertSubcommand {
       paramLabel = "N",
       description = "Days until it expires (default: 3650).")
   private int days = 3650;
-
-  /** For this terminal. */
-  public CertAuthorityCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   void run(Instant now) {

@@ -3,7 +3,6 @@ package dev.stele.cli.command.cert;
 
 import static dev.stele.cli.command.cert.CertCommand.life;
 
-import dev.stele.cli.Terminal;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
 import java.time.Instant;
@@ -14,16 +13,10 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "client",
     header = "Issue a client certificate.",
-    footerHeading = "%nExamples:%n",
     footer = "  stele cert client alice")
 public final class CertClientCommand extends CertIssueCommand {
   @Parameters(paramLabel = "NAME", description = "The name of a user or program.")
   private String name = "";
-
-  /** For this terminal. */
-  public CertClientCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   void run(Instant now) throws CertificateProblem {

@@ -15,7 +15,12 @@ import picocli.CommandLine.Command;
           + " spiffe://CLUSTER/client/NAME.",
       "Anyone who has ca.key can impersonate any caller. Keep it off the nodes."
     },
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = {
+      CertAuthorityCommand.class,
+      CertNodeCommand.class,
+      CertClientCommand.class,
+      CertShowCommand.class
+    })
 public final class CertCommand {
   static final String AUTHORITY = "ca";
 

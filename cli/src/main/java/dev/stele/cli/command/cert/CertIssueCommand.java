@@ -4,7 +4,6 @@ package dev.stele.cli.command.cert;
 import static dev.stele.cli.command.cert.CertCommand.AUTHORITY;
 import static dev.stele.cli.command.cert.CertCommand.life;
 
-import dev.stele.cli.Terminal;
 import dev.stele.tls.CertificateIssuer;
 import dev.stele.tls.CertificateIssuer.Issued;
 import dev.stele.tls.CertificateProblem;
@@ -22,10 +21,6 @@ abstract class CertIssueCommand extends CertSubcommand {
           "Renew the certificate by replacing its files. Nodes and clients reload them"
               + " automatically.")
   private boolean replace;
-
-  CertIssueCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   final void issue(String name, Maker maker) throws CertificateProblem {
     CertificateIssuer authority = authority();

@@ -3,7 +3,6 @@ package dev.stele.cli.command.cert;
 
 import static dev.stele.cli.command.cert.CertCommand.life;
 
-import dev.stele.cli.Terminal;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
 import java.time.Instant;
@@ -17,7 +16,6 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "node",
     header = "Issue a node certificate.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele cert node n0 --host 10.0.0.1",
       "  stele cert node n0 --host n0.example.org --host 10.0.0.1 --replace"
@@ -32,11 +30,6 @@ public final class CertNodeCommand extends CertIssueCommand {
       required = true,
       description = "A host name or IP address that clients use for the node. May be repeated.")
   private List<String> hosts = new ArrayList<>();
-
-  /** For this terminal. */
-  public CertNodeCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   void run(Instant now) throws CertificateProblem {

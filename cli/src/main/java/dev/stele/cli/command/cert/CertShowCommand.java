@@ -5,9 +5,8 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
-import dev.stele.cli.Terminal;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Printable;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
@@ -26,9 +25,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** {@code stele cert show}. */
@@ -38,10 +35,8 @@ import picocli.CommandLine.Parameters;
     description =
         "Shows every certificate in each file. It does not check who issued them, and exits with"
             + " code 0 even if one has expired.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele cert show n0.crt", "  stele cert show ca.crt alice.crt -o json"})
-public final class CertShowCommand implements Callable<Integer> {
-  private final Terminal terminal;
+public final class CertShowCommand extends OutputCommand {
 
   @Parameters(
       paramLabel = "FILE",
@@ -49,30 +44,25 @@ public final class CertShowCommand implements Callable<Integer> {
       description = "A certificate or a chain; - for standard input.")
   private List<Path> files = new ArrayList<>();
 
-  @Mixin private OutputOption output = new OutputOption();
-
-  /** For this terminal. */
-  public CertShowCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   private record Found(Path file, X509Certificate certificate) {}
 
   @Override
   public Integer call() throws CertificateProblem {
     List<Found> all = new ArrayList<>();
     for (Path file : files) {
-      Path readable = FileArguments.readable(terminal, "FILE", file, FileArguments.SMALL_BYTES);
+      Path readable = FileArguments.readable(terminal(), "FILE", file, FileArguments.SMALL_BYTES);
       PemFiles.certificates(readable).forEach(one -> all.add(new Found(file, one)));
     }
     Instant now = Instant.now();
-    if (output.isJson()) {
+    if (isJson()) {
       ObjectNode document = Json.object();
       ArrayNode certificates = document.putArray("certificates");
       all.forEach(found -> certificates.add(json(found, now)));
-      terminal.out().println(Json.write(document));
+      print(document);
     } else {
-      terminal.out().print(String.join("\n", all.stream().map(found -> text(found, now)).toList()));
+      terminal()
+          .out()
+          .print(String.join("\n", all.stream().map(found -> text(found, now)).toList()));
     }
     return ExitCode.OK;
   }

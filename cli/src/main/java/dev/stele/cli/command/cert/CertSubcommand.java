@@ -3,9 +3,9 @@ package dev.stele.cli.command.cert;
 
 import static dev.stele.cli.command.cert.CertCommand.AUTHORITY;
 
+import dev.stele.cli.CliCommand;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.tls.CertificateIssuer;
 import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
@@ -18,12 +18,10 @@ import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Option;
 
 /** What the commands have in common. */
-abstract class CertSubcommand implements Callable<Integer> {
-  private final Terminal terminal;
+abstract class CertSubcommand extends CliCommand {
 
   @Option(
       names = "--dir",
@@ -32,10 +30,6 @@ abstract class CertSubcommand implements Callable<Integer> {
           "The directory for the files, including ca.crt and ca.key (default: the"
               + " current one).")
   private Path folder = Path.of("");
-
-  CertSubcommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
 
   @Override
   public final Integer call() throws CertificateProblem {
@@ -69,7 +63,7 @@ abstract class CertSubcommand implements Callable<Integer> {
     } catch (IOException failure) {
       throw CliException.file(keyFile, failure);
     }
-    terminal
+    terminal()
         .out()
         .printf(
             Locale.ROOT,

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.claim;
 
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.StoreClient;
 import java.util.ArrayList;
@@ -19,7 +17,6 @@ import picocli.CommandLine.Parameters;
     header = "Add idle claims to a pool.",
     description =
         "Existing claims are left unchanged. A pool with a range does not need this" + " command.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele claim add shards a b c", "  stele claim add shards $(seq -w 0 999)"})
 public final class ClaimAddCommand extends StoreCommand {
   @Parameters(index = "0", paramLabel = "POOL", description = "The pool's name, without pool/.")
@@ -32,21 +29,13 @@ public final class ClaimAddCommand extends StoreCommand {
       description = "The last segment of the claim's key.")
   private List<String> items = new ArrayList<>();
 
-  /** For this terminal. */
-  public ClaimAddCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
     Set<String> wanted = new LinkedHashSet<>(items);
     int added = await(client.claims().add(pool, wanted));
     int present = wanted.size() - added;
-    if (isJson()) {
-      print(Json.object().put("pool", pool).put("added", added).put("present", present));
-    } else {
-      print(added + " added" + (present == 0 ? "" : ", " + present + " already present"));
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object().put("pool", pool).put("added", added).put("present", present),
+        added + " added" + (present == 0 ? "" : ", " + present + " already present"));
   }
 }

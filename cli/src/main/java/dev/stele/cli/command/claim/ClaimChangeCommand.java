@@ -2,9 +2,7 @@
 package dev.stele.cli.command.claim;
 
 import dev.stele.cli.ClaimArgument;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
@@ -21,21 +19,13 @@ abstract class ClaimChangeCommand extends StoreCommand {
       description = "POOL/ITEM, or the full key.")
   private FactKey<Claim> claim = Keys.claim("");
 
-  ClaimChangeCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   /** Changes the claim and returns the revision. */
   abstract CompletableFuture<Long> change(StoreClient client, FactKey<Claim> which);
 
   @Override
   protected final int run(StoreClient client) throws Exception {
     long revision = await(change(client, claim));
-    if (isJson()) {
-      print(Json.object().put("revision", revision).put("key", claim.text()));
-    } else {
-      print("revision " + revision);
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object().put("revision", revision).put("key", claim.text()), "revision " + revision);
   }
 }

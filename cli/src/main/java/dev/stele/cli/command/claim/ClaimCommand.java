@@ -14,5 +14,13 @@ import picocli.CommandLine.Command;
       "Give a lease as NAME:TOKEN. Under 'stele lease hold' and 'stele member"
           + " register', that is $STELE_LEASE:$STELE_TOKEN."
     },
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = {
+      ClaimPoolCommand.class,
+      ClaimAddCommand.class,
+      ClaimNextCommand.class,
+      ClaimTakeoverCommand.class,
+      ClaimDrainCommand.class,
+      ClaimReleaseCommand.class,
+      ClaimListCommand.class
+    })
 public final class ClaimCommand {}

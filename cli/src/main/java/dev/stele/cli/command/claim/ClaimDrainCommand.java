@@ -2,7 +2,6 @@
 package dev.stele.cli.command.claim;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.client.FactKey;
 import dev.stele.client.StoreClient;
 import dev.stele.client.kind.Claim;
@@ -20,7 +19,6 @@ import picocli.CommandLine.Option;
         "The owner is notified through its watch, and should start no new work. After"
             + " the deadline, the claim is taken away as if the owner were lost. Repeating"
             + " the command sets a new deadline.",
-    footerHeading = "%nExample:%n",
     footer = "  stele claim drain shards/7 --deadline 30s")
 public final class ClaimDrainCommand extends ClaimChangeCommand {
   private static final Duration MAX = Duration.ofHours(24);
@@ -37,11 +35,6 @@ public final class ClaimDrainCommand extends ClaimChangeCommand {
       paramLabel = "E",
       description = "Drain only at this claim epoch (default: any).")
   private @Nullable Long epoch;
-
-  /** For this terminal. */
-  public ClaimDrainCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.client.Fact;
@@ -29,7 +28,6 @@ import picocli.CommandLine.Parameters;
     description =
         "Lists in key order. For a pool with a range, lists only the items that have"
             + " been owned.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele claim list shards",
       "  stele claim list shards --state owned,draining --owner node7 -o json"
@@ -67,11 +65,6 @@ public final class ClaimListCommand extends StoreCommand {
   @Option(names = "--owner", paramLabel = "NAME", description = "Only this owner's claims.")
   private @Nullable String owner;
 
-  /** For this terminal. */
-  public ClaimListCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
     List<Fact<Claim>> claims =
@@ -103,7 +96,7 @@ public final class ClaimListCommand extends StoreCommand {
           claim.owner().isEmpty() ? "-" : claim.owner(),
           fact.modRevision());
     }
-    terminal().out().print(table.text());
+    print(table);
     Map<Claim.State, Long> counts =
         claims.stream()
             .collect(

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.claim;
 
-import dev.stele.cli.Terminal;
 import dev.stele.client.ClaimGrant;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.StoreClient;
@@ -19,7 +18,6 @@ import picocli.CommandLine.Parameters;
       "Exits with code 1 if no claim is idle, the pool or the owner is at its"
           + " limit, or the owner is a draining member."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele claim next shards --lease member/node7:41",
       "  stele claim next ports/web --lease $STELE_LEASE:$STELE_TOKEN -o json"
@@ -27,11 +25,6 @@ import picocli.CommandLine.Parameters;
 public final class ClaimNextCommand extends ClaimTakeCommand {
   @Parameters(paramLabel = "POOL", description = "The pool's name, without pool/.")
   private String pool = "";
-
-  /** For this terminal. */
-  public ClaimNextCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   CompletableFuture<ClaimGrant> take(StoreClient client, LeaseRef under) {

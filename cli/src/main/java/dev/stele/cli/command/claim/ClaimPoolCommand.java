@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.UnsignedArgument;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
@@ -36,7 +35,6 @@ import picocli.CommandLine.Parameters;
           + " pool has no claims.",
       "'stele delete pool/NAME' deletes an empty pool."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele claim pool shards --on-loss idle --max-owned-per-owner 8",
       "  stele claim pool vms --on-loss retire",
@@ -91,11 +89,6 @@ public final class ClaimPoolCommand extends StoreCommand {
 
   private Optional<Pool.Range> wanted = Optional.empty();
 
-  /** For this terminal. */
-  public ClaimPoolCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   protected void prepare() {
     wanted = Optional.ofNullable(range).map(RangeOptions::range);
@@ -117,12 +110,9 @@ public final class ClaimPoolCommand extends StoreCommand {
     Expect expect =
         standing.<Expect>map(fact -> Expect.revision(fact.modRevision())).orElse(Expect.absent());
     Fact<Pool> written = await(client.facts().put(key, pool, expect));
-    if (isJson()) {
-      print(Json.object().put("revision", written.modRevision()).put("pool", name));
-    } else {
-      print("revision " + written.modRevision());
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object().put("revision", written.modRevision()).put("pool", name),
+        "revision " + written.modRevision());
   }
 
   private Pool changed(Pool before) {

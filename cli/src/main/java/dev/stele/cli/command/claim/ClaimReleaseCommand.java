@@ -2,7 +2,6 @@
 package dev.stele.cli.command.claim;
 
 import dev.stele.cli.LeaseArgument;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.UnsignedArgument;
 import dev.stele.client.FactKey;
 import dev.stele.client.LeaseRef;
@@ -17,7 +16,6 @@ import picocli.CommandLine.Option;
     name = "release",
     header = "Release a claim.",
     description = "The claim becomes idle, or retired with --retire.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele claim release shards/7 --epoch 4 --lease member/node7:41",
       "  stele claim release vms/3 --epoch 1 --lease member/node7:41 --retire"
@@ -41,11 +39,6 @@ public final class ClaimReleaseCommand extends ClaimChangeCommand {
 
   @Option(names = "--retire", description = "Never assign the claim again.")
   private boolean retire;
-
-  /** For this terminal. */
-  public ClaimReleaseCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   CompletableFuture<Long> change(StoreClient client, FactKey<Claim> which) {

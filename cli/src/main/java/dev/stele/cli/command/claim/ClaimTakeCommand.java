@@ -4,7 +4,6 @@ package dev.stele.cli.command.claim;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.LeaseArgument;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.client.ClaimGrant;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.StoreClient;
@@ -20,10 +19,6 @@ abstract class ClaimTakeCommand extends StoreCommand {
       converter = LeaseArgument.class,
       description = "The lease whose holder becomes the owner.")
   private LeaseRef lease = new LeaseRef("", 1);
-
-  ClaimTakeCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   /** Takes the claim. */
   abstract CompletableFuture<ClaimGrant> take(StoreClient client, LeaseRef under);

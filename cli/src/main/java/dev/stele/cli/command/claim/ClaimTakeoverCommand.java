@@ -2,7 +2,6 @@
 package dev.stele.cli.command.claim;
 
 import dev.stele.cli.ClaimArgument;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.UnsignedArgument;
 import dev.stele.client.ClaimGrant;
 import dev.stele.client.FactKey;
@@ -22,7 +21,6 @@ import picocli.CommandLine.Parameters;
     description =
         "Exits with code 1 if its owner's lease is still held, its epoch differs, or"
             + " it is retired.",
-    footerHeading = "%nExample:%n",
     footer = "  stele claim takeover shards/7 --epoch 3 --lease member/node8:52")
 public final class ClaimTakeoverCommand extends ClaimTakeCommand {
   @Parameters(
@@ -38,11 +36,6 @@ public final class ClaimTakeoverCommand extends ClaimTakeCommand {
       converter = UnsignedArgument.class,
       description = "The current claim epoch. The takeover increments it.")
   private long epoch;
-
-  /** For this terminal. */
-  public ClaimTakeoverCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   CompletableFuture<ClaimGrant> take(StoreClient client, LeaseRef under) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.cluster;
 
-import dev.stele.cli.Terminal;
 import dev.stele.client.NodeChange;
 import dev.stele.client.StoreClient;
 import picocli.CommandLine.Command;
@@ -19,7 +18,6 @@ import picocli.CommandLine.Parameters;
       "ID must never have been used: a node that has lost its data needs a new id."
           + " Add one node at a time, and keep the number of voters odd."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele cluster add n3 --api 10.0.0.4:7400 --raft 10.0.0.4:7401",
       "  stele cluster add far --api 10.9.0.1:7400 --raft 10.9.0.1:7401 --learner"
@@ -34,11 +32,6 @@ public final class AddNodeCommand extends NodeChangeCommand {
       names = "--learner",
       description = "Keep the node a learner: it serves reads and watches, but does not vote.")
   private boolean learner;
-
-  /** For this terminal. */
-  public AddNodeCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   NodeChange change(StoreClient client) throws Exception {

@@ -2,9 +2,7 @@
 package dev.stele.cli.command.cluster;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
@@ -21,16 +19,10 @@ import picocli.CommandLine.Parameters;
       "Nodes also compact automatically, by their compaction.* settings. Prints the"
           + " compaction revision (floor), which never decreases."
     },
-    footerHeading = "%nExamples:%n",
     footer = {"  stele compact 120000", "  stele compact 120000 -o json | jq .floor"})
 public final class CompactCommand extends StoreCommand {
   @Parameters(paramLabel = "R", description = "From 1 to the store's revision.")
   private long revision;
-
-  /** For this terminal. */
-  public CompactCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected int run(StoreClient client) throws Exception {
@@ -38,11 +30,6 @@ public final class CompactCommand extends StoreCommand {
       throw new CliException(Reason.INVALID_FIELD, "R must be at least 1, but is " + revision, "R");
     }
     long floor = await(client.cluster().compact(revision));
-    if (isJson()) {
-      print(Json.object().put("floor", floor));
-    } else {
-      print("floor " + floor);
-    }
-    return ExitCode.OK;
+    return show(Json.object().put("floor", floor), "floor " + floor);
   }
 }

@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.client.StateComparison;
@@ -25,13 +24,8 @@ import picocli.CommandLine.Command;
       "Exits with code 0 if all are equal, 1 if any two differ, and 3 if a node did"
           + " not respond and the others are equal."
     },
-    footerHeading = "%nExamples:%n",
     footer = {"  stele hash", "  stele hash -o json | jq .equal"})
 public final class HashCommand extends StoreCommand {
-  /** For this terminal. */
-  public HashCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected int run(StoreClient client) throws Exception {
@@ -96,6 +90,6 @@ public final class HashCommand extends StoreCommand {
         table.row(node.id(), "-", "no response: " + node.detail());
       }
     }
-    terminal().out().print(table.text());
+    print(table);
   }
 }

@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.client.NodeStatus;
@@ -27,16 +26,10 @@ import picocli.CommandLine.Option;
       "With --raise, exits with code 0 if the level was raised, and 1 if it is"
           + " already the highest or a node blocks it."
     },
-    footerHeading = "%nExamples:%n",
     footer = {"  stele cluster level", "  stele cluster level --raise"})
 public final class LevelCommand extends StoreCommand {
   @Option(names = "--raise", description = "Permanently enable the next level.")
   private boolean raise;
-
-  /** For this terminal. */
-  public LevelCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected int run(StoreClient client) throws Exception {
@@ -82,7 +75,7 @@ public final class LevelCommand extends StoreCommand {
         table.row(node.id(), "-", "no response: " + node.detail());
       }
     }
-    terminal().out().print(table.text());
+    print(table);
   }
 
   private static String outlook(Levels levels) {

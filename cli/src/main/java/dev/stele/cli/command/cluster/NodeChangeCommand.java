@@ -5,9 +5,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.ClusterNode;
 import dev.stele.client.NodeChange;
@@ -35,10 +33,6 @@ abstract class NodeChangeCommand extends StoreCommand {
 
   private @Nullable String shown;
 
-  NodeChangeCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   /** Makes the change, and returns the resulting state of the cluster. */
   abstract NodeChange change(StoreClient client) throws Exception;
 
@@ -48,17 +42,13 @@ abstract class NodeChangeCommand extends StoreCommand {
   @Override
   protected final int run(StoreClient client) throws Exception {
     NodeChange change = change(client);
-    if (isJson()) {
-      print(json(change));
-    } else {
-      print(done());
-      print(
-          "nodes: "
-              + change.nodes().stream()
-                  .map(NodeChangeCommand::show)
-                  .collect(Collectors.joining(", ")));
-    }
-    return ExitCode.OK;
+    return show(
+        json(change),
+        done(),
+        "nodes: "
+            + change.nodes().stream()
+                .map(NodeChangeCommand::show)
+                .collect(Collectors.joining(", ")));
   }
 
   /**

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.cluster;
 
-import dev.stele.cli.Terminal;
 import dev.stele.client.NodeChange;
 import dev.stele.client.StoreClient;
 import picocli.CommandLine.Command;
@@ -12,16 +11,10 @@ import picocli.CommandLine.Parameters;
     name = "promote",
     header = "Promote a learner to a voter.",
     description = "Waits until the node has caught up.",
-    footerHeading = "%nExample:%n",
     footer = "  stele cluster promote far")
 public final class PromoteNodeCommand extends NodeChangeCommand {
   @Parameters(paramLabel = "ID", description = "The learner's id.")
   private String id = "";
-
-  /** For this terminal. */
-  public PromoteNodeCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   NodeChange change(StoreClient client) throws Exception {

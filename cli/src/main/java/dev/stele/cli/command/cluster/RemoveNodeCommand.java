@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.cluster;
 
-import dev.stele.cli.Terminal;
 import dev.stele.client.NodeChange;
 import dev.stele.client.StoreClient;
 import picocli.CommandLine.Command;
@@ -18,16 +17,10 @@ import picocli.CommandLine.Parameters;
       "Fails if the remaining reachable voters would not form a quorum. For a lost"
           + " node, prefer 'stele cluster replace'."
     },
-    footerHeading = "%nExample:%n",
     footer = "  stele cluster remove n3")
 public final class RemoveNodeCommand extends NodeChangeCommand {
   @Parameters(paramLabel = "ID", description = "The id of the node to remove.")
   private String id = "";
-
-  /** For this terminal. */
-  public RemoveNodeCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   NodeChange change(StoreClient client) throws Exception {

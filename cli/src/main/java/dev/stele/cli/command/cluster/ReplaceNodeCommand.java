@@ -2,7 +2,6 @@
 package dev.stele.cli.command.cluster;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.client.ClusterStatus;
 import dev.stele.client.NodeChange;
 import dev.stele.client.StoreClient;
@@ -24,7 +23,6 @@ import picocli.CommandLine.Parameters;
       "First start the new node with an empty node.data-dir, cluster.join: true and"
           + " a new node.id."
     },
-    footerHeading = "%nExample:%n",
     footer = "  stele cluster replace n1 --with n3 --api 10.0.0.4:7400 --raft 10.0.0.4:7401")
 public final class ReplaceNodeCommand extends NodeChangeCommand {
   @Parameters(paramLabel = "OLD", description = "The id of the node to remove.")
@@ -38,11 +36,6 @@ public final class ReplaceNodeCommand extends NodeChangeCommand {
   private String id = "";
 
   @Mixin private AddressOptions addresses = new AddressOptions();
-
-  /** For this terminal. */
-  public ReplaceNodeCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   NodeChange change(StoreClient client) throws Exception {

@@ -6,7 +6,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.client.ClusterStatus;
@@ -29,13 +28,8 @@ import picocli.CommandLine.Command;
           + " differ. 'stele hash' compares them at one index.",
       "Alarms are listed below the table; docs/operations/monitor.md explains each."
     },
-    footerHeading = "%nExamples:%n",
     footer = {"  stele cluster status", "  stele cluster status -o json | jq -r .leader"})
 public final class StatusCommand extends StoreCommand {
-  /** For this terminal. */
-  public StatusCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected int run(StoreClient client) throws Exception {
@@ -126,7 +120,7 @@ public final class StatusCommand extends StoreCommand {
         table.row(node.id(), node.client(), node.peer(), "-", why, "-", "-", "-", "-", "-");
       }
     }
-    terminal().out().print(table.text());
+    print(table);
     printListeners(status);
     printAlarms(status);
   }

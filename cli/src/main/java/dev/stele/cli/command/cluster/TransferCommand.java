@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.cluster;
 
-import dev.stele.cli.Terminal;
 import dev.stele.client.NodeChange;
 import dev.stele.client.StoreClient;
 import picocli.CommandLine.Command;
@@ -13,16 +12,10 @@ import picocli.CommandLine.Parameters;
     header = "Transfer leadership to a voter.",
     description =
         "Takes effect without an election timeout, and does not affect later" + " elections.",
-    footerHeading = "%nExample:%n",
     footer = "  stele cluster transfer n1")
 public final class TransferCommand extends NodeChangeCommand {
   @Parameters(paramLabel = "ID", description = "The voter's id.")
   private String id = "";
-
-  /** For this terminal. */
-  public TransferCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   NodeChange change(StoreClient client) throws Exception {

@@ -5,7 +5,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.ClientFileArguments;
 import dev.stele.cli.ClientFiles;
 import dev.stele.cli.Contexts;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.TlsOptions;
 import dev.stele.client.StoreClient;
 import java.util.Optional;
@@ -20,7 +19,6 @@ import picocli.CommandLine.Parameters;
     name = "add",
     header = "Add a context.",
     description = "Select it with 'stele context use NAME' or --context NAME.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele context add prod --endpoints 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400",
       "  stele context add prod --endpoints 10.0.0.4:7400 --replace",
@@ -47,11 +45,6 @@ public final class ContextAddCommand extends ContextSubcommand {
   @Option(names = "--replace", description = "Replace an existing context of this name.")
   private boolean replace;
 
-  /** For this terminal. */
-  public ContextAddCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   void run(Contexts contexts) {
     if (!replace && contexts.names().contains(name)) {
@@ -64,8 +57,8 @@ public final class ContextAddCommand extends ContextSubcommand {
     } catch (IllegalArgumentException noEndpoint) {
       throw CliException.badInput("--endpoints", String.valueOf(noEndpoint.getMessage()));
     }
-    Optional<ClientFiles> files = tls.files(terminal, key);
-    if (files.isPresent() && ClientFileArguments.hasPipe(files.get(), terminal)) {
+    Optional<ClientFiles> files = tls.files(terminal(), key);
+    if (files.isPresent() && ClientFileArguments.hasPipe(files.get(), terminal())) {
       throw CliException.badInput(
           "FILE", "a context stores paths, and a pipe can be read only once; save it to a file");
     }

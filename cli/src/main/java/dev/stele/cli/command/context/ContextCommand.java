@@ -15,7 +15,13 @@ import picocli.CommandLine.Command;
           + " STELE_ENDPOINTS and STELE_CONTEXT, which override the current context.",
       "Contexts are stored in ~/.config/stele/contexts, or under XDG_CONFIG_HOME."
     },
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = {
+      ContextAddCommand.class,
+      ContextUseCommand.class,
+      ContextListCommand.class,
+      ContextShowCommand.class,
+      ContextRemoveCommand.class
+    })
 public final class ContextCommand {
 
   static ObjectNode json(Target target) {

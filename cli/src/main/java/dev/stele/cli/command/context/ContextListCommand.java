@@ -9,7 +9,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Contexts;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.Target;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Table;
@@ -20,15 +19,9 @@ import picocli.CommandLine.Mixin;
 @Command(
     name = "list",
     header = "List all contexts, and show the current one.",
-    footerHeading = "%nExamples:%n",
     footer = "  stele context list")
 public final class ContextListCommand extends ContextSubcommand {
   @Mixin private OutputOption output = new OutputOption();
-
-  /** For this terminal. */
-  public ContextListCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   boolean changes() {
@@ -37,7 +30,7 @@ public final class ContextListCommand extends ContextSubcommand {
 
   @Override
   void run(Contexts contexts) {
-    Target target = new StoreOptions().target(terminal);
+    Target target = new StoreOptions().target(terminal());
     if (output.isJson()) {
       ObjectNode document = Json.object();
       ArrayNode list = document.putArray("contexts");
@@ -45,7 +38,7 @@ public final class ContextListCommand extends ContextSubcommand {
         list.addObject().put("name", name).put("endpoints", contexts.endpoints(name, "NAME"));
       }
       document.set("target", json(target));
-      print(Json.write(document));
+      print(document);
       return;
     }
     if (!contexts.names().isEmpty()) {
@@ -54,7 +47,7 @@ public final class ContextListCommand extends ContextSubcommand {
         String mark = name.equals(target.context()) ? "*" : "";
         table.row(mark, name, contexts.endpoints(name, "NAME"));
       }
-      terminal.out().print(table.text());
+      print(table);
     }
     print(toThis(target));
   }

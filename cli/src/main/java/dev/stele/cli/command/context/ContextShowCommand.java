@@ -7,8 +7,6 @@ import static dev.stele.cli.command.context.ContextCommand.toThis;
 import dev.stele.cli.Contexts;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.Target;
-import dev.stele.cli.Terminal;
-import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -19,7 +17,6 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "show",
     header = "Show a context, or the cluster that commands connect to.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele context show", "  stele context show prod -o json"})
 public final class ContextShowCommand extends ContextSubcommand {
   @Parameters(
@@ -30,11 +27,6 @@ public final class ContextShowCommand extends ContextSubcommand {
 
   @Mixin private OutputOption output = new OutputOption();
 
-  /** For this terminal. */
-  public ContextShowCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   boolean changes() {
     return false;
@@ -44,10 +36,10 @@ public final class ContextShowCommand extends ContextSubcommand {
   void run(Contexts contexts) {
     Target shown =
         name == null
-            ? new StoreOptions().target(terminal)
+            ? new StoreOptions().target(terminal())
             : new Target(contexts.endpoints(name, "NAME"), name, "NAME", contexts.tls(name));
     if (output.isJson()) {
-      print(Json.write(json(shown)));
+      print(json(shown));
     } else {
       print(name == null ? toThis(shown) : "context " + name + ": " + shown.endpoints());
     }

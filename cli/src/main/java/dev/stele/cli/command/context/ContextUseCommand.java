@@ -4,7 +4,6 @@ package dev.stele.cli.command.context;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Contexts;
 import dev.stele.cli.Target;
-import dev.stele.cli.Terminal;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -14,7 +13,6 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "use",
     header = "Set the current context.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele context use prod", "  stele context use --none"})
 public final class ContextUseCommand extends ContextSubcommand {
   @Parameters(paramLabel = "NAME", arity = "0..1", description = "The context.")
@@ -24,11 +22,6 @@ public final class ContextUseCommand extends ContextSubcommand {
       names = "--none",
       description = "Clear the current context, and use the default endpoints.")
   private boolean none;
-
-  /** For this terminal. */
-  public ContextUseCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   void run(Contexts contexts) {
@@ -40,7 +33,7 @@ public final class ContextUseCommand extends ContextSubcommand {
     }
     contexts.use(name);
     print("commands use " + (name == null ? "no context" : "context " + name));
-    String variable = Target.variable(terminal);
+    String variable = Target.variable(terminal());
     if (variable != null) {
       print("but " + variable + " is set, and overrides it");
     }

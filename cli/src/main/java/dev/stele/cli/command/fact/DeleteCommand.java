@@ -2,10 +2,8 @@
 package dev.stele.cli.command.fact;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.LeaseArgument;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Deleted;
 import dev.stele.client.Expect;
@@ -30,7 +28,6 @@ import picocli.CommandLine.Parameters;
       "Deletes atomically, and prints the revision and the number of deleted facts."
           + " Deleting nothing is not an error, and creates no revision."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele delete desired/prod/web",
       "  stele delete desired/prod/web --if-revision 7",
@@ -56,11 +53,6 @@ public final class DeleteCommand extends StoreCommand {
       description = "Fail unless this lease is held with this fencing token. May be repeated.")
   private List<LeaseRef> guards = new ArrayList<>();
 
-  /** For this terminal. */
-  public DeleteCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   protected void prepare() {
     if (prefix && revision != null) {
@@ -71,17 +63,13 @@ public final class DeleteCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) throws Exception {
     Deleted deleted = await(delete(client.facts().guardedBy(guards.toArray(LeaseRef[]::new))));
-    if (isJson()) {
-      print(
-          Json.object()
-              .put("revision", deleted.revision())
-              .put("key", key)
-              .put("deleted", deleted.count())
-              .put("duplicate", deleted.duplicate()));
-    } else {
-      print("revision " + deleted.revision() + ", " + deleted.count() + " deleted");
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object()
+            .put("revision", deleted.revision())
+            .put("key", key)
+            .put("deleted", deleted.count())
+            .put("duplicate", deleted.duplicate()),
+        "revision " + deleted.revision() + ", " + deleted.count() + " deleted");
   }
 
   private CompletableFuture<Deleted> delete(Facts facts) {

@@ -4,7 +4,6 @@ package dev.stele.cli.command.fact;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Fact;
 import dev.stele.client.ListOptions;
@@ -30,7 +29,6 @@ import picocli.CommandLine.Parameters;
       "Permissions are exported only with the prefix stele-auth/. For a backup, use 'stele"
           + " snapshot save'."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele export >all.jsonl",
       "  stele export desired/prod/ --context prod | stele import - --context staging"
@@ -49,11 +47,6 @@ public final class ExportCommand extends StoreCommand {
   private Path file = Path.of("-");
 
   private long count;
-
-  /** For this terminal. */
-  public ExportCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

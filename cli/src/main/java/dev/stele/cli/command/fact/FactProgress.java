@@ -27,7 +27,7 @@ public final class FactProgress implements AutoCloseable {
     line.show(text);
     if (!terminal.interactive() && System.nanoTime() - printedNanos >= LINE_NANOS) {
       printedNanos = System.nanoTime();
-      terminal.err().println("stele: " + text);
+      terminal.note(text);
     }
   }
 

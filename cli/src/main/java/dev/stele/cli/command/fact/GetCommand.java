@@ -7,7 +7,6 @@ import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
@@ -32,7 +31,6 @@ import picocli.CommandLine.Parameters;
       "Exits with code 1 if the fact does not exist, and 3 if no quorum confirms"
           + " the read in time."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele get desired/prod/web",
       "  stele get desired/prod/web -o json",
@@ -50,11 +48,6 @@ public final class GetCommand extends StoreCommand {
       names = "--raw",
       description = "Write the body's bytes as they are stored, and nothing else.")
   private boolean raw;
-
-  /** For this terminal. */
-  public GetCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void take(PlainArguments given) {

@@ -6,7 +6,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
@@ -31,7 +30,6 @@ import picocli.CommandLine.Parameters;
     description =
         "Lists the changes of one key and their authors, newest first, back to the"
             + " compaction revision.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele history desired/prod/web",
       "  stele history desired/prod/web --limit 5 -o json"
@@ -51,11 +49,6 @@ public final class HistoryCommand extends StoreCommand {
       defaultValue = "100",
       description = "The maximum number of changes, up to 10000 (default: 100).")
   private int limit = 100;
-
-  /** For this terminal. */
-  public HistoryCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

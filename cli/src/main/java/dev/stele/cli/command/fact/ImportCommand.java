@@ -7,7 +7,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.fact.ImportPlan.Action;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
@@ -31,7 +30,6 @@ import picocli.CommandLine.Parameters;
           + " batches, and deletes nothing. If it stops halfway (exit code 4), run it again.",
       "Leases, and facts that are bound to one, are skipped: only their holders can write them."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele import all.jsonl --dry-run",
       "  zcat all.jsonl.gz | stele import - --prefix desired/prod/"
@@ -45,11 +43,6 @@ public final class ImportCommand extends StoreCommand {
 
   @Option(names = "--dry-run", description = "Check the file and list the changes; write nothing.")
   private boolean dryRun;
-
-  /** For this terminal. */
-  public ImportCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

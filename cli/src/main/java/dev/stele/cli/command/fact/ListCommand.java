@@ -5,7 +5,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
@@ -31,7 +30,6 @@ import picocli.CommandLine.Parameters;
       "Lists facts in key order, at one revision. The read is linearizable by"
           + " default. Without PREFIX, lists everything."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele list desired/prod/",
       "  stele list desired/ --keys-only --limit 20",
@@ -56,11 +54,6 @@ public final class ListCommand extends StoreCommand {
   private boolean keysOnly;
 
   private long shown;
-
-  /** For this terminal. */
-  public ListCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void take(PlainArguments given) {
@@ -137,7 +130,7 @@ public final class ListCommand extends StoreCommand {
       }
     }
     if (!page.facts().isEmpty()) {
-      terminal().out().print(table.text());
+      print(table);
     }
   }
 

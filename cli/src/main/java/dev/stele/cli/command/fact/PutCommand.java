@@ -3,11 +3,9 @@ package dev.stele.cli.command.fact;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.LeaseArgument;
 import dev.stele.cli.PlainArguments;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.Inputs;
 import dev.stele.cli.output.BadBodyException;
 import dev.stele.cli.output.BodyFormat;
@@ -46,7 +44,6 @@ import picocli.CommandLine.Parameters;
           + " endpoint, failover, member, pool, rollout) is checked against its type. The"
           + " body of your own kind is stored as given; see 'stele kind'."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele put desired/prod/web --replicas 3",
       "  stele put desired/prod/web --json '{\"replicas\":5,\"paused\":true}' --if-revision 1",
@@ -109,11 +106,6 @@ public final class PutCommand extends StoreCommand {
 
     @Option(names = "--if-absent", description = "Only if the fact does not exist.")
     private boolean absent;
-  }
-
-  /** For this terminal. */
-  public PutCommand(Terminal terminal) {
-    super(terminal);
   }
 
   @Override
@@ -193,16 +185,12 @@ public final class PutCommand extends StoreCommand {
   protected int run(StoreClient client) throws Exception {
     PutOptions options = new PutOptions(expect(), Optional.ofNullable(lease), guards);
     Written written = await(client.facts().raw().put(Keys.raw(key), stored(client), options));
-    if (isJson()) {
-      print(
-          Json.object()
-              .put("revision", written.revision())
-              .put("key", key)
-              .put("duplicate", written.duplicate()));
-    } else {
-      print("revision " + written.revision());
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object()
+            .put("revision", written.revision())
+            .put("key", key)
+            .put("duplicate", written.duplicate()),
+        "revision " + written.revision());
   }
 
   private Expect expect() {

@@ -7,7 +7,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.Inputs;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.BodyFormat;
@@ -60,7 +59,6 @@ import picocli.CommandLine.Option;
       "The limits are 128 compares, 128 operations per branch and 512 KiB. A branch can"
           + " write each key only once."
     },
-    footerHeading = "%nExample:%n",
     footer = {
       "  stele txn --file - <<'END'",
       "  {",
@@ -83,11 +81,6 @@ public final class TxnCommand extends StoreCommand {
 
   private String text = "";
   private TxnFile txn = new TxnFile(List.of(), List.of(), List.of(), List.of());
-
-  /** For this terminal. */
-  public TxnCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

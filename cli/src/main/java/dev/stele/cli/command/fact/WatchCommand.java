@@ -5,7 +5,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.TlsCheck;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.client.Selector;
@@ -34,7 +33,6 @@ import picocli.CommandLine.Parameters;
           + " printed. The facts of --initial are PUT lines with their mod revision,"
           + " marked as initial and followed by a PROGRESS line."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele watch desired/prod/",
       "  stele watch desired/ --initial -o json",
@@ -93,11 +91,6 @@ public final class WatchCommand extends StoreCommand {
       paramLabel = "NAME",
       description = "Watch under this name, and report each printed revision as applied.")
   private @Nullable String name;
-
-  /** For this terminal. */
-  public WatchCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

@@ -159,8 +159,7 @@ final class WatchPrinter implements WatchListener {
 
   @Override
   public void onReportRefused(SteleException reason) {
-    terminal.err().println("stele: a report was rejected: " + Printable.of(reason.getMessage()));
-    terminal.err().flush();
+    terminal.note("a report was rejected: " + Printable.of(reason.getMessage()));
   }
 
   private void say(WatchStatus status) {
@@ -171,8 +170,7 @@ final class WatchPrinter implements WatchListener {
           case LIVE -> "live at " + status.endpoint();
           default -> "reconnecting" + cause;
         };
-    terminal.err().println("stele: " + Printable.of(state));
-    terminal.err().flush();
+    terminal.note(Printable.of(state));
   }
 
   private void report(long revision) {

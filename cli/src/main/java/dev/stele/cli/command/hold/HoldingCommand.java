@@ -4,7 +4,6 @@ package dev.stele.cli.command.hold;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.client.LeaseChange;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseState;
@@ -43,10 +42,6 @@ public abstract class HoldingCommand extends StoreCommand {
 
   private static final long MIN_LOOK_MILLIS = 20;
   private static final long MAX_LOOK_MILLIS = 250;
-
-  protected HoldingCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   /**
    * A held lease.
@@ -153,7 +148,7 @@ public abstract class HoldingCommand extends StoreCommand {
     try {
       watchdog.pass(signal);
     } catch (IOException e) {
-      terminal().err().println("stele: cannot pass SIG" + signal + " to the command: " + e);
+      note("cannot pass SIG" + signal + " to the command: " + e);
     }
   }
 
@@ -185,9 +180,7 @@ public abstract class HoldingCommand extends StoreCommand {
       throw lost(lease, "FENCED", fenced.getMessage());
     } catch (SteleException notReleased) {
       String why = notReleased.reason() + ": " + notReleased.getMessage();
-      terminal()
-          .err()
-          .println("stele: cannot release the lease, so it will expire after its TTL: " + why);
+      note("cannot release the lease, so it will expire after its TTL: " + why);
     }
     if (!overdue.isEmpty()) {
       throw lost(lease, "EXPIRED", overdue);
@@ -207,7 +200,7 @@ public abstract class HoldingCommand extends StoreCommand {
       watchdog.end();
     } catch (IOException e) {
       // The pipe closes when this process exits, which stops the program.
-      terminal().err().println("stele: cannot signal the command to stop: " + e);
+      note("cannot signal the command to stop: " + e);
       return;
     }
     awaitDone(done);
@@ -216,10 +209,10 @@ public abstract class HoldingCommand extends StoreCommand {
   private void awaitDone(CountDownLatch done) {
     try {
       if (!done.await(GRACE.plus(timeout()).toMillis(), TimeUnit.MILLISECONDS)) {
-        terminal().err().println("stele: the command did not exit, or the lease was not released");
+        note("the command did not exit, or the lease was not released");
       }
     } catch (InterruptedException e) {
-      terminal().err().println("stele: cannot wait for the command to exit: " + e);
+      note("cannot wait for the command to exit: " + e);
       Thread.currentThread().interrupt();
     }
   }

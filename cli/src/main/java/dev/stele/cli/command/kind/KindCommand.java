@@ -10,5 +10,5 @@ import picocli.CommandLine.Command;
     description =
         "A kind's policy is the fact kind/NAME, which you can read, compare and watch"
             + " like any other. Setting a policy declares the kind.",
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = {KindListCommand.class, KindSetCommand.class, KindDeleteCommand.class})
 public final class KindCommand {}

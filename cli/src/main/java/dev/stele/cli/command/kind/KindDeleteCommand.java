@@ -2,9 +2,7 @@
 package dev.stele.cli.command.kind;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Deleted;
 import dev.stele.client.Expect;
@@ -25,7 +23,6 @@ import picocli.CommandLine.Parameters;
     description =
         "A built-in kind returns to its defaults. Any other kind is removed, and must"
             + " have no facts.",
-    footerHeading = "%nExample:%n",
     footer = "  stele kind delete deploys")
 public final class KindDeleteCommand extends StoreCommand {
   @Parameters(paramLabel = "NAME", description = "The kind's name, such as deploys.")
@@ -36,11 +33,6 @@ public final class KindDeleteCommand extends StoreCommand {
       paramLabel = "R",
       description = "Only if the policy has this mod revision.")
   private @Nullable Long revision;
-
-  /** For this terminal. */
-  public KindDeleteCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected int run(StoreClient client) throws Exception {
@@ -53,11 +45,8 @@ public final class KindDeleteCommand extends StoreCommand {
     if (deleted.count() == 0) {
       throw new CliException(Reason.NOT_FOUND, "no policy is set for kind " + name, "kind");
     }
-    if (isJson()) {
-      print(Json.object().put("revision", deleted.revision()).put("kind", name));
-    } else {
-      print("revision " + deleted.revision());
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object().put("revision", deleted.revision()).put("kind", name),
+        "revision " + deleted.revision());
   }
 }

@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
@@ -29,15 +28,9 @@ import picocli.CommandLine.Command;
     description =
         "SOURCE is the revision of the policy's fact, or 'standard' for a built-in"
             + " kind with its defaults.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele kind list", "  stele kind list -o json"})
 public final class KindListCommand extends StoreCommand {
   private static final String LEASE = "lease";
-
-  /** For this terminal. */
-  public KindListCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected int run(StoreClient client) throws Exception {
@@ -75,7 +68,7 @@ public final class KindListCommand extends StoreCommand {
               "ON LEASE LOSS",
               "SOURCE");
       kinds.forEach((name, kind) -> row(table, name, kind));
-      terminal().out().print(table.text());
+      print(table);
       print(kinds.size() + " kinds at revision " + walked.revision());
     }
     return ExitCode.OK;

@@ -2,9 +2,7 @@
 package dev.stele.cli.command.kind;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.Inputs;
 import dev.stele.cli.output.BodyFormat;
 import dev.stele.cli.output.Json;
@@ -35,7 +33,6 @@ import picocli.CommandLine.Parameters;
           + " type or number of existing facts.",
       "A new schema or a smaller body limit applies to later writes only."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele kind set deploys --type json --max-facts 2000 --schema deploys.schema.json",
       "  stele kind set deploys --writes-per-second 50 --burst 200",
@@ -146,11 +143,6 @@ public final class KindSetCommand extends StoreCommand {
     private @Nullable Integer burst;
   }
 
-  /** For this terminal. */
-  public KindSetCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   protected void prepare() {
     if (noBudget && budget != null) {
@@ -172,12 +164,9 @@ public final class KindSetCommand extends StoreCommand {
     Optional<Fact<KindPolicy>> standing = await(client.facts().get(key)).fact();
     KindPolicy policy = changed(standing.map(Fact::body).orElseGet(this::fresh));
     Fact<KindPolicy> written = await(client.facts().put(key, policy, expect(standing)));
-    if (isJson()) {
-      print(Json.object().put("revision", written.modRevision()).put("kind", name));
-    } else {
-      print("revision " + written.modRevision());
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object().put("revision", written.modRevision()).put("kind", name),
+        "revision " + written.modRevision());
   }
 
   private KindPolicy fresh() {

@@ -3,7 +3,6 @@ package dev.stele.cli.command.lease;
 
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseGrant;
 import dev.stele.client.LeaseOptions;
@@ -19,7 +18,6 @@ import picocli.CommandLine.Parameters;
     description =
         "The lease is not renewed automatically: use 'stele lease renew', or run a"
             + " command with 'stele lease hold'. Without NAME, the store generates one.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele lease acquire controllers/scheduler --holder scheduler-2 --ttl 30s",
       "  stele lease acquire controllers/scheduler --holder scheduler-2 --ttl 30s --wait 5m",
@@ -36,11 +34,6 @@ public final class LeaseAcquireCommand extends StoreCommand {
   @Mixin private HoldingOptions holding = new HoldingOptions();
 
   private LeaseOptions options = LeaseOptions.ttl(java.time.Duration.ZERO);
-
-  /** For this terminal. */
-  public LeaseAcquireCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

@@ -13,5 +13,13 @@ import picocli.CommandLine.Command;
           + " (--guard) is rejected once the lease has changed hands. Always guard"
           + " writes: a paused holder cannot know that its lease has expired."
     },
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = {
+      LeaseAcquireCommand.class,
+      LeaseHoldCommand.class,
+      LeaseRenewCommand.class,
+      LeaseReleaseCommand.class,
+      LeaseHandoverCommand.class,
+      LeaseShowCommand.class,
+      LeaseListCommand.class
+    })
 public final class LeaseCommand {}

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.lease;
 
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseChange;
 import dev.stele.client.LeaseRef;
@@ -19,7 +17,6 @@ import picocli.CommandLine.Option;
     description =
         "Prints the new token. The new holder gets a full TTL, bound facts stay"
             + " bound, and the old token is fenced.",
-    footerHeading = "%nExample:%n",
     footer = "  stele lease handover controllers/scheduler --token 41 --to scheduler-3")
 public final class LeaseHandoverCommand extends StoreCommand {
   @Mixin private TokenOption token = new TokenOption();
@@ -33,11 +30,6 @@ public final class LeaseHandoverCommand extends StoreCommand {
 
   private LeaseRef lease = new LeaseRef("", 1);
 
-  /** For this terminal. */
-  public LeaseHandoverCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   protected void prepare() {
     lease = token.lease();
@@ -46,16 +38,12 @@ public final class LeaseHandoverCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) throws Exception {
     LeaseChange change = await(client.leases().handOver(lease, to));
-    if (isJson()) {
-      print(
-          Json.object()
-              .put("name", lease.name())
-              .put("holder", to)
-              .put("token", change.lease().token())
-              .put("duplicate", change.duplicate()));
-    } else {
-      print("token " + change.lease().token() + " of " + lease.name());
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object()
+            .put("name", lease.name())
+            .put("holder", to)
+            .put("token", change.lease().token())
+            .put("duplicate", change.duplicate()),
+        "token " + change.lease().token() + " of " + lease.name());
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.lease;
 
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.hold.HoldingCommand;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
@@ -44,7 +43,6 @@ import picocli.CommandLine.Parameters;
           + " 1 if the lease is held by another holder or was lost, even if COMMAND then"
           + " exited on request."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele lease hold controllers/scheduler --ttl 10s --wait 1h -- ./scheduler --verbose",
       "  stele lease hold jobs/nightly --ttl 30s -- sh -c 'stele put desired/prod/web --replicas 5"
@@ -64,11 +62,6 @@ public final class LeaseHoldCommand extends HoldingCommand {
   @Mixin private HoldingOptions holding = new HoldingOptions();
 
   private LeaseOptions options = LeaseOptions.ttl(Duration.ZERO);
-
-  /** For this terminal. */
-  public LeaseHoldCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

@@ -7,7 +7,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.client.LeaseInfo;
@@ -24,7 +23,6 @@ import picocli.CommandLine.Parameters;
     name = "list",
     header = "List the leases that are held.",
     description = "Lists in name order, up to --limit.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele lease list", "  stele lease list controllers/ -o json"})
 public final class LeaseListCommand extends StoreCommand {
   private static final int PAGE = 1_000;
@@ -42,11 +40,6 @@ public final class LeaseListCommand extends StoreCommand {
       defaultValue = "100000",
       description = "The maximum number to list (default: 100000).")
   private int limit = 100_000;
-
-  /** For this terminal. */
-  public LeaseListCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {
@@ -88,7 +81,7 @@ public final class LeaseListCommand extends StoreCommand {
           lease.boundFacts(),
           lease.waiters());
     }
-    terminal().out().print(table.text());
+    print(table);
     print(leases.size() + (leases.size() == 1 ? " lease" : " leases") + (more ? ", and more" : ""));
   }
 }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.lease;
 
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseChange;
 import dev.stele.client.LeaseRef;
@@ -18,17 +16,11 @@ import picocli.CommandLine.Mixin;
     description =
         "Facts that are bound to it are deleted or updated in the same revision, as"
             + " their kinds specify.",
-    footerHeading = "%nExample:%n",
     footer = "  stele lease release controllers/scheduler --token 41")
 public final class LeaseReleaseCommand extends StoreCommand {
   @Mixin private TokenOption token = new TokenOption();
 
   private LeaseRef lease = new LeaseRef("", 1);
-
-  /** For this terminal. */
-  public LeaseReleaseCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {
@@ -38,15 +30,11 @@ public final class LeaseReleaseCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) throws Exception {
     LeaseChange change = await(client.leases().release(lease));
-    if (isJson()) {
-      print(
-          Json.object()
-              .put("revision", change.revision())
-              .put("key", "lease/" + lease.name())
-              .put("duplicate", change.duplicate()));
-    } else {
-      print("revision " + change.revision());
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object()
+            .put("revision", change.revision())
+            .put("key", "lease/" + lease.name())
+            .put("duplicate", change.duplicate()),
+        "revision " + change.revision());
   }
 }

@@ -2,9 +2,7 @@
 package dev.stele.cli.command.lease;
 
 import dev.stele.cli.Durations;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseRef;
 import dev.stele.client.StoreClient;
@@ -19,17 +17,11 @@ import picocli.CommandLine.Mixin;
     description =
         "Count the new TTL from when you started this command. Fails with FENCED if"
             + " the lease is not held with this token; stop acting as its holder then.",
-    footerHeading = "%nExample:%n",
     footer = "  stele lease renew controllers/scheduler --token 41")
 public final class LeaseRenewCommand extends StoreCommand {
   @Mixin private TokenOption token = new TokenOption();
 
   private LeaseRef lease = new LeaseRef("", 1);
-
-  /** For this terminal. */
-  public LeaseRenewCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {
@@ -39,15 +31,11 @@ public final class LeaseRenewCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) throws Exception {
     Duration ttl = await(client.leases().renew(lease));
-    if (isJson()) {
-      print(
-          Json.object()
-              .put("name", lease.name())
-              .put("token", lease.token())
-              .put("ttlMillis", ttl.toMillis()));
-    } else {
-      print("renewed for " + Durations.show(ttl));
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object()
+            .put("name", lease.name())
+            .put("token", lease.token())
+            .put("ttlMillis", ttl.toMillis()),
+        "renewed for " + Durations.show(ttl));
   }
 }

@@ -5,7 +5,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.LeaseInfo;
 import dev.stele.client.StoreClient;
@@ -19,7 +18,6 @@ import picocli.CommandLine.Parameters;
     name = "show",
     header = "Show who holds a lease.",
     description = "Exits with code 1 if the lease is not held.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele lease show controllers/scheduler",
       "  stele lease show controllers/scheduler -o json"
@@ -27,11 +25,6 @@ import picocli.CommandLine.Parameters;
 public final class LeaseShowCommand extends StoreCommand {
   @Parameters(paramLabel = "NAME", description = "The lease's name, without lease/.")
   private String name = "";
-
-  /** For this terminal. */
-  public LeaseShowCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected int run(StoreClient client) throws Exception {

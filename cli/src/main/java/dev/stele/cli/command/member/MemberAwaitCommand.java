@@ -6,7 +6,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.MemberInfo;
@@ -35,7 +34,6 @@ import picocli.CommandLine.Parameters;
           + " have the health given by --health, and prints them.",
       "Exits with code 1 on timeout, and 3 if the store did not respond."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele member await rack1/node7 --timeout 30s",
       "  stele member await --label zone=b --count 3 --wait 10m",
@@ -64,11 +62,6 @@ public final class MemberAwaitCommand extends StoreCommand {
   private @Nullable Duration wait;
 
   private MemberQuery query = MemberQuery.all();
-
-  /** For this terminal. */
-  public MemberAwaitCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

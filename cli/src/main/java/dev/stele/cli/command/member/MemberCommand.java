@@ -13,5 +13,13 @@ import picocli.CommandLine.Command;
           + " claims become idle or retired, all in one revision. Registering again"
           + " atomically replaces the previous incarnation."
     },
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = {
+      MemberRegisterCommand.class,
+      MemberListCommand.class,
+      MemberShowCommand.class,
+      MemberAwaitCommand.class,
+      MemberReportCommand.class,
+      MemberDrainCommand.class,
+      MemberDeregisterCommand.class
+    })
 public final class MemberCommand {}

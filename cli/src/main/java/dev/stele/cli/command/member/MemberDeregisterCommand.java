@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.member;
 
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseChange;
 import dev.stele.client.LeaseRef;
@@ -18,17 +16,11 @@ import picocli.CommandLine.Mixin;
     description =
         "Deletes the member and its endpoints in one revision. Its claims become idle"
             + " or retired, as their pools specify, and its process loses the lease.",
-    footerHeading = "%nExample:%n",
     footer = "  stele member deregister rack1/node7 --token 41")
 public final class MemberDeregisterCommand extends StoreCommand {
   @Mixin private IncarnationOption life = new IncarnationOption();
 
   private LeaseRef lease = new LeaseRef("", 1);
-
-  /** For this terminal. */
-  public MemberDeregisterCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {
@@ -38,15 +30,11 @@ public final class MemberDeregisterCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) throws Exception {
     LeaseChange change = await(client.members().deregister(lease));
-    if (isJson()) {
-      print(
-          Json.object()
-              .put("revision", change.revision())
-              .put("key", "member/" + life.name())
-              .put("duplicate", change.duplicate()));
-    } else {
-      print("revision " + change.revision());
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object()
+            .put("revision", change.revision())
+            .put("key", "member/" + life.name())
+            .put("duplicate", change.duplicate()),
+        "revision " + change.revision());
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.member;
 
-import dev.stele.cli.Terminal;
 import dev.stele.client.MemberReport;
 import dev.stele.client.kind.Member.Health;
 import java.util.Optional;
@@ -14,13 +13,8 @@ import picocli.CommandLine.Command;
     description =
         "Its health becomes draining, and it keeps its claims. Undo this with 'stele"
             + " member report --health healthy'.",
-    footerHeading = "%nExample:%n",
     footer = "  stele member drain rack1/node7 --token 41")
 public final class MemberDrainCommand extends MemberReportingCommand {
-  /** For this terminal. */
-  public MemberDrainCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   MemberReport report(IncarnationOption life) {

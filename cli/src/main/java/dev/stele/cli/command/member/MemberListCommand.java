@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.MemberInfo;
 import dev.stele.client.MemberPage;
@@ -23,7 +22,6 @@ import picocli.CommandLine.Parameters;
     name = "list",
     header = "List members, including lost ones.",
     description = {"Lists in name order, up to --limit. A member without a TOKEN is lost."},
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele member list",
       "  stele member list rack1/ --label zone=b --label ssd",
@@ -49,11 +47,6 @@ public final class MemberListCommand extends StoreCommand {
   private int limit = 100_000;
 
   private MemberQuery query = MemberQuery.all();
-
-  /** For this terminal. */
-  public MemberListCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

@@ -4,7 +4,6 @@ package dev.stele.cli.command.member;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.UnsignedArgument;
 import dev.stele.cli.command.hold.HoldingCommand;
 import dev.stele.cli.output.Json;
@@ -45,7 +44,6 @@ import picocli.CommandLine.Parameters;
       "Exits with COMMAND's code (128 plus the signal number if it was killed), or"
           + " with 1 if the incarnation is too low or the lease was lost."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele member register rack1/node7 --address 10.0.0.7:9000 --capacity slots=8 --label"
           + " zone=b",
@@ -106,11 +104,6 @@ public final class MemberRegisterCommand extends HoldingCommand {
   @Mixin private MemberOptions said = new MemberOptions();
 
   private Registration registration = Registration.of("", "");
-
-  /** For this terminal. */
-  public MemberRegisterCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

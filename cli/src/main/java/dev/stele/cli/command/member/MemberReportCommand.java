@@ -2,7 +2,6 @@
 package dev.stele.cli.command.member;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.client.MemberReport;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -17,18 +16,12 @@ import picocli.CommandLine.Mixin;
           + " --capacity and --label replace the whole set.",
       "Exits with code 1 if this registration has ended or the report was rate" + " limited."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele member report rack1/node7 --token 41 --capacity slots=3 --capacity memoryBytes=8000000000",
       "  stele member report rack1/node7 --token 41 --health degraded"
     })
 public final class MemberReportCommand extends MemberReportingCommand {
   @Mixin private MemberOptions said = new MemberOptions();
-
-  /** For this terminal. */
-  public MemberReportCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   MemberReport report(IncarnationOption life) {

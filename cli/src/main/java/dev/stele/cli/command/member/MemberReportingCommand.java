@@ -6,7 +6,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.client.MemberReport;
 import dev.stele.client.ReportOutcome;
@@ -22,10 +21,6 @@ abstract class MemberReportingCommand extends StoreCommand {
 
   private MemberReport report =
       MemberReport.capacity(new dev.stele.client.LeaseRef("", 1), java.util.Map.of());
-
-  MemberReportingCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   /** The report to send. */
   abstract MemberReport report(IncarnationOption life);

@@ -4,7 +4,6 @@ package dev.stele.cli.command.member;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.Fact;
 import dev.stele.client.Keys;
@@ -21,16 +20,10 @@ import picocli.CommandLine.Parameters;
     name = "show",
     header = "Show a member.",
     description = "Exits with code 1 if the member does not exist. A lost member is shown.",
-    footerHeading = "%nExamples:%n",
     footer = {"  stele member show rack1/node7", "  stele member show rack1/node7 -o json"})
 public final class MemberShowCommand extends StoreCommand {
   @Parameters(paramLabel = "NAME", description = "The member's name, without member/.")
   private String name = "";
-
-  /** For this terminal. */
-  public MemberShowCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected int run(StoreClient client) throws Exception {

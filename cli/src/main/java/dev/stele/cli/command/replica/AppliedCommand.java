@@ -6,7 +6,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.client.AppliedQuery;
@@ -36,7 +35,6 @@ import picocli.CommandLine.Option;
       "Exits with code 0 if the revision is applied, 1 if a watcher lags or has"
           + " refused it, and 3 if a node did not respond."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele applied --revision 42 --expect edge-1,edge-2 --timeout 30s",
       "  stele applied --revision 42 --selector desired/ --wait 90%%"
@@ -79,11 +77,6 @@ public final class AppliedCommand extends StoreCommand {
   private String need = "all";
 
   private AppliedQuery query = AppliedQuery.of(1);
-
-  /** For this terminal. */
-  public AppliedCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {
@@ -187,7 +180,7 @@ public final class AppliedCommand extends StoreCommand {
           watcher.node().isEmpty() ? "-" : watcher.node(),
           why(watcher));
     }
-    terminal().out().print(table.text());
+    print(table);
   }
 
   private String why(Watcher watcher) {

@@ -7,5 +7,5 @@ import picocli.CommandLine.Command;
 @Command(
     name = "replica",
     header = "Mirror facts to files that stay readable while the store is down.",
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = ReplicaRunCommand.class)
 public final class ReplicaCommand {}

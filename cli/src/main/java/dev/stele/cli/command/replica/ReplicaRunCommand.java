@@ -9,7 +9,6 @@ import dev.stele.cli.FileArguments;
 import dev.stele.cli.FileProblem;
 import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.command.TlsCheck;
 import dev.stele.cli.command.replica.ReplicaOutput.FileTarget;
 import dev.stele.cli.command.replica.ReplicaOutput.ReplicaJson;
@@ -58,7 +57,6 @@ import picocli.CommandLine.Option;
           + " With --to-file, all facts are in one file, which is replaced atomically and"
           + " always shows one revision."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele replica run --selector desired/ --to-dir /run/desired --cache /var/cache/stele",
       "  stele replica run --selector config/ --to-file config.json --from /backups/stele \\",
@@ -159,11 +157,6 @@ public final class ReplicaRunCommand extends StoreCommand {
   private long repairNanos = System.nanoTime();
   private @Nullable OutputLock lock;
 
-  /** For this terminal. */
-  public ReplicaRunCommand(Terminal terminal) {
-    super(terminal);
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
     ReplicaOutput output = output();
@@ -244,14 +237,7 @@ public final class ReplicaRunCommand extends StoreCommand {
     verdict
         .refusal()
         .ifPresent(
-            reason ->
-                terminal()
-                    .err()
-                    .println(
-                        "stele: refused revision "
-                            + view.revision()
-                            + ": "
-                            + Printable.of(reason)));
+            reason -> note("refused revision " + view.revision() + ": " + Printable.of(reason)));
     return verdict;
   }
 
@@ -337,9 +323,7 @@ public final class ReplicaRunCommand extends StoreCommand {
       long leftNanos = startedNanos + timeout().toNanos() - System.nanoTime();
       if (leftNanos <= 0 || Thread.currentThread().isInterrupted()) {
         String age = Durations.show(view.age());
-        terminal()
-            .err()
-            .println("stele: the store did not respond; the written state is " + age + " old");
+        note("the store did not respond; the written state is " + age + " old");
         return view;
       }
       // Confirmation that the state is current does not count as a change.
@@ -363,7 +347,7 @@ public final class ReplicaRunCommand extends StoreCommand {
     if (once) {
       throw CliException.fileUnavailable("cannot write the output: " + problem);
     }
-    terminal().err().println("stele: cannot write the output, retrying: " + problem);
+    note("cannot write the output, retrying: " + problem);
   }
 
   private void tell(ReplicaView view) {

@@ -70,7 +70,7 @@ final class PublisherEvents implements Consumer<PublisherEvent> {
     } else {
       String again =
           failed.again().isZero() ? "" : "; retrying in " + Durations.show(failed.again());
-      terminal.err().println("stele: " + message + again);
+      terminal.note(message + again);
     }
   }
 

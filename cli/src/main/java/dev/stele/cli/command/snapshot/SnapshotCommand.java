@@ -12,7 +12,13 @@ import picocli.CommandLine.Command;
 @Command(
     name = "snapshot",
     header = "Back up, publish and restore snapshots.",
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = {
+      SnapshotSaveCommand.class,
+      SnapshotVerifyCommand.class,
+      SnapshotPublishCommand.class,
+      SnapshotListCommand.class,
+      SnapshotRestoreCommand.class
+    })
 public final class SnapshotCommand {
   /** Resets the age of the last backup at the nodes. The backup is good even if this fails. */
   static void reportBackup(StoreClient client, Terminal terminal) {
@@ -22,11 +28,9 @@ public final class SnapshotCommand {
       Throwable why = Objects.requireNonNullElse(failed.getCause(), failed);
       // A node of an earlier release has no such metric.
       if (!(why instanceof InvalidRequestException)) {
-        terminal
-            .err()
-            .println(
-                "stele: the backup is complete, but stele_backup_age_seconds was not reset: "
-                    + why.getMessage());
+        terminal.note(
+            "the backup is complete, but stele_backup_age_seconds was not reset: "
+                + why.getMessage());
       }
     }
   }

@@ -5,9 +5,8 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Table;
 import dev.stele.snapshot.place.PublishedSnapshot;
 import dev.stele.snapshot.place.SnapshotPlace;
@@ -15,7 +14,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -29,26 +27,17 @@ import picocli.CommandLine.Mixin;
           + " then use the newest usable snapshot, and the next publication repairs the"
           + " pointer."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele snapshot list /backups/stele",
       "  stele snapshot list 's3://backups/stele?endpoint=https://minio:9000' -o json"
     })
-public final class SnapshotListCommand implements Callable<Integer> {
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
+public final class SnapshotListCommand extends OutputCommand {
 
   @Mixin private PlaceArgument place = new PlaceArgument();
 
-  /** For this terminal. */
-  public SnapshotListCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() {
-    try (SnapshotPlace opened = place.open(terminal)) {
+    try (SnapshotPlace opened = place.open(terminal())) {
       return show(opened);
     }
   }
@@ -67,11 +56,11 @@ public final class SnapshotListCommand implements Callable<Integer> {
     } catch (IOException e) {
       problem = Optional.of(PublisherEvents.message(e));
     }
-    if (output.isJson()) {
-      terminal.out().println(Json.write(json(published, latest, problem)));
+    if (isJson()) {
+      print(json(published, latest, problem));
     } else {
       print(published, latest);
-      problem.ifPresent(text -> terminal.err().println("stele: " + text));
+      problem.ifPresent(text -> note(text));
     }
     return problem.isEmpty() ? ExitCode.OK : ExitCode.REFUSED;
   }
@@ -94,7 +83,7 @@ public final class SnapshotListCommand implements Callable<Integer> {
           one.takenAt(),
           latest.equals(Optional.of(one)) ? "latest" : "");
     }
-    terminal.out().print(table.text());
+    print(table);
   }
 
   private static ObjectNode json(

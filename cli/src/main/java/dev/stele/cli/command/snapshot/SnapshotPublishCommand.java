@@ -5,7 +5,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
@@ -61,7 +60,6 @@ import picocli.CommandLine.Option;
       "A snapshot is kept while --keep or --keep-age covers it. The newest one, and"
           + " the one that 'latest' names, are always kept."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele snapshot publish /backups/stele --every 1h --keep 48",
       "  stele snapshot publish 's3://edge/desired?region=eu-central-1' --kind desired --every 1m"
@@ -118,11 +116,6 @@ public final class SnapshotPublishCommand extends StoreCommand {
   private @Nullable String lease;
 
   private @Nullable PublisherPlan plan;
-
-  /** For this terminal. */
-  public SnapshotPublishCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {
@@ -216,7 +209,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
         TimeUnit.NANOSECONDS.sleep(publisher.work().toNanos());
       }
     } catch (InterruptedException asked) {
-      terminal().err().println("stele: stopped; published snapshots are kept");
+      note("stopped; published snapshots are kept");
       return ExitCode.OK;
     }
   }

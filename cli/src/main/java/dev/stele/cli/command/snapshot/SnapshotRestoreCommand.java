@@ -5,9 +5,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
-import dev.stele.cli.Terminal;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.server.ConfigOptions;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.NodeTls;
@@ -21,7 +20,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -43,17 +41,14 @@ import picocli.CommandLine.Parameters;
       "",
       "The data directory must be empty or absent. If the restore is interrupted, run it again."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele snapshot restore backup.snapshot --config /etc/stele/server.yaml",
       "  sudo -u stele stele snapshot restore - --config /etc/stele/server.yaml <backup.snapshot",
       "  stele snapshot restore backup.snapshot --data data --set node.id=n1",
       "  stele snapshot restore backup.snapshot --config server.yaml --epoch 3"
     })
-public final class SnapshotRestoreCommand implements Callable<Integer> {
-  private final Terminal terminal;
+public final class SnapshotRestoreCommand extends OutputCommand {
 
-  @Mixin private OutputOption output = new OutputOption();
   @Mixin private ConfigOptions config = new ConfigOptions();
 
   @Parameters(
@@ -75,21 +70,16 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
               + " that was restored from this same snapshot has been lost too.")
   private @Nullable Long epoch;
 
-  /** For this terminal. */
-  public SnapshotRestoreCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() throws IOException {
     StoreConfig node = node();
     OptionalLong wanted = epoch == null ? OptionalLong.empty() : OptionalLong.of(epoch);
-    Path snapshot = FileArguments.readable(terminal, "FILE", file, Long.MAX_VALUE);
-    Restored restored = new RestoreWithProgress(terminal).run(snapshot, wanted, node);
-    if (output.isJson()) {
-      terminal.out().println(json(node, restored));
+    Path snapshot = FileArguments.readable(terminal(), "FILE", file, Long.MAX_VALUE);
+    Restored restored = new RestoreWithProgress(terminal()).run(snapshot, wanted, node);
+    if (isJson()) {
+      print(json(node, restored));
     } else {
-      terminal.out().print(text(node, restored));
+      terminal().out().print(text(node, restored));
     }
     return ExitCode.OK;
   }
@@ -99,8 +89,8 @@ public final class SnapshotRestoreCommand implements Callable<Integer> {
       throw CliException.badInput("--data", "is required unless --config is given");
     }
     List<String> place =
-        data == null ? List.of() : List.of("node.data-dir=" + terminal.resolve(data));
-    return config.loadWithoutSecret(terminal, place).config();
+        data == null ? List.of() : List.of("node.data-dir=" + terminal().resolve(data));
+    return config.loadWithoutSecret(terminal(), place).config();
   }
 
   private static String text(StoreConfig node, Restored restored) {

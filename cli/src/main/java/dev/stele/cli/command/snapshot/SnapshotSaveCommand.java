@@ -8,7 +8,6 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.StoreCommand;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.ProgressLine;
 import dev.stele.client.StoreClient;
@@ -34,7 +33,6 @@ import picocli.CommandLine.Parameters;
       "'stele snapshot restore' creates a new cluster from it. A snapshot taken"
           + " with --kind is for replicas and cannot be restored."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele snapshot save backup.snapshot",
       "  stele snapshot save - | gpg --encrypt --recipient backups >backup.gpg",
@@ -57,11 +55,6 @@ public final class SnapshotSaveCommand extends StoreCommand {
           "Save one node's state without a quorum, to rescue a lost cluster. Writes"
               + " that the node has not received are missing.")
   private boolean local;
-
-  /** For this terminal. */
-  public SnapshotSaveCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   protected void prepare() {

@@ -5,9 +5,8 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
-import dev.stele.cli.Terminal;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.ProgressLine;
 import dev.stele.snapshot.SnapshotHeader;
 import dev.stele.snapshot.SnapshotVerifier;
@@ -17,9 +16,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** {@code stele snapshot verify}. */
@@ -31,30 +28,21 @@ import picocli.CommandLine.Parameters;
           + " Needs no cluster.",
       "Exits with code 0 if the file is intact, and 1 if not."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele snapshot verify backup.snapshot",
       "  stele snapshot verify backup.snapshot -o json | jq .damages"
     })
-public final class SnapshotVerifyCommand implements Callable<Integer> {
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
+public final class SnapshotVerifyCommand extends OutputCommand {
 
   @Parameters(paramLabel = "FILE", description = "The snapshot, or - for standard input.")
   private Path file = Path.of("");
 
-  /** For this terminal. */
-  public SnapshotVerifyCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() throws IOException {
-    Path path = FileArguments.readable(terminal, "FILE", file, Long.MAX_VALUE);
+    Path path = FileArguments.readable(terminal(), "FILE", file, Long.MAX_VALUE);
     Verification verified = verify(path, Math.max(1, Files.size(path)));
-    if (output.isJson()) {
-      terminal.out().println(Json.write(json(verified)));
+    if (isJson()) {
+      print(json(verified));
     } else {
       print(verified);
     }
@@ -62,7 +50,7 @@ public final class SnapshotVerifyCommand implements Callable<Integer> {
   }
 
   private Verification verify(Path path, long size) throws IOException {
-    ProgressLine progress = new ProgressLine(terminal.err(), terminal.interactive());
+    ProgressLine progress = new ProgressLine(terminal().err(), terminal().interactive());
     try {
       return SnapshotVerifier.verify(
           path, bytes -> progress.show("verified " + (bytes * 100 / size) + " %"));
@@ -76,7 +64,7 @@ public final class SnapshotVerifyCommand implements Callable<Integer> {
         .header()
         .ifPresent(
             header -> {
-              terminal
+              terminal()
                   .out()
                   .printf(
                       Locale.ROOT,
@@ -85,12 +73,12 @@ public final class SnapshotVerifyCommand implements Callable<Integer> {
                       header.epoch(),
                       header.revision(),
                       header.takenAt());
-              terminal.out().println(contents(header, verified));
+              print(contents(header, verified));
             });
     for (Damage damage : verified.damages()) {
-      terminal.out().println(damage.problem() + ": " + damage.message());
+      print(damage.problem() + ": " + damage.message());
     }
-    terminal.out().println(verified.isSound() ? "sound" : "NOT SOUND: do not restore it");
+    print(verified.isSound() ? "sound" : "NOT SOUND: do not restore it");
   }
 
   private static String contents(SnapshotHeader header, Verification verified) {

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stele.cli.output.OutputOption;
+import java.util.List;
+import picocli.CommandLine.Mixin;
+
+/** A command that prints its result as text, or as JSON with {@code -o json}. */
+public abstract class OutputCommand extends CliCommand {
+  @Mixin private OutputOption output = new OutputOption();
+
+  /** Consumes the arguments that it recognizes, for commands that are parsed without picocli. */
+  protected void take(PlainArguments given) {
+    output.take(given);
+  }
+
+  protected final boolean isJson() {
+    return output.isJson();
+  }
+
+  /** Prints the result in the requested format, and returns the exit code of a success. */
+  protected final int show(JsonNode json, String... lines) {
+    return show(json, () -> List.of(lines).forEach(this::print));
+  }
+
+  /** The same, for text that {@code printText} prints. */
+  protected final int show(JsonNode json, Runnable printText) {
+    if (isJson()) {
+      print(json);
+    } else {
+      printText.run();
+    }
+    return ExitCode.OK;
+  }
+}
