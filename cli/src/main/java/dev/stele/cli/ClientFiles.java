@@ -37,21 +37,14 @@ public record ClientFiles(
 
   /** Configures the client with these files. */
   void to(StoreClientBuilder client) {
-    try {
-      if (certificate == null || key == null) {
-        client.tls(authorities);
-      } else {
-        client.tls(authorities, certificate, key);
-      }
-    } catch (IllegalArgumentException unusable) {
-      throw CliException.badInput("--ca", String.valueOf(unusable.getMessage()));
-    }
-    try {
-      if (token != null) {
-        client.tokenFile(token);
-      }
-    } catch (IllegalArgumentException unusable) {
-      throw CliException.badInput("--token-file", String.valueOf(unusable.getMessage()));
+    Require.valid(
+        "--ca",
+        () ->
+            certificate == null || key == null
+                ? client.tls(authorities)
+                : client.tls(authorities, certificate, key));
+    if (token != null) {
+      Require.valid("--token-file", () -> client.tokenFile(token));
     }
   }
 }

@@ -40,9 +40,7 @@ public record Target(
 
   private static Target of(
       Terminal terminal, @Nullable String endpoints, @Nullable String context) {
-    if (endpoints != null && context != null) {
-      throw CliException.badInput("--context", "cannot be combined with --endpoints");
-    }
+    Require.notBoth("--context", "--endpoints", endpoints != null && context != null);
     if (endpoints != null) {
       return new Target(endpoints, null, "--endpoints", Optional.empty());
     }

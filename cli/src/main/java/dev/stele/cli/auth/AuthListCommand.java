@@ -64,14 +64,12 @@ public final class AuthListCommand extends AuthSubcommand {
     if (!denied.isEmpty()) {
       Table shut = new Table("DENIED", "OF", "BY");
       denied.forEach(
-          denial -> shut.row(denial.subject(), orDash(denial.owner()), orDash(denial.author())));
+          denial ->
+              shut.row(
+                  denial.subject(), Table.orDash(denial.owner()), Table.orDash(denial.author())));
       terminal().out().print("\n" + shut.text());
     }
     return ExitCode.OK;
-  }
-
-  private static String orDash(String text) {
-    return text.isEmpty() ? "-" : text;
   }
 
   private static String text(SortedMap<String, Integer> most) {

@@ -2,11 +2,10 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.FileArguments;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.output.Printable;
-import dev.stele.cli.server.ServiceVariables;
+import dev.stele.cli.server.ConfigOptions;
 import dev.stele.client.Fact;
 import dev.stele.client.ListOptions;
 import dev.stele.client.StoreClient;
@@ -14,9 +13,6 @@ import dev.stele.client.Txn;
 import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.RefusedException;
-import dev.stele.server.boot.config.ConfigLoader;
-import dev.stele.server.boot.config.ConfigSources;
-import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.core.model.FeatureLevels;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -43,21 +39,10 @@ abstract class AuthSubcommand extends StoreCommand {
   protected final StoreClient open(StoreOptions options) {
     return node == null
         ? super.open(options)
-        : options.openInstead(terminal(), NodeTarget.OPTION, NodeTarget.of(config(node)));
-  }
-
-  private StoreConfig config(Path file) {
-    Path readable =
-        FileArguments.readable(terminal(), NodeTarget.OPTION, file, FileArguments.SMALL_BYTES);
-    // The secret is not needed here, and is often known to the node's process only.
-    return ConfigLoader.load(
-            ConfigSources.none()
-                .withFile(readable)
-                .withEnvironment(
-                    ServiceVariables.PACKAGED.addTo(terminal().environment(), readable))
-                .withOverrides(
-                    List.of("cluster.secret-file=", "cluster.secret=unused-by-this-command")))
-        .config();
+        : options.openInstead(
+            terminal(),
+            NodeTarget.OPTION,
+            NodeTarget.of(ConfigOptions.withoutSecret(terminal(), NodeTarget.OPTION, node)));
   }
 
   @Override

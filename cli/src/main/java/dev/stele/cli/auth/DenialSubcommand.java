@@ -2,7 +2,6 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.CallerName;
@@ -37,18 +36,15 @@ abstract class DenialSubcommand extends AuthSubcommand {
               return found;
             });
     String line = subject.lines().get(0);
-    if (isJson()) {
-      print(Json.object().put("subject", line).put("denied", denies()).put("name", subject.name()));
-    } else {
-      String whose =
-          subject.isCertificate()
-              ? ": the certificate of "
-                  + subject.name()
-                  + ", and every other certificate with its key"
-              : "";
-      print(Printable.of(line + (denies() ? " is denied" : " is no longer denied") + whose));
-    }
-    return ExitCode.OK;
+    String whose =
+        subject.isCertificate()
+            ? ": the certificate of "
+                + subject.name()
+                + ", and every other certificate with its key"
+            : "";
+    return show(
+        Json.object().put("subject", line).put("denied", denies()).put("name", subject.name()),
+        Printable.of(line + (denies() ? " is denied" : " is no longer denied") + whose));
   }
 
   abstract boolean denies();

@@ -51,9 +51,9 @@ public final class GrantCommand extends GrantSubcommand {
   }
 
   @Override
-  GrantOutcome change(Grants grants, String role, String name) {
+  Outcome change(Grants grants, String role, String name) {
     boolean isNew = grants.give(role, name);
-    return new GrantOutcome(
+    return new Outcome(
         role, name, isNew, name + (isNew ? " now has the role " : " already had the role ") + role);
   }
 }

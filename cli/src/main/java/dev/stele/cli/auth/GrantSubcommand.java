@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.cli.ExitCode;
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.StoreClient;
@@ -33,14 +31,14 @@ abstract class GrantSubcommand extends AuthSubcommand {
   final int work(StoreClient client) throws Exception {
     Set<String> roles = new TreeSet<>(List.of(given.split(",", -1)));
     String cluster = await(client.cluster().whoAmI()).cluster();
-    List<GrantOutcome> outcomes =
+    List<Outcome> outcomes =
         change(
             client,
             facts -> {
               check(facts, roles);
               warning(facts, roles).ifPresent(this::warn);
               CallerNames callers = new CallerNames(facts, cluster);
-              List<GrantOutcome> all = new ArrayList<>();
+              List<Outcome> all = new ArrayList<>();
               for (String name : names.stream().map(callers::whole).distinct().toList()) {
                 for (String role : roles) {
                   all.add(change(new Grants(facts), role, name));
@@ -48,20 +46,9 @@ abstract class GrantSubcommand extends AuthSubcommand {
               }
               return all;
             });
-    if (isJson()) {
-      ObjectNode document = Json.object();
-      ArrayNode list = document.putArray("changes");
-      outcomes.forEach(
-          outcome ->
-              list.addObject()
-                  .put("role", outcome.role())
-                  .put("name", outcome.name())
-                  .put("changed", outcome.changed()));
-      print(document);
-    } else {
-      outcomes.forEach(outcome -> print(Printable.of(outcome.text())));
-    }
-    return ExitCode.OK;
+    return show(
+        Json.object().set("changes", Json.array(outcomes, Outcome::json)),
+        () -> outcomes.forEach(outcome -> print(Printable.of(outcome.text()))));
   }
 
   void check(AuthFacts facts, Set<String> wanted) {}
@@ -70,5 +57,12 @@ abstract class GrantSubcommand extends AuthSubcommand {
     return Optional.empty();
   }
 
-  abstract GrantOutcome change(Grants grants, String role, String name);
+  abstract Outcome change(Grants grants, String role, String name);
+
+  /** The outcome for one role of one caller. */
+  record Outcome(String role, String name, boolean changed, String text) {
+    JsonNode json() {
+      return Json.object().put("role", role).put("name", name).put("changed", changed);
+    }
+  }
 }

@@ -3,7 +3,6 @@ package dev.stele.cli.auth;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.output.Json;
 import dev.stele.client.NodeStatus;
 import dev.stele.client.StoreClient;
@@ -58,18 +57,12 @@ public final class ModeCommand extends AuthSubcommand {
     Mode before = Mode.of(read(client));
     Map<String, Long> observed = before == Mode.OBSERVE ? observed(client) : Map.of();
     if (!isJson()) {
-      observed.forEach(this::tell);
+      observed.forEach(this::noteObserved);
     }
     Mode now = wanted == null ? before : set(client, wanted);
-    if (isJson()) {
-      ObjectNode document = Json.object().put("mode", now.toString());
-      ObjectNode calls = document.putObject("observedCalls");
-      observed.forEach(calls::put);
-      print(document);
-    } else {
-      print(now.toString());
-    }
-    return ExitCode.OK;
+    ObjectNode document = Json.object().put("mode", now.toString());
+    observed.forEach(document.putObject("observedCalls")::put);
+    return show(document, now.toString());
   }
 
   /** How many calls the nodes have served though no role allows them; only nodes with some. */
@@ -81,15 +74,14 @@ public final class ModeCommand extends AuthSubcommand {
                 NodeStatus::id, NodeStatus::observedCalls, (one, same) -> one, TreeMap::new));
   }
 
-  private void tell(String node, long calls) {
-    terminal()
-        .err()
-        .printf(
+  private void noteObserved(String node, long calls) {
+    note(
+        String.format(
             Locale.ROOT,
-            "stele: since startup, %s has served %,d requests that no role allowed at the"
-                + " time; its log names the callers%n",
+            "since startup, %s has served %,d requests that no role allowed at the time; its log"
+                + " names the callers",
             node,
-            calls);
+            calls));
   }
 
   private Mode set(StoreClient client, Mode wanted) throws Exception {

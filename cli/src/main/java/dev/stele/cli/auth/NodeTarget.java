@@ -7,23 +7,17 @@ import dev.stele.cli.Target;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.boot.config.StoreConfig.Tls;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.PemFiles;
 import java.nio.file.Path;
-import java.security.cert.CertificateParsingException;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 
 /** How {@code --as-node} reaches the cluster. */
 final class NodeTarget {
   static final String OPTION = "--as-node";
-
-  /** The types of subject alternative names (RFC 5280). */
-  private static final Integer DNS_NAME = 2;
-
-  private static final Integer IP_ADDRESS = 7;
 
   private NodeTarget() {}
 
@@ -70,15 +64,8 @@ final class NodeTarget {
 
   private static List<String> hosts(Path certificate) {
     try {
-      Collection<List<?>> names =
-          PemFiles.certificates(certificate).get(0).getSubjectAlternativeNames();
-      return names == null
-          ? List.of()
-          : names.stream()
-              .filter(name -> DNS_NAME.equals(name.get(0)) || IP_ADDRESS.equals(name.get(0)))
-              .map(name -> String.valueOf(name.get(1)))
-              .toList();
-    } catch (CertificateProblem | CertificateParsingException unusable) {
+      return CertificateName.hosts(PemFiles.certificates(certificate).get(0));
+    } catch (CertificateProblem unusable) {
       throw CliException.badInput(OPTION, String.valueOf(unusable.getMessage()));
     }
   }

@@ -15,7 +15,7 @@ import picocli.CommandLine.Command;
 public final class RevokeCommand extends GrantSubcommand {
 
   @Override
-  GrantOutcome change(Grants grants, String role, String name) {
+  Outcome change(Grants grants, String role, String name) {
     boolean had = grants.take(role, name);
     Collection<String> wider = grants.wider(role, name);
     String text = name + (had ? " no longer has the role " : " did not have the role ") + role;
@@ -24,6 +24,6 @@ public final class RevokeCommand extends GrantSubcommand {
     } else if (role.equals(AuthFacts.ADMIN) && !grants.isGiven(role)) {
       text += "; no caller has it now, and only --as-node can grant it";
     }
-    return new GrantOutcome(role, name, had, text);
+    return new Outcome(role, name, had, text);
   }
 }

@@ -4,8 +4,6 @@ package dev.stele.cli.auth;
 import static dev.stele.cli.auth.RoleCommands.json;
 import static dev.stele.cli.auth.RoleCommands.table;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.output.Json;
 import dev.stele.client.StoreClient;
 import picocli.CommandLine.Command;
@@ -20,13 +18,6 @@ public final class RoleListCommand extends AuthSubcommand {
   @Override
   int work(StoreClient client) throws Exception {
     AuthFacts facts = read(client);
-    if (isJson()) {
-      ObjectNode document = Json.object();
-      document.set("roles", json(facts));
-      print(document);
-    } else {
-      print(table(facts));
-    }
-    return ExitCode.OK;
+    return show(Json.object().set("roles", json(facts)), () -> print(table(facts)));
   }
 }

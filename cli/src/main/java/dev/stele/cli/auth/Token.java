@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.auth;
 
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import dev.stele.tls.AccessToken;
 import java.security.SecureRandom;
 import java.util.Base64;
-import java.util.HexFormat;
 import java.util.Optional;
 
 /** An access token, which identifies a caller to the store. The store keeps only its hash. */
@@ -24,13 +21,7 @@ record Token(String text) {
 
   /** What the store keeps of it. */
   Stored stored(Optional<Long> untilMillis) {
-    try {
-      byte[] hash =
-          MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
-      return new Stored(HexFormat.of().formatHex(hash), untilMillis);
-    } catch (NoSuchAlgorithmException e) {
-      throw new LinkageError("every JDK has SHA-256", e);
-    }
+    return new Stored(AccessToken.of(text).orElseThrow().sha256(), untilMillis);
   }
 
   @Override

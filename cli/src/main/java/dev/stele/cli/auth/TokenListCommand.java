@@ -3,7 +3,6 @@ package dev.stele.cli.auth;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.auth.Token.Stored;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
@@ -59,12 +58,7 @@ public final class TokenListCommand extends AuthSubcommand {
       last.untilMillis().ifPresent(end -> item.put("until", until(last)));
       previous.ifPresent(first -> item.put("previousUntil", until(first)));
     }
-    if (isJson()) {
-      print(document);
-    } else {
-      print(table);
-    }
-    return ExitCode.OK;
+    return show(document, () -> print(table));
   }
 
   private static String until(Stored hash) {

@@ -2,6 +2,7 @@
 package dev.stele.cli.console;
 
 import dev.stele.cli.CliException;
+import dev.stele.cli.Require;
 import dev.stele.cli.Terminal;
 import dev.stele.server.api.console.ConsoleProxy;
 import java.io.IOException;
@@ -36,10 +37,7 @@ public final class ConsoleOptions {
   /** Starts the proxy. It connects to a node at its first call. */
   public ConsoleProxy listen(
       Terminal terminal, String endpoints, NodeConnector connector, Duration timeout) {
-    if (port < 0 || port > PORT_MAX) {
-      throw CliException.badInput(
-          "--port", "must be between 0 and " + PORT_MAX + ", but is " + port);
-    }
+    Require.between("--port", port, 0, PORT_MAX);
     List<String> nodes =
         Stream.of(endpoints.split(",", -1)).map(String::strip).filter(it -> !it.isEmpty()).toList();
     try {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.demo;
 
-import dev.stele.cli.CliException;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.dev.DevCluster;
 import dev.stele.cli.dev.DevNode;
@@ -39,12 +38,7 @@ final class Stage implements AutoCloseable {
    * @param secure whether the nodes use TLS, which gives authors names, and also serve etcd clients
    */
   Stage(Terminal terminal, boolean secure) throws IOException {
-    String script = terminal.environment().get("STELE_LAUNCHER");
-    if (script == null) {
-      throw CliException.badInput(
-          "STELE_LAUNCHER", "is not set: run this command through the 'stele' launcher script");
-    }
-    launcher = Path.of(script);
+    launcher = DevCluster.launcher(terminal);
     folder = Files.createTempDirectory("stele-demo");
     caretaker = new Caretaker(folder);
     DevPlan plan = DevPlan.create(folder.resolve("nodes"), NODES, FreePorts.findRow(PORTS));

@@ -73,15 +73,6 @@ public final class DevCluster {
    *
    * @param settings {@code key=value} each, for the nodes that this call starts
    * @param bound whether the nodes exit when this process does
-   */
-  public List<NodeProcess> start(List<String> settings, boolean bound)
-      throws IOException, InterruptedException {
-    return start(settings, bound, false);
-  }
-
-  /**
-   * The same, with a choice of listeners.
-   *
    * @param etcd whether to open the etcd listeners. A cluster that had them keeps them
    */
   public List<NodeProcess> start(List<String> settings, boolean bound, boolean etcd)
@@ -92,7 +83,7 @@ public final class DevCluster {
     List<DevNode> missing = plan.all().stream().filter(node -> !alive.contains(node.id())).toList();
     boolean withEtcd = hasEtcd(etcd, all);
     requireFreePorts(missing, withEtcd);
-    Path launcher = launcher();
+    Path launcher = launcher(terminal);
     plan.save();
     List<NodeProcess> started = new ArrayList<>();
     boolean serving = false;
@@ -198,7 +189,8 @@ public final class DevCluster {
     return variables;
   }
 
-  private Path launcher() {
+  /** The script that started this process, and starts its children. */
+  public static Path launcher(Terminal terminal) {
     String launcher = terminal.environment().get("STELE_LAUNCHER");
     if (launcher == null) {
       throw CliException.badInput(

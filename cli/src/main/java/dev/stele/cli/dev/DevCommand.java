@@ -7,6 +7,7 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.OutputCommand;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.auth.FirstGrants;
 import dev.stele.cli.command.snapshot.RestoreWithProgress;
@@ -117,12 +118,8 @@ public final class DevCommand extends OutputCommand {
 
   @Override
   public Integer call() throws Exception {
-    if (stop && restore != null) {
-      throw CliException.badInput("--stop", "cannot be combined with --restore");
-    }
-    if (stop && detach) {
-      throw CliException.badInput("--stop", "cannot be combined with --detach");
-    }
+    Require.notBoth("--stop", "--restore", stop && restore != null);
+    Require.notBoth("--stop", "--detach", stop && detach);
     Path snapshot = snapshot();
     Path directory = terminal().resolve(data);
     List<NodeProcess> processes;
@@ -363,7 +360,7 @@ public final class DevCommand extends OutputCommand {
     } else if (stopped.isEmpty()) {
       print("nothing was running in " + directory);
     } else {
-      print("stopped " + stopped.size() + (stopped.size() == 1 ? " node" : " nodes"));
+      print("stopped " + Table.count(stopped.size(), "node"));
     }
   }
 

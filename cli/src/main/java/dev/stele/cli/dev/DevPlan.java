@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ClientFiles;
+import dev.stele.cli.Require;
 import dev.stele.cli.output.Json;
 import dev.stele.tls.CertificateIssuer;
 import dev.stele.tls.CertificateIssuer.Issued;
@@ -55,15 +56,9 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
 
   /** Checks the ranges. */
   public DevPlan {
-    if (nodes < 1 || nodes > NODES_MAX) {
-      throw CliException.badInput(
-          "--nodes", "must be between 1 and " + NODES_MAX + ", but is " + nodes);
-    }
+    Require.between("--nodes", nodes, 1, NODES_MAX);
     int highest = PORT_MAX - PORT_STEP * (nodes - 1) - 2;
-    if (port < 1 || port > highest) {
-      throw CliException.badInput(
-          "--port", "must be between 1 and " + highest + ", but is " + port);
-    }
+    Require.between("--port", port, 1, highest);
   }
 
   /** A new cluster with a secret of its own. */

@@ -57,7 +57,7 @@ public final class ClientsCommand extends DiagnosticCommand {
           StatusCommand.size(client.getMemoryBytes()),
           StatusCommand.size(client.getReceivedBytes()),
           StatusCommand.size(client.getSentBytes()),
-          orDash(client.getUserAgent()));
+          Table.orDash(client.getUserAgent()));
     }
     long omitted = response.getOmitted();
     return table.text() + (omitted == 0 ? "" : "and " + omitted + " less busy clients\n");

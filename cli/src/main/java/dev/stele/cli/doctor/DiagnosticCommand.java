@@ -39,8 +39,4 @@ abstract class DiagnosticCommand extends OutputCommand {
                   "stele: the list is incomplete: node " + node.getId() + " " + node.getDetail()));
     }
   }
-
-  static String orDash(String text) {
-    return text.isEmpty() ? "-" : text;
-  }
 }

@@ -3,6 +3,7 @@ package dev.stele.cli.doctor;
 
 import dev.stele.cli.CliException;
 import dev.stele.cli.ClientFiles;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.Terminal;
 import dev.stele.client.StoreClient;
@@ -29,7 +30,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -54,8 +54,8 @@ final class Nodes implements AutoCloseable {
     timeout = options.timeout();
     String given = options.target(terminal).endpoints();
     // The builder has the rules that all other commands apply.
-    checked("--timeout", () -> StoreClient.builder().requestTimeout(timeout));
-    checked("--endpoints", () -> StoreClient.builder().endpoints(given));
+    Require.valid("--timeout", () -> StoreClient.builder().requestTimeout(timeout));
+    Require.valid("--endpoints", () -> StoreClient.builder().endpoints(given));
     endpoints =
         Stream.of(given.split(","))
             .filter(each -> !each.isBlank())
@@ -66,17 +66,11 @@ final class Nodes implements AutoCloseable {
     Optional<TokenSource> token =
         files
             .map(ClientFiles::token)
-            .map(file -> checked("--token-file", () -> TokenSource.in(file, System::nanoTime)));
+            .map(
+                file ->
+                    Require.valid("--token-file", () -> TokenSource.in(file, System::nanoTime)));
     transport =
         new NettyChannels(timeout, "stele-doctor", 1, files.map(ClientFiles::loadTls), token);
-  }
-
-  private static <T> T checked(String option, Supplier<T> step) {
-    try {
-      return step.get();
-    } catch (IllegalArgumentException invalid) {
-      throw CliException.badInput(option, String.valueOf(invalid.getMessage()));
-    }
   }
 
   /** The endpoints that the user chose. */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.doctor;
 
-import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.Require;
 import dev.stele.cli.output.Table;
 import dev.stele.proto.v1.DiagnosticsGrpc;
 import dev.stele.proto.v1.SlowCall;
@@ -35,9 +35,7 @@ public final class SlowCommand extends DiagnosticCommand {
 
   @Override
   int run(Nodes nodes) {
-    if (limit < 0) {
-      throw CliException.badInput("--limit", "must be at least 0, but is " + limit);
-    }
+    Require.atLeast("--limit", limit, 0);
     SlowResponse all =
         nodes.callAny(DiagnosticsGrpc.getSlowMethod(), SlowRequest.getDefaultInstance());
     List<SlowCall> calls =
@@ -77,7 +75,7 @@ public final class SlowCommand extends DiagnosticCommand {
           stages(call),
           millis(call.getGcMicros()),
           millis(call.getFsyncMicros()),
-          orDash(call.getKey()));
+          Table.orDash(call.getKey()));
     }
     return table.text();
   }

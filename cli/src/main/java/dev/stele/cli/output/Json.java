@@ -14,12 +14,15 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.LongNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stele.client.LeaseRef;
 import java.io.IOException;
 import java.io.StringReader;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.math.BigInteger;
+import java.util.Collection;
 import java.util.Map;
+import java.util.function.Function;
 
 /** Reads and writes the JSON of the command line. Fields keep the order in which they were set. */
 public final class Json {
@@ -115,5 +118,15 @@ public final class Json {
     String where =
         place == null ? "" : " at line " + place.getLineNr() + ", column " + place.getColumnNr();
     return "not valid JSON" + where + ": " + problem.getOriginalMessage();
+  }
+
+  /** An array with one element for each item. */
+  public static <T> ArrayNode array(Collection<T> items, Function<T, JsonNode> element) {
+    return JsonNodeFactory.instance.arrayNode().addAll(items.stream().map(element).toList());
+  }
+
+  /** A lease reference, as every command shows it. */
+  public static ObjectNode lease(LeaseRef lease) {
+    return object().put("name", lease.name()).put("token", lease.token());
   }
 }

@@ -12,7 +12,7 @@ public final class Table {
 
   /** Creates a table with this header. */
   public Table(String... head) {
-    rows.add(List.of(head));
+    rows.add(new ArrayList<>(List.of(head)));
   }
 
   /** Adds a line with as many cells as the head has. Control characters are shown as escapes. */
@@ -27,6 +27,23 @@ public final class Table {
     }
     rows.add(row);
     return this;
+  }
+
+  /** Removes the column with this header. */
+  public Table without(String column) {
+    int index = rows.get(0).indexOf(column);
+    rows.forEach(row -> row.remove(index));
+    return this;
+  }
+
+  /** The cell for a value that may be empty. */
+  public static String orDash(String text) {
+    return text.isEmpty() ? "-" : text;
+  }
+
+  /** {@code 1 fact} or {@code 2 facts}, for the line below a table. */
+  public static String count(long number, String noun) {
+    return number + " " + noun + (number == 1 ? "" : "s");
   }
 
   /** The lines, each with its line terminator. */

@@ -6,6 +6,7 @@ import dev.stele.cli.Terminal;
 import dev.stele.server.boot.config.ConfigLoader;
 import dev.stele.server.boot.config.ConfigSources;
 import dev.stele.server.boot.config.LoadedConfig;
+import dev.stele.server.boot.config.StoreConfig;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,10 +50,16 @@ public final class ConfigOptions {
    * @param more {@code key=value} each, which override all other sources
    */
   public LoadedConfig loadWithoutSecret(Terminal terminal, List<String> more) {
-    ConfigSources sources = sources(terminal, more);
-    List<String> all = new ArrayList<>(sources.overrides());
+    List<String> all = new ArrayList<>(more);
     all.addAll(List.of("cluster.secret-file=", "cluster.secret=unused-by-this-command"));
-    return ConfigLoader.load(sources.withOverrides(all));
+    return ConfigLoader.load(sources(terminal, all));
+  }
+
+  /** The same for a file that another option names. */
+  public static StoreConfig withoutSecret(Terminal terminal, String option, Path file) {
+    ConfigOptions options = new ConfigOptions();
+    options.file = FileArguments.readable(terminal, option, file, FileArguments.SMALL_BYTES);
+    return options.loadWithoutSecret(terminal, List.of()).config();
   }
 
   private ConfigSources sources(Terminal terminal, List<String> more) {

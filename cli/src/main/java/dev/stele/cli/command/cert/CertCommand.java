@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.cert;
 
-import dev.stele.cli.CliException;
+import dev.stele.cli.Require;
 import java.time.Duration;
 import picocli.CommandLine.Command;
 
@@ -25,9 +25,7 @@ public final class CertCommand {
   static final String AUTHORITY = "ca";
 
   static Duration life(int days) {
-    if (days < 1 || days > 36_500) {
-      throw CliException.badInput("--days", "must be between 1 and 36500, but is " + days);
-    }
+    Require.between("--days", days, 1, 36_500);
     return Duration.ofDays(days);
   }
 }

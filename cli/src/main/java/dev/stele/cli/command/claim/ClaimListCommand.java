@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.claim;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
@@ -69,15 +67,9 @@ public final class ClaimListCommand extends StoreCommand {
   protected int run(StoreClient client) throws Exception {
     List<Fact<Claim>> claims =
         await(client.claims().list(pool)).stream().filter(fact -> isMeant(fact.body())).toList();
-    if (isJson()) {
-      ObjectNode document = Json.object().put("pool", pool);
-      ArrayNode list = document.putArray("claims");
-      claims.forEach(claim -> list.add(ClaimView.json(claim)));
-      print(document);
-    } else {
-      show(claims);
-    }
-    return ExitCode.OK;
+    ObjectNode document = Json.object().put("pool", pool);
+    return show(
+        document.set("claims", Json.array(claims, ClaimView::json)), () -> printTable(claims));
   }
 
   private boolean isMeant(Claim claim) {
@@ -85,7 +77,7 @@ public final class ClaimListCommand extends StoreCommand {
         && (states.isEmpty() || states.stream().anyMatch(it -> it.state == claim.state()));
   }
 
-  private void show(List<Fact<Claim>> claims) {
+  private void printTable(List<Fact<Claim>> claims) {
     Table table = new Table("ITEM", "STATE", "EPOCH", "OWNER", "REVISION");
     for (Fact<Claim> fact : claims) {
       Claim claim = fact.body();
@@ -93,7 +85,7 @@ public final class ClaimListCommand extends StoreCommand {
           ClaimView.item(fact.key()),
           ClaimView.state(claim),
           Long.toUnsignedString(claim.epoch()),
-          claim.owner().isEmpty() ? "-" : claim.owner(),
+          Table.orDash(claim.owner()),
           fact.modRevision());
     }
     print(table);
@@ -106,9 +98,6 @@ public final class ClaimListCommand extends StoreCommand {
         counts.entrySet().stream()
             .map(entry -> entry.getValue() + " " + entry.getKey().name().toLowerCase(Locale.ROOT))
             .collect(Collectors.joining(", ", ": ", ""));
-    print(
-        claims.size()
-            + (claims.size() == 1 ? " claim" : " claims")
-            + (claims.isEmpty() ? "" : each));
+    print(Table.count(claims.size(), "claim") + (claims.isEmpty() ? "" : each));
   }
 }

@@ -87,35 +87,29 @@ public final class ClaimPoolCommand extends StoreCommand {
 
   @ArgGroup private @Nullable RangeOptions range;
 
-  private Optional<Pool.Range> wanted = Optional.empty();
-
-  @Override
-  protected void prepare() {
-    wanted = Optional.ofNullable(range).map(RangeOptions::range);
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
+    Optional<Pool.Range> wanted = Optional.ofNullable(range).map(RangeOptions::range);
     FactKey<Pool> key = Keys.pool(name);
-    Optional<Fact<Pool>> standing = await(client.facts().get(key)).fact();
+    Optional<Fact<Pool>> stored = await(client.facts().get(key)).fact();
     if (onLoss == null && maxOwned == null && maxOwnedPerOwner == null && wanted.isEmpty()) {
       show(
-          standing.orElseThrow(
+          stored.orElseThrow(
               () ->
                   new CliException(Reason.NOT_FOUND, "pool/" + name + " does not exist", "pool")));
       return ExitCode.OK;
     }
-    Pool pool = changed(standing.map(Fact::body).orElseGet(Pool::listed));
+    Pool pool = changed(stored.map(Fact::body).orElseGet(Pool::listed), wanted);
     // Do not overwrite a change that another client made since the rules were read.
     Expect expect =
-        standing.<Expect>map(fact -> Expect.revision(fact.modRevision())).orElse(Expect.absent());
+        stored.<Expect>map(fact -> Expect.revision(fact.modRevision())).orElse(Expect.absent());
     Fact<Pool> written = await(client.facts().put(key, pool, expect));
     return show(
         Json.object().put("revision", written.modRevision()).put("pool", name),
         "revision " + written.modRevision());
   }
 
-  private Pool changed(Pool before) {
+  private Pool changed(Pool before, Optional<Pool.Range> wanted) {
     return new Pool(
         onLoss == null ? before.onLoss() : onLoss.loss,
         maxOwned == null ? before.maxOwned() : maxOwned,
@@ -135,8 +129,8 @@ public final class ClaimPoolCommand extends StoreCommand {
     }
     print("pool/" + Printable.of(name));
     print("  on loss              " + pool.onLoss().name().toLowerCase(Locale.ROOT));
-    print("  max owned            " + gate(pool.maxOwned()));
-    print("  max owned per owner  " + gate(pool.maxOwnedPerOwner()));
+    print("  max owned            " + limit(pool.maxOwned()));
+    print("  max owned per owner  " + limit(pool.maxOwnedPerOwner()));
     print("  items                " + Printable.of(text(pool.range())));
     print("  revision             " + fact.modRevision());
   }
@@ -155,7 +149,7 @@ public final class ClaimPoolCommand extends StoreCommand {
     }
   }
 
-  private static String gate(long limit) {
+  private static String limit(long limit) {
     return limit == 0 ? "all" : Long.toUnsignedString(limit);
   }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.claim;
 
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.LeaseArgument;
 import dev.stele.cli.StoreCommand;
 import dev.stele.client.ClaimGrant;
@@ -26,13 +25,10 @@ abstract class ClaimTakeCommand extends StoreCommand {
   @Override
   protected final int run(StoreClient client) throws Exception {
     ClaimGrant grant = await(take(client, lease));
-    if (isJson()) {
-      print(ClaimView.json(grant));
-    } else {
-      String epoch = Long.toUnsignedString(grant.epoch());
-      print(grant.key() + " is owned by " + grant.owner() + " at epoch " + epoch);
-      print("revision " + grant.revision());
-    }
-    return ExitCode.OK;
+    String epoch = Long.toUnsignedString(grant.epoch());
+    return show(
+        ClaimView.json(grant),
+        grant.key() + " is owned by " + grant.owner() + " at epoch " + epoch,
+        "revision " + grant.revision());
   }
 }

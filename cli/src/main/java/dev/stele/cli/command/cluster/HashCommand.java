@@ -30,11 +30,7 @@ public final class HashCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) throws Exception {
     StateComparison compared = await(client.cluster().compareStates());
-    if (isJson()) {
-      print(json(compared));
-    } else {
-      printTable(compared);
-    }
+    show(json(compared), () -> printTable(compared));
     if (differs(compared)) {
       return ExitCode.REFUSED;
     }

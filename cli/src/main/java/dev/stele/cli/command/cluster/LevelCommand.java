@@ -33,17 +33,13 @@ public final class LevelCommand extends StoreCommand {
 
   @Override
   protected int run(StoreClient client) throws Exception {
-    Levels levels = Levels.of(await(client.cluster().status()));
-    boolean raised = raise && levels.canBeRaised();
-    if (raised) {
-      int level = await(client.cluster().raiseFeatureLevel(levels.next()));
-      levels = new Levels(level, levels.nodes());
-    }
-    if (isJson()) {
-      print(json(levels));
-    } else {
-      printTable(levels);
-    }
+    Levels before = Levels.of(await(client.cluster().status()));
+    boolean raised = raise && before.canBeRaised();
+    Levels levels =
+        raised
+            ? new Levels(await(client.cluster().raiseFeatureLevel(before.next())), before.nodes())
+            : before;
+    show(json(levels), () -> printTable(levels));
     return raise && !raised ? ExitCode.REFUSED : ExitCode.OK;
   }
 

@@ -47,7 +47,7 @@ abstract class NodeChangeCommand extends StoreCommand {
         done(),
         "nodes: "
             + change.nodes().stream()
-                .map(NodeChangeCommand::show)
+                .map(NodeChangeCommand::name)
                 .collect(Collectors.joining(", ")));
   }
 
@@ -69,10 +69,10 @@ abstract class NodeChangeCommand extends StoreCommand {
         String behind =
             change.lagEntries() == 0 ? "" : ", " + change.lagEntries() + " entries behind";
         waitingFor = change.waitingFor() + behind;
-      } catch (UnavailableException | OutcomeUnknownException lostSight) {
+      } catch (UnavailableException | OutcomeUnknownException noLeader) {
         // A change continues after an election. One that never started is reported immediately.
         if (!begun) {
-          throw lostSight;
+          throw noLeader;
         }
         waitingFor = "there is no leader";
       }
@@ -91,7 +91,7 @@ abstract class NodeChangeCommand extends StoreCommand {
     }
   }
 
-  private static String show(ClusterNode node) {
+  private static String name(ClusterNode node) {
     return node.learner() ? node.id() + " (learner)" : node.id();
   }
 

@@ -4,7 +4,6 @@ package dev.stele.cli.command.cluster;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.Durations;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
@@ -34,22 +33,10 @@ public final class StatusCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) throws Exception {
     ClusterStatus status = await(client.cluster().status());
-    if (isJson()) {
-      ObjectNode document = json(status);
-      if (context() != null) {
-        document.put("context", context());
-      }
-      print(document);
-    } else {
-      if (context() != null) {
-        print("context " + context());
-      }
-      printTable(status);
-    }
-    return ExitCode.OK;
+    return show(json(status), () -> printTable(status));
   }
 
-  private static ObjectNode json(ClusterStatus status) {
+  private ObjectNode json(ClusterStatus status) {
     ResponseInfo info = status.info();
     ObjectNode document =
         Json.object()
@@ -85,7 +72,7 @@ public final class StatusCommand extends StoreCommand {
         each.put("detail", node.detail());
       }
     }
-    return document;
+    return context() == null ? document : document.put("context", context());
   }
 
   private void printTable(ClusterStatus status) {
@@ -159,6 +146,9 @@ public final class StatusCommand extends StoreCommand {
   }
 
   private void printHeading(ClusterStatus status) {
+    if (context() != null) {
+      print("context " + context());
+    }
     ResponseInfo info = status.info();
     String leader =
         info.leader().isEmpty()

@@ -5,6 +5,7 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.ClientFileArguments;
 import dev.stele.cli.ClientFiles;
 import dev.stele.cli.Contexts;
+import dev.stele.cli.Require;
 import dev.stele.cli.TlsOptions;
 import dev.stele.client.StoreClient;
 import java.util.Optional;
@@ -51,12 +52,7 @@ public final class ContextAddCommand extends ContextSubcommand {
       throw CliException.badInput(
           "NAME", "the context '" + name + "' already exists; use --replace to change it");
     }
-    try {
-      // The client validates the endpoints.
-      StoreClient.builder().endpoints(endpoints);
-    } catch (IllegalArgumentException noEndpoint) {
-      throw CliException.badInput("--endpoints", String.valueOf(noEndpoint.getMessage()));
-    }
+    Require.valid("--endpoints", () -> StoreClient.builder().endpoints(endpoints));
     Optional<ClientFiles> files = tls.files(terminal(), key);
     if (files.isPresent() && ClientFileArguments.hasPipe(files.get(), terminal())) {
       throw CliException.badInput(

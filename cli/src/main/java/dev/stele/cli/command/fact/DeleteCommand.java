@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import dev.stele.cli.CliException;
 import dev.stele.cli.LeaseArgument;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.output.Json;
 import dev.stele.client.Deleted;
@@ -55,9 +55,7 @@ public final class DeleteCommand extends StoreCommand {
 
   @Override
   protected void prepare() {
-    if (prefix && revision != null) {
-      throw CliException.badInput("--if-revision", "cannot be combined with --prefix");
-    }
+    Require.notBoth("--if-revision", "--prefix", prefix && revision != null);
   }
 
   @Override

@@ -10,7 +10,6 @@ import dev.stele.client.Fact;
 import dev.stele.client.FactChange;
 import dev.stele.client.FactKey;
 import dev.stele.client.Keys;
-import dev.stele.client.LeaseRef;
 import dev.stele.client.OperationResult;
 import dev.stele.client.ReadMode;
 import dev.stele.client.StoreClient;
@@ -55,7 +54,7 @@ public final class FactJson {
     node.put("createRevision", fact.createRevision())
         .put("modRevision", fact.modRevision())
         .put("version", fact.version());
-    fact.lease().ifPresent(lease -> node.set("lease", lease(lease)));
+    fact.lease().ifPresent(lease -> node.set("lease", Json.lease(lease)));
     return by(fact.by(), node);
   }
 
@@ -98,10 +97,6 @@ public final class FactJson {
       list.put("more", listed.more());
     }
     return step;
-  }
-
-  static ObjectNode lease(LeaseRef lease) {
-    return Json.object().put("name", lease.name()).put("token", lease.token());
   }
 
   /**

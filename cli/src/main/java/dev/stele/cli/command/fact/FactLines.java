@@ -58,7 +58,7 @@ final class FactLines {
   static byte[] write(Fact<byte[]> fact) {
     ObjectNode line = Json.object().put("key", fact.key().text());
     BodyFields.addExact(line, BodyFormat.kindOf(fact.key().text()), fact.body());
-    fact.lease().ifPresent(lease -> line.set("lease", FactJson.lease(lease)));
+    fact.lease().ifPresent(lease -> line.set("lease", Json.lease(lease)));
     return (Json.write(line) + "\n").getBytes(StandardCharsets.UTF_8);
   }
 

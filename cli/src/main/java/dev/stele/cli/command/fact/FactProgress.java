@@ -14,7 +14,6 @@ public final class FactProgress implements AutoCloseable {
   private final ProgressLine line;
   private long printedNanos = System.nanoTime();
 
-  /** For this terminal. */
   public FactProgress(Terminal terminal) {
     this.terminal = terminal;
     this.line = new ProgressLine(terminal.err(), terminal.interactive());

@@ -6,6 +6,7 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.PlainArguments;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.Json;
@@ -59,9 +60,7 @@ public final class GetCommand extends StoreCommand {
 
   @Override
   protected void prepare() {
-    if (raw && isJson()) {
-      throw CliException.badInput("--raw", "cannot be combined with -o json");
-    }
+    Require.notBoth("--raw", "-o json", raw && isJson());
   }
 
   @Override

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.Json;
@@ -52,9 +51,7 @@ public final class HistoryCommand extends StoreCommand {
 
   @Override
   protected void prepare() {
-    if (limit < 1 || limit > 10_000) {
-      throw CliException.badInput("--limit", "must be between 1 and 10000, but is " + limit);
-    }
+    Require.between("--limit", limit, 1, 10_000);
   }
 
   @Override
@@ -71,40 +68,28 @@ public final class HistoryCommand extends StoreCommand {
     FactJson json = new FactJson(new BodyViews(client));
     if (isJson()) {
       ObjectNode document = Json.object().put("key", key);
-      ArrayNode list = document.putArray("changes");
-      changes.forEach(change -> list.add(json.change(change)));
+      document.set("changes", Json.array(changes, json::change));
       print(document.put("more", next.isPresent()));
     } else {
-      terminal().out().print(table(changes, json));
+      if (!changes.isEmpty()) {
+        print(table(changes, json));
+      }
       print(
-          changes.size()
-              + (changes.size() == 1 ? " change" : " changes")
-              + (next.isPresent() ? ", and there are more" : ""));
+          Table.count(changes.size(), "change") + (next.isPresent() ? ", and there are more" : ""));
     }
     return ExitCode.OK;
   }
 
-  private static String table(List<FactChange<byte[]>> changes, FactJson json) {
-    if (changes.isEmpty()) {
-      return "";
-    }
-    // Omit the author column if no change has an author.
-    boolean named = changes.stream().anyMatch(change -> !change.by().isEmpty());
-    Table table =
-        named
-            ? new Table("REVISION", "TYPE", "VERSION", "BY", "BODY")
-            : new Table("REVISION", "TYPE", "VERSION", "BODY");
+  private static Table table(List<FactChange<byte[]>> changes, FactJson json) {
+    Table table = new Table("REVISION", "TYPE", "VERSION", "BY", "BODY");
     for (FactChange<byte[]> change : changes) {
-      List<Object> row = new ArrayList<>();
-      row.add(change.revision());
-      row.add(change.fact().isPresent() ? "PUT" : "DELETE");
-      row.add(change.fact().map(fact -> Long.toString(fact.version())).orElse("-"));
-      if (named) {
-        row.add(change.by().isEmpty() ? "-" : change.by());
-      }
-      row.add(change.fact().map(fact -> Json.write(json.fact(fact).get("body"))).orElse("-"));
-      table.row(row.toArray());
+      table.row(
+          change.revision(),
+          change.fact().isPresent() ? "PUT" : "DELETE",
+          change.fact().map(fact -> Long.toString(fact.version())).orElse("-"),
+          Table.orDash(change.by()),
+          change.fact().map(fact -> Json.write(json.fact(fact).get("body"))).orElse("-"));
     }
-    return table.text();
+    return changes.stream().allMatch(change -> change.by().isEmpty()) ? table.without("BY") : table;
   }
 }

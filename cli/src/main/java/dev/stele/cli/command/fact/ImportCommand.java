@@ -4,7 +4,6 @@ package dev.stele.cli.command.fact;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.fact.ImportPlan.Action;
@@ -58,12 +57,7 @@ public final class ImportCommand extends StoreCommand {
         write(plan, new ImportBatches(client, false), progress);
       }
     }
-    if (isJson()) {
-      print(json(plan));
-    } else {
-      printText(plan);
-    }
-    return ExitCode.OK;
+    return show(json(plan), () -> printText(plan));
   }
 
   /**

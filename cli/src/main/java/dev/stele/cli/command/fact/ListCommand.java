@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.fact;
 
-import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.PlainArguments;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
 import dev.stele.client.Fact;
-import dev.stele.client.LeaseRef;
 import dev.stele.client.ListOptions;
 import dev.stele.client.Page;
 import dev.stele.client.PageToken;
@@ -66,9 +65,7 @@ public final class ListCommand extends StoreCommand {
 
   @Override
   protected void prepare() {
-    if (limit != null && limit < 1) {
-      throw CliException.badInput("--limit", "must be at least 1, but is " + limit);
-    }
+    Require.atLeast("--limit", limit, 1);
   }
 
   @Override
@@ -115,22 +112,14 @@ public final class ListCommand extends StoreCommand {
       }
       return;
     }
-    Table table =
-        keysOnly
-            ? new Table("KEY", "REVISION", "VERSION", "LEASE")
-            : new Table("KEY", "REVISION", "VERSION", "LEASE", "BODY");
+    Table table = new Table("KEY", "REVISION", "VERSION", "LEASE", "BODY");
     for (Fact<byte[]> fact : page.facts()) {
-      String lease = fact.lease().map(ListCommand::text).orElse("-");
-      String key = fact.key().text();
-      if (keysOnly) {
-        table.row(key, fact.modRevision(), fact.version(), lease);
-      } else {
-        String body = Json.write(json.fact(fact).get("body"));
-        table.row(key, fact.modRevision(), fact.version(), lease, body);
-      }
+      String lease = fact.lease().map(held -> held.name() + ":" + held.token()).orElse("-");
+      String body = keysOnly ? "" : Json.write(json.fact(fact).get("body"));
+      table.row(fact.key().text(), fact.modRevision(), fact.version(), lease, body);
     }
     if (!page.facts().isEmpty()) {
-      print(table);
+      print(keysOnly ? table.without("BODY") : table);
     }
   }
 
@@ -139,12 +128,8 @@ public final class ListCommand extends StoreCommand {
     if (isJson()) {
       print("],\"more\":" + more + "}");
     } else {
-      String facts = shown == 1 ? "1 fact" : shown + " facts";
+      String facts = Table.count(shown, "fact");
       print(facts + " at revision " + page.revision() + (more ? ", and there are more" : ""));
     }
-  }
-
-  private static String text(LeaseRef lease) {
-    return lease.name() + ":" + lease.token();
   }
 }

@@ -146,17 +146,10 @@ public final class TxnCommand extends StoreCommand {
       JsonPath document = JsonPath.root(root);
       document.only(Set.of("compares", "then", "else", "guards"));
       return new TxnFile(
-          each(document.items("compares"), item -> compare(item, isBytes)),
-          each(document.items("then"), item -> operation(item, isBytes)),
-          each(document.items("else"), item -> operation(item, isBytes)),
-          each(document.items("guards"), TxnFile::lease));
-    }
-
-    private static <T> List<T> each(
-        List<JsonPath> items, java.util.function.Function<JsonPath, T> read) {
-      List<T> all = new ArrayList<>(items.size());
-      items.forEach(item -> all.add(read.apply(item)));
-      return all;
+          document.items("compares").stream().map(item -> compare(item, isBytes)).toList(),
+          document.items("then").stream().map(item -> operation(item, isBytes)).toList(),
+          document.items("else").stream().map(item -> operation(item, isBytes)).toList(),
+          document.items("guards").stream().map(TxnFile::lease).toList());
     }
 
     private static Compare compare(JsonPath compare, Predicate<String> isBytes) {
@@ -269,7 +262,7 @@ public final class TxnCommand extends StoreCommand {
     }
 
     /** The result of comparing a body, and the condition that the body is unchanged. */
-    private record Seen(boolean holds, Compare unchanged) {}
+    private record BodyCheck(boolean holds, Compare unchanged) {}
 
     CompletableFuture<TxnResult> run() {
       return bodies.isEmpty() ? commit(others, txn.then(), txn.orElse()) : run(TRIES);
@@ -281,14 +274,14 @@ public final class TxnCommand extends StoreCommand {
             new CliException(
                 Reason.OVERLOADED, "the compared facts kept changing concurrently", null));
       }
-      List<CompletableFuture<Seen>> reads = bodies.stream().map(this::look).toList();
+      List<CompletableFuture<BodyCheck>> reads = bodies.stream().map(this::check).toList();
       return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new))
           .thenCompose(all -> decide(reads.stream().map(CompletableFuture::join).toList()))
           .thenCompose(
               done -> done.map(CompletableFuture::completedFuture).orElseGet(() -> run(tries - 1)));
     }
 
-    private CompletableFuture<Seen> look(Compare compare) {
+    private CompletableFuture<BodyCheck> check(Compare compare) {
       byte[] wanted = ((Compare.Body) compare.target()).bytes();
       return facts
           .get(Keys.raw(compare.key().text()))
@@ -300,15 +293,15 @@ public final class TxnCommand extends StoreCommand {
                         && BodyFormat.isSame(
                             BodyFormat.kindOf(compare.key().text()), fact.get().body(), wanted);
                 long revision = fact.map(Fact::modRevision).orElse(0L);
-                return new Seen(
+                return new BodyCheck(
                     same == (compare.relation() == Relation.EQUAL),
                     Compare.modRevision(compare.key(), Relation.EQUAL, revision));
               });
     }
 
     /** Empty when a fact has changed since it was read. */
-    private CompletableFuture<Optional<TxnResult>> decide(List<Seen> seen) {
-      Optional<Seen> broken = seen.stream().filter(body -> !body.holds()).findFirst();
+    private CompletableFuture<Optional<TxnResult>> decide(List<BodyCheck> seen) {
+      Optional<BodyCheck> broken = seen.stream().filter(body -> !body.holds()).findFirst();
       if (broken.isPresent()) {
         return commit(List.of(broken.get().unchanged()), txn.orElse(), List.of())
             .thenApply(

@@ -4,6 +4,7 @@ package dev.stele.cli.command.fact;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.TlsCheck;
 import dev.stele.cli.command.fact.FactJson.BodyViews;
@@ -94,12 +95,8 @@ public final class WatchCommand extends StoreCommand {
 
   @Override
   protected void prepare() {
-    if (start != null && start.from != null && start.from < 1) {
-      throw CliException.badInput("--from", "must be at least 1, but is " + start.from);
-    }
-    if (count != null && count < 1) {
-      throw CliException.badInput("--count", "must be at least 1, but is " + count);
-    }
+    Require.atLeast("--from", start == null ? null : start.from, 1);
+    Require.atLeast("--count", count, 1);
     if (progress.compareTo(WatchBuilder.MIN_PROGRESS) < 0
         || progress.compareTo(WatchBuilder.MAX_PROGRESS) > 0) {
       throw CliException.badInput(
@@ -154,22 +151,9 @@ public final class WatchCommand extends StoreCommand {
     if (latestOnly) {
       watch.latestOnly();
     }
-    return at(named(watch));
-  }
-
-  private WatchBuilder named(WatchBuilder watch) {
-    try {
-      return name == null ? watch : watch.named(name);
-    } catch (IllegalArgumentException none) {
-      throw CliException.badInput("--name", String.valueOf(none.getMessage()));
+    if (name != null) {
+      Require.valid("--name", () -> watch.named(name));
     }
-  }
-
-  private WatchBuilder at(WatchBuilder watch) {
-    try {
-      return node == null ? watch : watch.at(node);
-    } catch (IllegalArgumentException none) {
-      throw CliException.badInput("--node", String.valueOf(none.getMessage()));
-    }
+    return node == null ? watch : Require.valid("--node", () -> watch.at(node));
   }
 }

@@ -2,6 +2,7 @@
 package dev.stele.cli.command.kind;
 
 import dev.stele.cli.CliException;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.command.Inputs;
 import dev.stele.cli.output.BodyFormat;
@@ -145,12 +146,8 @@ public final class KindSetCommand extends StoreCommand {
 
   @Override
   protected void prepare() {
-    if (noBudget && budget != null) {
-      throw CliException.badInput("--no-budget", "cannot be combined with --writes-per-second");
-    }
-    if (noSchema && schemaFile != null) {
-      throw CliException.badInput("--no-schema", "cannot be combined with --schema");
-    }
+    Require.notBoth("--no-budget", "--writes-per-second", noBudget && budget != null);
+    Require.notBoth("--no-schema", "--schema", noSchema && schemaFile != null);
     if (schemaFile != null) {
       schema = Optional.of(Inputs.read(terminal(), "--schema", schemaFile));
     } else if (noSchema) {
@@ -161,9 +158,9 @@ public final class KindSetCommand extends StoreCommand {
   @Override
   protected int run(StoreClient client) throws Exception {
     FactKey<KindPolicy> key = Keys.kind(name);
-    Optional<Fact<KindPolicy>> standing = await(client.facts().get(key)).fact();
-    KindPolicy policy = changed(standing.map(Fact::body).orElseGet(this::fresh));
-    Fact<KindPolicy> written = await(client.facts().put(key, policy, expect(standing)));
+    Optional<Fact<KindPolicy>> stored = await(client.facts().get(key)).fact();
+    KindPolicy policy = changed(stored.map(Fact::body).orElseGet(this::fresh));
+    Fact<KindPolicy> written = await(client.facts().put(key, policy, expect(stored)));
     return show(
         Json.object().put("revision", written.modRevision()).put("kind", name),
         "revision " + written.modRevision());
@@ -181,13 +178,11 @@ public final class KindSetCommand extends StoreCommand {
   }
 
   /** Do not overwrite a change that another client made since the policy was read. */
-  private Expect expect(Optional<Fact<KindPolicy>> standing) {
+  private Expect expect(Optional<Fact<KindPolicy>> stored) {
     if (revision != null) {
       return Expect.revision(revision);
     }
-    return standing
-        .<Expect>map(fact -> Expect.revision(fact.modRevision()))
-        .orElse(Expect.absent());
+    return stored.<Expect>map(fact -> Expect.revision(fact.modRevision())).orElse(Expect.absent());
   }
 
   private KindPolicy changed(KindPolicy before) {

@@ -2,6 +2,7 @@
 package dev.stele.cli.command.lease;
 
 import dev.stele.cli.CliException;
+import dev.stele.cli.Require;
 import dev.stele.client.LeaseOptions;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -38,10 +39,7 @@ final class HoldingOptions {
   private String metadata = "";
 
   LeaseOptions options() {
-    if (wait.compareTo(LeaseOptions.MAX_DURATION) > 0) {
-      throw CliException.badInput(
-          "--wait", "must be at most " + LeaseOptions.MAX_DURATION.toDays() + " days");
-    }
+    Require.leaseDuration("--wait", wait);
     if (ttl.compareTo(LeaseOptions.MAX_DURATION) > 0) {
       throw CliException.badInput("--ttl", "must be between 500ms and 24h");
     }

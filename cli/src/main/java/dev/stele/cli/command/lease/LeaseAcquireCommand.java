@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.lease;
 
-import dev.stele.cli.ExitCode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.output.Json;
 import dev.stele.client.LeaseGrant;
@@ -33,27 +33,16 @@ public final class LeaseAcquireCommand extends StoreCommand {
 
   @Mixin private HoldingOptions holding = new HoldingOptions();
 
-  private LeaseOptions options = LeaseOptions.ttl(java.time.Duration.ZERO);
-
-  @Override
-  protected void prepare() {
-    options = holding.options();
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
+    LeaseOptions options = holding.options();
     LeaseGrant grant = await(client.leases().grant(name, options));
-    if (isJson()) {
-      var document = Json.object().put("name", grant.lease().name());
-      options.holder().ifPresent(holder -> document.put("holder", holder));
-      print(
-          document
-              .put("token", grant.lease().token())
-              .put("ttlMillis", grant.ttl().toMillis())
-              .put("duplicate", grant.duplicate()));
-    } else {
-      print("token " + grant.lease().token() + " of " + grant.lease().name());
-    }
-    return ExitCode.OK;
+    ObjectNode document = Json.object().put("name", grant.lease().name());
+    options.holder().ifPresent(holder -> document.put("holder", holder));
+    document
+        .put("token", grant.lease().token())
+        .put("ttlMillis", grant.ttl().toMillis())
+        .put("duplicate", grant.duplicate());
+    return show(document, "token " + grant.lease().token() + " of " + grant.lease().name());
   }
 }

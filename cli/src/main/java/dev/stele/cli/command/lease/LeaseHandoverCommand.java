@@ -28,15 +28,9 @@ public final class LeaseHandoverCommand extends StoreCommand {
       description = "The next holder's name.")
   private String to = "";
 
-  private LeaseRef lease = new LeaseRef("", 1);
-
-  @Override
-  protected void prepare() {
-    lease = token.lease();
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
+    LeaseRef lease = token.lease();
     LeaseChange change = await(client.leases().handOver(lease, to));
     return show(
         Json.object()

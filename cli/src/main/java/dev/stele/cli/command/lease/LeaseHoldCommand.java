@@ -5,7 +5,6 @@ import dev.stele.cli.command.hold.HoldingCommand;
 import dev.stele.client.LeaseHandle;
 import dev.stele.client.LeaseOptions;
 import dev.stele.client.StoreClient;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -61,15 +60,9 @@ public final class LeaseHoldCommand extends HoldingCommand {
 
   @Mixin private HoldingOptions holding = new HoldingOptions();
 
-  private LeaseOptions options = LeaseOptions.ttl(Duration.ZERO);
-
-  @Override
-  protected void prepare() {
-    options = holding.options();
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
+    LeaseOptions options = holding.options();
     LeaseHandle lease = await(client.leases().acquire(name, options));
     return runUnder(new Holding(lease, Map.of(), lease::release), command);
   }

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.lease;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
-import dev.stele.cli.ExitCode;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
@@ -42,14 +40,8 @@ public final class LeaseListCommand extends StoreCommand {
   private int limit = 100_000;
 
   @Override
-  protected void prepare() {
-    if (limit < 1) {
-      throw CliException.badInput("--limit", "must be at least 1, but is " + limit);
-    }
-  }
-
-  @Override
   protected int run(StoreClient client) throws Exception {
+    Require.atLeast("--limit", limit, 1);
     List<LeaseInfo> leases = new ArrayList<>();
     LeasePage page;
     do {
@@ -58,18 +50,13 @@ public final class LeaseListCommand extends StoreCommand {
       page = await(client.leases().list(prefix, asked, after));
       leases.addAll(page.leases());
     } while (page.more() && !page.leases().isEmpty() && leases.size() < limit);
-    if (isJson()) {
-      ObjectNode document = Json.object().put("revision", page.info().revision());
-      ArrayNode list = document.putArray("leases");
-      leases.forEach(lease -> list.add(LeaseJson.of(lease)));
-      print(document.put("more", page.more()));
-    } else {
-      show(leases, page.more());
-    }
-    return ExitCode.OK;
+    boolean more = page.more();
+    ObjectNode document = Json.object().put("revision", page.info().revision());
+    document.set("leases", Json.array(leases, LeaseShowCommand::json));
+    return show(document.put("more", more), () -> printTable(leases, more));
   }
 
-  private void show(List<LeaseInfo> leases, boolean more) {
+  private void printTable(List<LeaseInfo> leases, boolean more) {
     Table table = new Table("NAME", "HOLDER", "TOKEN", "TTL", "REMAINING", "BOUND", "WAITERS");
     for (LeaseInfo lease : leases) {
       table.row(
@@ -82,6 +69,6 @@ public final class LeaseListCommand extends StoreCommand {
           lease.waiters());
     }
     print(table);
-    print(leases.size() + (leases.size() == 1 ? " lease" : " leases") + (more ? ", and more" : ""));
+    print(Table.count(leases.size(), "lease") + (more ? ", and more" : ""));
   }
 }

@@ -20,15 +20,9 @@ import picocli.CommandLine.Mixin;
 public final class LeaseReleaseCommand extends StoreCommand {
   @Mixin private TokenOption token = new TokenOption();
 
-  private LeaseRef lease = new LeaseRef("", 1);
-
-  @Override
-  protected void prepare() {
-    lease = token.lease();
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
+    LeaseRef lease = token.lease();
     LeaseChange change = await(client.leases().release(lease));
     return show(
         Json.object()

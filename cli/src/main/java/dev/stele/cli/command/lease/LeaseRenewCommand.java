@@ -21,15 +21,9 @@ import picocli.CommandLine.Mixin;
 public final class LeaseRenewCommand extends StoreCommand {
   @Mixin private TokenOption token = new TokenOption();
 
-  private LeaseRef lease = new LeaseRef("", 1);
-
-  @Override
-  protected void prepare() {
-    lease = token.lease();
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
+    LeaseRef lease = token.lease();
     Duration ttl = await(client.leases().renew(lease));
     return show(
         Json.object()

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.lease;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
+import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.LeaseInfo;
 import dev.stele.client.StoreClient;
@@ -33,7 +35,7 @@ public final class LeaseShowCommand extends StoreCommand {
             .orElseThrow(
                 () -> new CliException(Reason.NOT_FOUND, "lease/" + name + " is not held", "name"));
     if (isJson()) {
-      print(LeaseJson.of(lease));
+      print(json(lease));
       return ExitCode.OK;
     }
     print("lease/" + Printable.of(lease.lease().name()));
@@ -47,5 +49,17 @@ public final class LeaseShowCommand extends StoreCommand {
       print("  metadata     " + Printable.of(new String(lease.metadata(), StandardCharsets.UTF_8)));
     }
     return ExitCode.OK;
+  }
+
+  /** The names and their order are a contract. */
+  static ObjectNode json(LeaseInfo lease) {
+    return Json.object()
+        .put("name", lease.lease().name())
+        .put("holder", lease.holder())
+        .put("token", lease.lease().token())
+        .put("ttlMillis", lease.ttl().toMillis())
+        .put("remainingMillis", lease.remaining().toMillis())
+        .put("boundFacts", lease.boundFacts())
+        .put("waiters", lease.waiters());
   }
 }

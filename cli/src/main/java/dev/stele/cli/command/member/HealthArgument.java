@@ -29,7 +29,7 @@ enum HealthArgument {
    *
    * @throws CliException if only the store can set this health
    */
-  Health said() {
+  Health reportable() {
     if (this == LOST) {
       throw CliException.badInput(
           "--health", "lost cannot be reported: the store sets it when the lease ends");

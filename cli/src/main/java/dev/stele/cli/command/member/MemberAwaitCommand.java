@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.member;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
-import dev.stele.cli.ExitCode;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.output.Json;
-import dev.stele.client.LeaseOptions;
 import dev.stele.client.MemberInfo;
 import dev.stele.client.MemberQuery;
 import dev.stele.client.StoreClient;
@@ -68,16 +67,10 @@ public final class MemberAwaitCommand extends StoreCommand {
     if (name == null && count == null && !filter.hasLabels()) {
       throw CliException.badInput("NAME", "specify a NAME, --label or --count");
     }
-    if (name != null && (count != null || filter.hasLabels())) {
-      throw CliException.badInput("NAME", "cannot be combined with --label or --count");
-    }
-    if (count != null && count < 1) {
-      throw CliException.badInput("--count", "must be at least 1, but is " + count);
-    }
-    if (wait != null && wait.compareTo(LeaseOptions.MAX_DURATION) > 0) {
-      throw CliException.badInput(
-          "--wait", "must be at most " + LeaseOptions.MAX_DURATION.toDays() + " days");
-    }
+    Require.notBoth(
+        "NAME", "--label or --count", name != null && (count != null || filter.hasLabels()));
+    Require.atLeast("--count", count, 1);
+    Require.leaseDuration("--wait", wait);
     Set<Health> health = filter.health();
     query =
         filter.query(name == null ? "" : name, health.isEmpty() ? Set.of(Health.HEALTHY) : health);
@@ -96,8 +89,11 @@ public final class MemberAwaitCommand extends StoreCommand {
         throw new CliException(Reason.NOT_FOUND, missing(found, longest), null);
       }
     }
-    show(found.stream().filter(this::isMeant).toList());
-    return ExitCode.OK;
+    List<MemberInfo> members = found.stream().filter(this::isMeant).toList();
+    ArrayNode list = Json.array(members, MemberView::json);
+    return show(
+        name == null ? Json.object().set("members", list) : list.get(0),
+        () -> print(MemberView.table(members)));
   }
 
   /** A prefix query also matches names other than the requested one. */
@@ -110,26 +106,14 @@ public final class MemberAwaitCommand extends StoreCommand {
   }
 
   private String missing(List<MemberInfo> found, Duration longest) {
-    String fare =
+    String wanted =
         query.health().stream()
             .map(health -> health.name().toLowerCase(Locale.ROOT))
             .sorted()
             .collect(Collectors.joining(" or "));
     String after = " after " + Durations.show(longest);
     return name == null
-        ? found.size() + " of " + (count == null ? 1 : count) + " members are " + fare + after
-        : "member/" + name + " is not " + fare + after;
-  }
-
-  private void show(List<MemberInfo> members) {
-    if (!isJson()) {
-      terminal().out().print(MemberView.table(members));
-    } else if (name != null) {
-      print(MemberView.json(members.get(0)));
-    } else {
-      ObjectNode document = Json.object();
-      MemberView.addTo(document.putArray("members"), members);
-      print(document);
-    }
+        ? found.size() + " of " + (count == null ? 1 : count) + " members are " + wanted + after
+        : "member/" + name + " is not " + wanted + after;
   }
 }

@@ -20,15 +20,9 @@ import picocli.CommandLine.Mixin;
 public final class MemberDeregisterCommand extends StoreCommand {
   @Mixin private IncarnationOption life = new IncarnationOption();
 
-  private LeaseRef lease = new LeaseRef("", 1);
-
-  @Override
-  protected void prepare() {
-    lease = life.lease();
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
+    LeaseRef lease = life.lease();
     LeaseChange change = await(client.members().deregister(lease));
     return show(
         Json.object()

@@ -42,7 +42,7 @@ final class MemberFilter {
   }
 
   /** All that match, from the first name on. */
-  MemberQuery query(String prefix, Set<Health> fare) {
+  MemberQuery query(String prefix, Set<Health> states) {
     Map<String, Optional<String>> wanted = new LinkedHashMap<>();
     for (String label : labels) {
       int equals = label.indexOf('=');
@@ -59,6 +59,6 @@ final class MemberFilter {
     if (wanted.size() > MAX_LABELS) {
       throw CliException.badInput("--label", "at most " + MAX_LABELS + " labels are allowed");
     }
-    return new MemberQuery(prefix, wanted, fare, 0, "");
+    return new MemberQuery(prefix, wanted, states, 0, "");
   }
 }

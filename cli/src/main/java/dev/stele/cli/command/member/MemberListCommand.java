@@ -2,10 +2,11 @@
 package dev.stele.cli.command.member;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.output.Json;
+import dev.stele.cli.output.Table;
 import dev.stele.client.MemberInfo;
 import dev.stele.client.MemberPage;
 import dev.stele.client.MemberQuery;
@@ -46,40 +47,28 @@ public final class MemberListCommand extends StoreCommand {
       description = "The maximum number to list (default: 100000).")
   private int limit = 100_000;
 
-  private MemberQuery query = MemberQuery.all();
-
-  @Override
-  protected void prepare() {
-    if (limit < 1) {
-      throw CliException.badInput("--limit", "must be at least 1, but is " + limit);
-    }
-    query = filter.query(prefix, filter.health());
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
+    Require.atLeast("--limit", limit, 1);
+    MemberQuery query = filter.query(prefix, filter.health());
     List<MemberInfo> members = new ArrayList<>();
     String after = "";
     MemberPage page;
     do {
       int asked = Math.min(PAGE, limit - members.size());
-      page =
-          await(
-              client
-                  .members()
-                  .list(
-                      new MemberQuery(
-                          query.prefix(), query.labels(), query.health(), asked, after)));
+      MemberQuery next =
+          new MemberQuery(query.prefix(), query.labels(), query.health(), asked, after);
+      page = await(client.members().list(next));
       members.addAll(page.members());
       after = page.last();
     } while (page.more() && members.size() < limit);
     if (isJson()) {
       ObjectNode document = Json.object().put("revision", page.revision());
-      MemberView.addTo(document.putArray("members"), members);
+      document.set("members", Json.array(members, MemberView::json));
       print(document.put("more", page.more()));
     } else {
-      terminal().out().print(MemberView.table(members));
-      String count = members.size() + (members.size() == 1 ? " member" : " members");
+      print(MemberView.table(members));
+      String count = Table.count(members.size(), "member");
       print(count + " at revision " + page.revision() + (page.more() ? ", and more" : ""));
     }
     return ExitCode.OK;

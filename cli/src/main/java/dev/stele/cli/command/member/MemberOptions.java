@@ -31,7 +31,7 @@ final class MemberOptions {
   private @Nullable Map<String, String> labels;
 
   Optional<Health> health() {
-    return Optional.ofNullable(health).map(HealthArgument::said);
+    return Optional.ofNullable(health).map(HealthArgument::reportable);
   }
 
   Optional<Map<String, Long>> capacity() {

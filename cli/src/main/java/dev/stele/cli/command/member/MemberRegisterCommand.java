@@ -4,10 +4,10 @@ package dev.stele.cli.command.member;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
+import dev.stele.cli.Require;
 import dev.stele.cli.UnsignedArgument;
 import dev.stele.cli.command.hold.HoldingCommand;
 import dev.stele.cli.output.Json;
-import dev.stele.client.LeaseOptions;
 import dev.stele.client.MemberHandle;
 import dev.stele.client.MemberInfo;
 import dev.stele.client.MemberQuery;
@@ -101,14 +101,14 @@ public final class MemberRegisterCommand extends HoldingCommand {
       description = "A service endpoint to register with the member. May be repeated.")
   private Map<String, String> endpoints = Map.of();
 
-  @Mixin private MemberOptions said = new MemberOptions();
+  @Mixin private MemberOptions reported = new MemberOptions();
 
   private Registration registration = Registration.of("", "");
 
   @Override
   protected void prepare() {
-    check("--ttl", ttl);
-    check("--wait", wait);
+    Require.leaseDuration("--ttl", ttl);
+    Require.leaseDuration("--wait", wait);
     if (incarnation == 0 && !wait.isZero()) {
       throw CliException.badInput(
           "--wait",
@@ -119,19 +119,12 @@ public final class MemberRegisterCommand extends HoldingCommand {
         new Member(
             address,
             incarnation,
-            said.capacity().orElse(Map.of()),
-            said.health().orElse(Health.HEALTHY),
-            said.labels().orElse(Map.of()));
+            reported.capacity().orElse(Map.of()),
+            reported.health().orElse(Health.HEALTHY),
+            reported.labels().orElse(Map.of()));
     registration = Registration.of(name, address).withMember(member).withTtl(ttl);
     endpoints.forEach(
         (service, at) -> registration = registration.withEndpoint(Endpoint.of(service, at)));
-  }
-
-  private static void check(String option, Duration duration) {
-    if (duration.compareTo(LeaseOptions.MAX_DURATION) > 0) {
-      throw CliException.badInput(
-          option, "must be at most " + LeaseOptions.MAX_DURATION.toDays() + " days");
-    }
   }
 
   @Override
@@ -143,7 +136,13 @@ public final class MemberRegisterCommand extends HoldingCommand {
     if (!command.isEmpty()) {
       return runUnder(holding, command);
     }
-    show(member, life);
+    ObjectNode document = Json.object().put("name", name);
+    document.set("incarnation", Json.unsigned(member.incarnation()));
+    document.set("lease", Json.lease(member.lease().ref()));
+    show(
+        document.put("ttlMillis", member.lease().ttl().toMillis()),
+        "member/" + name + ", incarnation " + life + ", token " + member.lease().token(),
+        "registered until this command exits; TTL " + Durations.show(member.lease().ttl()));
     return stayUnder(holding);
   }
 
@@ -154,36 +153,27 @@ public final class MemberRegisterCommand extends HoldingCommand {
       if (wait.isZero()) {
         throw fenced;
       }
-      awaitItsEnd(client, fenced);
+      awaitIncarnationEnd(client, fenced);
     }
     return await(client.members().register(registration));
   }
 
   /** Waits for the same incarnation to end, if it is alive. Other incarnations are ignored. */
-  private void awaitItsEnd(StoreClient client, FencedException fenced) throws Exception {
+  private void awaitIncarnationEnd(StoreClient client, FencedException fenced) throws Exception {
     MemberQuery query = MemberQuery.all().withPrefix(name);
     try {
-      await(client.members().await(query, members -> members.stream().noneMatch(this::isIt), wait));
+      await(
+          client
+              .members()
+              .await(query, members -> members.stream().noneMatch(this::isSameIncarnation), wait));
     } catch (TimeoutException tooLong) {
       throw fenced;
     }
   }
 
-  private boolean isIt(MemberInfo member) {
+  private boolean isSameIncarnation(MemberInfo member) {
     return member.name().equals(name)
         && member.lease().isPresent()
         && member.member().incarnation() == incarnation;
-  }
-
-  private void show(MemberHandle member, String life) {
-    if (isJson()) {
-      ObjectNode document = Json.object().put("name", name);
-      document.set("incarnation", Json.unsigned(member.incarnation()));
-      document.set("lease", MemberView.json(member.lease().ref()));
-      print(document.put("ttlMillis", member.lease().ttl().toMillis()));
-    } else {
-      print("member/" + name + ", incarnation " + life + ", token " + member.lease().token());
-      print("registered until this command exits; TTL " + Durations.show(member.lease().ttl()));
-    }
   }
 }

@@ -21,12 +21,12 @@ import picocli.CommandLine.Mixin;
       "  stele member report rack1/node7 --token 41 --health degraded"
     })
 public final class MemberReportCommand extends MemberReportingCommand {
-  @Mixin private MemberOptions said = new MemberOptions();
+  @Mixin private MemberOptions reported = new MemberOptions();
 
   @Override
   MemberReport report(IncarnationOption life) {
     MemberReport report =
-        new MemberReport(life.lease(), said.health(), said.capacity(), said.labels());
+        new MemberReport(life.lease(), reported.health(), reported.capacity(), reported.labels());
     if (report.health().isEmpty() && report.capacity().isEmpty() && report.labels().isEmpty()) {
       throw CliException.badInput(
           "--health", "specify at least one of --health, --capacity and --label");

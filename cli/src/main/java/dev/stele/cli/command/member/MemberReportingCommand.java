@@ -4,7 +4,6 @@ package dev.stele.cli.command.member;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
 import dev.stele.cli.Durations;
-import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.output.Json;
 import dev.stele.client.MemberReport;
@@ -19,37 +18,24 @@ import picocli.CommandLine.Mixin;
 abstract class MemberReportingCommand extends StoreCommand {
   @Mixin private IncarnationOption life = new IncarnationOption();
 
-  private MemberReport report =
-      MemberReport.capacity(new dev.stele.client.LeaseRef("", 1), java.util.Map.of());
-
   /** The report to send. */
   abstract MemberReport report(IncarnationOption life);
 
   @Override
-  protected final void prepare() {
-    report = report(life);
-  }
-
-  @Override
   protected final int run(StoreClient client) throws Exception {
+    MemberReport report = report(life);
     ReportOutcome outcome = await(client.members().report(List.of(report))).get(0);
+    ObjectNode document = Json.object().put("name", life.name());
     if (outcome instanceof ReportOutcome.Written written) {
-      show("WRITTEN", written.revision(), "revision " + written.revision());
-    } else if (outcome instanceof ReportOutcome.Unchanged) {
-      show("UNCHANGED", 0, "unchanged: the change is below the reporting threshold");
-    } else {
-      throw failure(outcome);
+      document.put("outcome", "WRITTEN").put("revision", written.revision());
+      return show(document, "revision " + written.revision());
     }
-    return ExitCode.OK;
-  }
-
-  private void show(String outcome, long revision, String text) {
-    if (!isJson()) {
-      print(text);
-      return;
+    if (outcome instanceof ReportOutcome.Unchanged) {
+      return show(
+          document.put("outcome", "UNCHANGED"),
+          "unchanged: the change is below the reporting threshold");
     }
-    ObjectNode document = Json.object().put("name", life.name()).put("outcome", outcome);
-    print(revision == 0 ? document : document.put("revision", revision));
+    throw failure(outcome);
   }
 
   private static RuntimeException failure(ReportOutcome outcome) {

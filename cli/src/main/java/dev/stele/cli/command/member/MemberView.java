@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.cli.command.member;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
-import dev.stele.client.LeaseRef;
 import dev.stele.client.MemberInfo;
 import dev.stele.client.kind.Member;
 import java.util.List;
@@ -30,19 +28,11 @@ final class MemberView {
     ObjectNode labels = node.putObject("labels");
     new TreeMap<>(member.labels()).forEach(labels::put);
     node.put("revision", info.modRevision());
-    info.lease().ifPresent(lease -> node.set("lease", json(lease)));
+    info.lease().ifPresent(lease -> node.set("lease", Json.lease(lease)));
     return node;
   }
 
-  static ObjectNode json(LeaseRef lease) {
-    return Json.object().put("name", lease.name()).put("token", lease.token());
-  }
-
-  static void addTo(ArrayNode list, List<MemberInfo> members) {
-    members.forEach(member -> list.add(json(member)));
-  }
-
-  static String table(List<MemberInfo> members) {
+  static Table table(List<MemberInfo> members) {
     Table table =
         new Table(
             "NAME", "ADDRESS", "HEALTH", "INCARNATION", "TOKEN", "REVISION", "CAPACITY", "LABELS");
@@ -58,7 +48,7 @@ final class MemberView {
           pairs(member.capacity(), Long::toUnsignedString),
           pairs(member.labels(), Function.identity()));
     }
-    return table.text();
+    return table;
   }
 
   static String health(Member member) {

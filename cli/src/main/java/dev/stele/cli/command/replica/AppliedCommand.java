@@ -3,8 +3,8 @@ package dev.stele.cli.command.replica;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.Require;
 import dev.stele.cli.StoreCommand;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Table;
@@ -17,7 +17,6 @@ import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import java.util.List;
 import java.util.Locale;
-import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -80,20 +79,18 @@ public final class AppliedCommand extends StoreCommand {
 
   @Override
   protected void prepare() {
-    query = of("--revision", () -> AppliedQuery.of(revision));
+    query = Require.valid("--revision", () -> AppliedQuery.of(revision));
     query = query.expecting(expected.toArray(String[]::new));
     if (selector != null) {
       String prefix = selector;
-      query = of("--selector", () -> query.selector(Selector.prefix(prefix)));
+      query = Require.valid("--selector", () -> query.selector(Selector.prefix(prefix)));
     }
-    if (key != null && selector != null) {
-      throw CliException.badInput("--key", "cannot be combined with --selector");
-    }
+    Require.notBoth("--key", "--selector", key != null && selector != null);
     if (key != null) {
       String only = key;
-      query = of("--key", () -> query.selector(Selector.key(Keys.raw(only))));
+      query = Require.valid("--key", () -> query.selector(Selector.key(Keys.raw(only))));
     }
-    query = of("--wait", this::enough);
+    query = Require.valid("--wait", this::enough);
   }
 
   private AppliedQuery enough() {
@@ -109,22 +106,10 @@ public final class AppliedCommand extends StoreCommand {
     return part.group(2).isEmpty() ? query.count(number) : query.percent(number);
   }
 
-  private static AppliedQuery of(String option, Supplier<AppliedQuery> made) {
-    try {
-      return made.get();
-    } catch (IllegalArgumentException wrong) {
-      throw CliException.badInput(option, String.valueOf(wrong.getMessage()));
-    }
-  }
-
   @Override
   protected int run(StoreClient client) throws Exception {
     AppliedReport report = await(client.cluster().awaitApplied(query));
-    if (isJson()) {
-      print(json(report));
-    } else {
-      printTable(report);
-    }
+    show(json(report), () -> printTable(report));
     return switch (report.outcome()) {
       case APPLIED -> ExitCode.OK;
       case LAGGING, REFUSED -> ExitCode.REFUSED;
@@ -177,7 +162,7 @@ public final class AppliedCommand extends StoreCommand {
           watcher.name(),
           watcher.state().name().toLowerCase(Locale.ROOT),
           watcher.applied() == 0 ? "-" : watcher.applied(),
-          watcher.node().isEmpty() ? "-" : watcher.node(),
+          Table.orDash(watcher.node()),
           why(watcher));
     }
     print(table);
@@ -197,6 +182,6 @@ public final class AppliedCommand extends StoreCommand {
       return "has not reported";
     }
     long behind = revision - watcher.applied();
-    return behind + (behind == 1 ? " revision" : " revisions") + " behind";
+    return Table.count(behind, "revision") + " behind";
   }
 }

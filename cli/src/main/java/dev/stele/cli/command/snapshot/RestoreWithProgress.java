@@ -16,7 +16,6 @@ import java.util.OptionalLong;
 public final class RestoreWithProgress {
   private final Terminal terminal;
 
-  /** For this terminal. */
   public RestoreWithProgress(Terminal terminal) {
     this.terminal = terminal;
   }

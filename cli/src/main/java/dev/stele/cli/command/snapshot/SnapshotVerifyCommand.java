@@ -41,11 +41,7 @@ public final class SnapshotVerifyCommand extends OutputCommand {
   public Integer call() throws IOException {
     Path path = FileArguments.readable(terminal(), "FILE", file, Long.MAX_VALUE);
     Verification verified = verify(path, Math.max(1, Files.size(path)));
-    if (isJson()) {
-      print(json(verified));
-    } else {
-      print(verified);
-    }
+    show(json(verified), () -> print(verified));
     return verified.isSound() ? ExitCode.OK : ExitCode.REFUSED;
   }
 
