@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
-import dev.stele.client.internal.facts.FactUpdate;
 import dev.stele.client.kind.FactKind;
 import java.util.List;
 import java.util.Optional;

@@ -16,6 +16,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.tools.JavaCompiler;
@@ -23,9 +25,10 @@ import javax.tools.StandardJavaFileManager;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
 
-/** A method fits a screen, in every module. */
+/** A method fits a screen, in every module, and a package of the server can be read in a day. */
 final class SourceSizeTest {
   private static final int MAX_METHOD_LINES = 60;
+  private static final int MAX_PACKAGE_LINES = 6_000;
 
   @Test
   void no_method_is_longer_than_sixty_lines() throws IOException {
@@ -49,6 +52,22 @@ final class SourceSizeTest {
       }
     }
     assertThat(tooLong).isEmpty();
+  }
+
+  /** Subpackages count separately. */
+  @Test
+  void no_server_package_is_longer_than_six_thousand_lines() throws IOException {
+    Path server = Path.of("src/main/java").toRealPath();
+    Map<Path, Integer> lines = new TreeMap<>();
+    for (Path source : productionSources()) {
+      if (source.startsWith(server)) {
+        lines.merge(
+            server.relativize(source.getParent()), Files.readAllLines(source).size(), Integer::sum);
+      }
+    }
+    assertThat(lines).isNotEmpty();
+    lines.values().removeIf(count -> count <= MAX_PACKAGE_LINES);
+    assertThat(lines).isEmpty();
   }
 
   /** The sources that people wrote; Maven runs a module's tests in the module's folder. */

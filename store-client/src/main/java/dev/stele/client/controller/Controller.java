@@ -3,7 +3,6 @@ package dev.stele.client.controller;
 
 import dev.stele.client.controller.Elector.ElectorStatus;
 import dev.stele.client.error.UnavailableException;
-import dev.stele.client.internal.controller.Readiness;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

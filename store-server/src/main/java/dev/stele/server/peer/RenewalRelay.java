@@ -3,7 +3,6 @@ package dev.stele.server.peer;
 
 import dev.stele.proto.v1.KeepAliveRequest;
 import dev.stele.proto.v1.KeepAliveResponse;
-import dev.stele.server.api.grpc.LeaseKeepAlives;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.Renewal;
@@ -35,7 +34,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Merges the lease renewals of a follower's clients onto one stream to the leader. The stream is an
  * ordinary {@code KeepAlive} call under this node's identity, which leaders of every release serve.
- * The leader therefore does not check the clients' rights: {@link LeaseKeepAlives} does.
+ * The leader therefore does not check the clients' rights: {@code LeaseKeepAlives} does.
  *
  * <p>A renewal is answered only by the leader's answer to a batch that was sent after the renewal
  * arrived here. So the leader counts the TTL from a later moment than the holder does, which is all

@@ -6,6 +6,7 @@ import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
+import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.MalformedException;
 
 /** The facts that represent leases. */
@@ -17,7 +18,7 @@ public final class Leases {
 
   /** The key of the lease {@code name}. */
   public static Key key(String name) {
-    return Key.trusted(Bytes.utf8(KindNames.LEASE + "/" + name));
+    return LeaseRef.key(name);
   }
 
   /** Decodes the body of {@code lease}, which is the fact of a lease. */

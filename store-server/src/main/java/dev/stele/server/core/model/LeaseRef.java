@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.model;
 
-import dev.stele.server.core.kind.Leases;
-
 /**
  * One tenure of a lease: from an acquisition until the lease ends or is handed over.
  *
@@ -12,7 +10,12 @@ import dev.stele.server.core.kind.Leases;
 public record LeaseRef(String name, long token) {
   /** The key of the fact that represents the lease. */
   public Key key() {
-    return Leases.key(name);
+    return key(name);
+  }
+
+  /** The key of the lease {@code name}. */
+  public static Key key(String name) {
+    return Key.trusted(Bytes.utf8(KindNames.LEASE + "/" + name));
   }
 
   /** Adds the name and the token to a fingerprint. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.client.internal.controller;
+package dev.stele.client.controller;
 
-import dev.stele.client.controller.Controller;
 import dev.stele.client.controller.Controller.ControllerStatus;
 import dev.stele.client.controller.Elector.ElectorState;
 import dev.stele.client.error.Reason;
@@ -14,13 +13,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /** Waits for a controller by polling its status, so that it works for any implementation. */
-public final class Readiness {
+final class Readiness {
   private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   private Readiness() {}
 
   /** See {@link Controller#awaitReady}. */
-  public static void await(Controller controller, Duration atMost) {
+  static void await(Controller controller, Duration atMost) {
     // Only its clock is used, so it starts no thread.
     try (Scheduler clock = new SystemScheduler("stele-client-readiness")) {
       long deadline = clock.nanoTime() + ApplicationCode.nanos(atMost);

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.client.internal.facts;
+package dev.stele.client;
 
-import dev.stele.client.Expect;
-import dev.stele.client.Fact;
-import dev.stele.client.FactKey;
-import dev.stele.client.Facts;
-import dev.stele.client.Got;
 import dev.stele.client.error.AlreadyExistsException;
 import dev.stele.client.error.CompareFailedException;
 import dev.stele.client.internal.call.ClientFuture;
@@ -16,7 +11,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** A read-modify-write of a fact, retried until there is no conflict. */
-public final class FactUpdate<T> {
+final class FactUpdate<T> {
   private final Facts facts;
   private final FactKey<T> key;
   private final Function<? super Optional<T>, ? extends T> change;
@@ -31,7 +26,7 @@ public final class FactUpdate<T> {
   }
 
   /** Begins; see {@link Facts#update}. */
-  public static <T> CompletableFuture<Fact<T>> start(
+  static <T> CompletableFuture<Fact<T>> start(
       Facts facts, FactKey<T> key, Function<? super Optional<T>, ? extends T> change) {
     FactUpdate<T> update = new FactUpdate<>(facts, key, change);
     update.read();
