@@ -152,6 +152,16 @@ groups:
           description: It is at {{ $value | humanizePercentage }} of its fact limit. At 100%, new facts are rejected with KIND_FULL.
           runbook: docs/operations/troubleshoot.md#store-or-kind-nearly-full
 
+      - alert: SteleTenantFilling
+        expr: max by (tenant, quota) (stele_tenant_usage / stele_tenant_limit) >= 0.8
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Tenant {{ $labels.tenant }} is near its quota of {{ $labels.quota }}
+          description: It is at {{ $value | humanizePercentage }}. At 100%, writes that need more are rejected with LIMIT_REACHED.
+          runbook: docs/operations/tenants.md#when-a-quota-is-reached
+
       - alert: SteleCertificate
         expr: stele_alarm{alarm="CERTIFICATE"} == 1
         labels:

@@ -39,6 +39,9 @@ tests:
       - {series: 'stele_facts_limit{node="n0", kind="desired"}', values: 100x20}
       - {series: 'stele_facts{node="n0", kind="lease"}', values: 1x20}
       - {series: 'stele_facts_limit{node="n0", kind="lease"}', values: 0x20}
+      - {series: 'stele_tenant_usage{node="n0", tenant="acme", quota="facts"}', values: 79x20}
+      - {series: 'stele_tenant_limit{node="n0", tenant="acme", quota="facts"}', values: 100x20}
+      - {series: 'stele_tenant_usage{node="n0", tenant="acme", quota="bytes"}', values: 5000x20}
       - {series: 'stele_leases_lost_total{node="n0", reason="EXPIRED"}', values: 0+20x20}
       - {series: 'stele_renewals_total{node="n0", outcome="not_confirmed"}', values: 3x20}
       - {series: 'stele_leases{node="n0"}', values: 80000x20}
@@ -81,6 +84,8 @@ tests:
       - {series: 'stele_scrub_passes_total{node="n0", outcome="failed"}', values: 0x5 1x14}
       - {series: 'stele_store_used_bytes{node="n0"}', values: 81x20}
       - {series: 'stele_store_limit_bytes{node="n0"}', values: 100x20}
+      - {series: 'stele_tenant_usage{node="n0", tenant="acme", quota="facts"}', values: 80x20}
+      - {series: 'stele_tenant_limit{node="n0", tenant="acme", quota="facts"}', values: 100x20}
       - {series: 'stele_facts{node="n0", kind="desired"}', values: 81x20}
       - {series: 'stele_facts_limit{node="n0", kind="desired"}', values: 100x20}
       - {series: 'stele_leases_lost_total{node="n0", reason="EXPIRED"}', values: 0+40x20}
@@ -109,6 +114,7 @@ tests:
           - {labels: '{alertname="SteleScrubFails"}', value: 1}
           - {labels: '{alertname="SteleStoreFilling"}', value: 1}
           - {labels: '{alertname="SteleKindFilling"}', value: 1}
+          - {labels: '{alertname="SteleTenantFilling"}', value: 1}
           - {labels: '{alertname="SteleCertificate"}', value: 1}
           - {labels: '{alertname="SteleSecret"}', value: 1}
           - {labels: '{alertname="SteleMembership"}', value: 1}

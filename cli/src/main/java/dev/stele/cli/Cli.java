@@ -2,6 +2,7 @@
 package dev.stele.cli;
 
 import dev.stele.cli.auth.AuthCommand;
+import dev.stele.cli.auth.TenantCommands;
 import dev.stele.cli.command.cert.CertCommand;
 import dev.stele.cli.command.claim.ClaimCommand;
 import dev.stele.cli.command.cluster.ClusterCommand;
@@ -68,6 +69,7 @@ public final class Cli {
           "context",
           "cert",
           "auth",
+          "tenant",
           "applied",
           "hash",
           "compact",
@@ -159,6 +161,7 @@ public final class Cli {
       case "context" -> ContextCommand.class;
       case "cert" -> CertCommand.class;
       case "auth" -> AuthCommand.class;
+      case "tenant" -> TenantCommands.class;
       case "applied" -> AppliedCommand.class;
       case "hash" -> HashCommand.class;
       case "compact" -> CompactCommand.class;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client;
 
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -22,6 +23,14 @@ public interface Cluster {
    */
   default CompletableFuture<Void> reportBackup() {
     return CompletableFuture.failedFuture(new UnsupportedOperationException("reportBackup"));
+  }
+
+  /**
+   * Lists the tenants in name order: all of them if this client may read the cluster, and otherwise
+   * those that its rules name.
+   */
+  default CompletableFuture<List<TenantInfo>> tenants() {
+    return CompletableFuture.failedFuture(new UnsupportedOperationException("tenants"));
   }
 
   /** Compares the states of all nodes at one index of the Raft log. They must be equal. */

@@ -94,16 +94,20 @@ final class AuthFacts {
 
   /** Sets the fact's lines. An empty list deletes it. */
   void put(String name, List<String> body) {
+    set(name, body);
+    if (body.isEmpty()) {
+      lines.remove(name);
+    }
+  }
+
+  /** The same, but an empty list is an empty body. */
+  void set(String name, List<String> body) {
     for (String line : body) {
       if (line.lines().count() != 1) {
         throw CliException.badInput("NAME", "'" + line + "' has an empty value or a line break");
       }
     }
-    if (body.isEmpty()) {
-      lines.remove(name);
-    } else {
-      lines.put(name, List.copyOf(body));
-    }
+    lines.put(name, List.copyOf(body));
     changed.put(name, List.copyOf(body));
   }
 
@@ -125,7 +129,7 @@ final class AuthFacts {
     return changed.entrySet().stream()
         .map(
             change ->
-                change.getValue().isEmpty()
+                !has(change.getKey())
                     ? Operation.delete(key(change.getKey()))
                     : Operation.put(key(change.getKey()), change.getValue()))
         .toArray(Operation[]::new);

@@ -12,6 +12,7 @@ import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Rights.Verdict;
+import dev.stele.server.core.auth.Tenant;
 import dev.stele.server.core.auth.Typos;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
@@ -94,7 +95,8 @@ public final class CanCommand extends AuthSubcommand {
   private Answer answer(AuthFacts facts, Principal caller) {
     Permissions none = Permissions.NONE.after(fact(AuthFacts.MODE, List.of("enforce")));
     for (String path :
-        List.of(AuthFacts.ROLE, AuthFacts.TOKEN, Permissions.ISSUER, AuthFacts.DENIAL)) {
+        List.of(
+            AuthFacts.ROLE, AuthFacts.TOKEN, Permissions.ISSUER, AuthFacts.DENIAL, Tenant.PATH)) {
       for (Map.Entry<String, List<String>> fact : facts.below(path).entrySet()) {
         none = none.after(fact(path + fact.getKey(), fact.getValue()));
       }
@@ -207,6 +209,9 @@ public final class CanCommand extends AuthSubcommand {
     }
     if (target.equals("cluster")) {
       return rights.cluster(access);
+    }
+    if (target.startsWith(Tenant.TARGET)) {
+      return rights.tenant(access, target.substring(Tenant.TARGET.length()));
     }
     if (target.startsWith(WATCHER)) {
       return rights.watcher(access, target.substring(WATCHER.length()));

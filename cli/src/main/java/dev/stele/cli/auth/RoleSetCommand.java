@@ -10,6 +10,7 @@ import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
 import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
+import dev.stele.server.core.auth.Tenant;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -25,6 +26,7 @@ import picocli.CommandLine.Parameters;
       "  desired/prod/      every key with this prefix",
       "  /                  every key; kind policies are read-only",
       "  etcd:/registry/    one etcd key, or a prefix if it ends with /; etcd: is all",
+      "  tenant:acme        a tenant's facts, etcd keys and leases",
       "  cluster            read: status and metrics; write: membership and maintenance",
       "  watcher:NAME       a named watcher's reports; a trailing * is a wildcard",
       "The given rules replace the role's existing ones."
@@ -63,6 +65,12 @@ public final class RoleSetCommand extends AuthSubcommand {
   /** Why the valid {@code rule} probably covers less than its author thinks. */
   private static Optional<String> doubt(StoreClient client, String rule) throws Exception {
     String target = EtcdRules.encode(rule).substring(rule.indexOf(' ') + 1);
+    if (target.startsWith(Tenant.TARGET)) {
+      return read(client).has(Tenant.PATH + target.substring(Tenant.TARGET.length()))
+          ? Optional.empty()
+          : Optional.of(
+              "'" + rule + "' names a tenant that does not exist; see 'stele tenant list'");
+    }
     if (target.indexOf('/') < 1 || target.startsWith("watcher:")) {
       return Optional.empty();
     }

@@ -449,4 +449,43 @@ final class AuthCommandsTest {
     assertThat(run("alice", "auth mode enforce").err()).contains("its log names the callers");
     assertThat(run("alice", "auth mode")).isEqualTo(new Result(0, "enforce\n", ""));
   }
+
+  @Test
+  void tenantsAreManagedAndTheirCallersSeeOnlyTheirOwn() {
+    did("alice", "put desired/acme/web --replicas 1");
+    assertThat(did(NODE, "tenant set acme --max-facts 1 --max-bytes 1KiB --etcd-prefix /acme/"))
+        .startsWith("tenant acme created: 1 of 1 facts, ")
+        .contains(" of 1024 bytes, 0 leases");
+    did(NODE, "tenant set beta");
+    did(NODE, "auth role set acme 'read tenant:acme' 'write tenant:acme'");
+    did(NODE, "auth grant acme alice");
+    did(NODE, "auth grant admin bob");
+    did(NODE, "auth mode enforce");
+    did(NODE, "auth can alice 'write desired/acme/x'");
+    assertThat(run(NODE, "auth can alice 'write tenant:beta'").out()).startsWith("no");
+    refused(
+        "alice", "put desired/acme/db --replicas 1", "tenant acme uses 1 of its quota of 1 facts");
+    refused("alice", "tenant set acme --max-facts 9", "requires the role admin");
+    assertThat(did("alice", "tenant list")).contains("1 of 1", "/acme/").doesNotContain("beta");
+
+    assertThat(did(NODE, "tenant set acme --max-facts none --max-writes 50 -o json"))
+        .contains("\"etcdPrefixes\":[\"/acme/\"]", "\"limits\":{\"bytes\":1024,\"writes\":50}");
+    did("alice", "put desired/acme/db --replicas 1");
+    assertThat(run(NODE, "tenant delete acme").err()).contains("roles still name the tenant");
+    assertThat(did(NODE, "tenant list")).contains("beta").doesNotContain("acme");
+  }
+
+  @Test
+  void badTenantOptionsChangeNothing() {
+    did(NODE, "tenant set acme --etcd-prefix /acme/");
+    refused(NODE, "tenant set x --etcd-prefix /x", "--etcd-prefix", "must end with a slash");
+    refused(NODE, "tenant set x --etcd-prefix /x/*/", "no wildcard");
+    refused(NODE, "tenant set x --etcd-prefix /acme/x/", "overlaps /acme/ of tenant acme");
+    refused(NODE, "tenant set x --max-bytes 5MB", "--max-bytes", "512MiB");
+    refused(NODE, "tenant set x --max-facts 1KiB", "--max-facts", "whole number");
+    refused(NODE, "tenant set x --max-writes 0", "between 1 and");
+    refused(NODE, "tenant set member", "reserved");
+    refused(NODE, "tenant delete x", "does not exist");
+    assertThat(did(NODE, "tenant list").lines()).hasSize(2);
+  }
 }

@@ -34,7 +34,16 @@ import org.openqa.selenium.logging.LogType;
 final class Browser implements AutoCloseable {
   static final Duration PATIENCE = Duration.ofSeconds(Long.getLong("browser.seconds", 60));
   static final List<String> PAGES =
-      List.of("cluster", "changes", "facts", "leases", "members", "rollouts", "load", "access");
+      List.of(
+          "cluster",
+          "changes",
+          "facts",
+          "leases",
+          "members",
+          "rollouts",
+          "load",
+          "access",
+          "tenants");
 
   private final ChromeDriver driver;
 

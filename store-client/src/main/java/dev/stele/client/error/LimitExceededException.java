@@ -13,11 +13,27 @@ public final class LimitExceededException extends RefusedException {
   private static final long serialVersionUID = 1;
 
   private final @Nullable Duration retryAfter;
+  private final @Nullable String tenant;
 
   public LimitExceededException(
       Reason reason, String message, @Nullable String field, @Nullable Duration retryAfter) {
+    this(reason, message, field, retryAfter, null);
+  }
+
+  public LimitExceededException(
+      Reason reason,
+      String message,
+      @Nullable String field,
+      @Nullable Duration retryAfter,
+      @Nullable String tenant) {
     super(reason, message, field, null);
     this.retryAfter = retryAfter;
+    this.tenant = tenant;
+  }
+
+  /** The tenant that has reached its quota of facts, bytes or leases, if that is the cause. */
+  public Optional<String> tenant() {
+    return Optional.ofNullable(tenant);
   }
 
   /** The delay before the next attempt, if the server suggested one. */

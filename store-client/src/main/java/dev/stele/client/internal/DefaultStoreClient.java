@@ -18,6 +18,7 @@ import dev.stele.client.Selector;
 import dev.stele.client.Services;
 import dev.stele.client.StateComparison;
 import dev.stele.client.StoreClient;
+import dev.stele.client.TenantInfo;
 import dev.stele.client.WatchBuilder;
 import dev.stele.client.controller.ControllerBuilder;
 import dev.stele.client.controller.ElectorBuilder;
@@ -64,6 +65,7 @@ import dev.stele.proto.v1.CompactRequest;
 import dev.stele.proto.v1.HashRequest;
 import dev.stele.proto.v1.HelloRequest;
 import dev.stele.proto.v1.HelloResponse;
+import dev.stele.proto.v1.ListTenantsRequest;
 import dev.stele.proto.v1.PromoteNodeRequest;
 import dev.stele.proto.v1.RaiseLevelRequest;
 import dev.stele.proto.v1.RemoveNodeRequest;
@@ -259,6 +261,26 @@ public final class DefaultStoreClient implements StoreClient, Cluster {
                 header -> ReportBackupRequest.newBuilder().setHeader(header).build(),
                 (header, answer) -> answer));
     return reported.thenAccept(answer -> {});
+  }
+
+  @Override
+  public CompletableFuture<List<TenantInfo>> tenants() {
+    return rpcClient.call(
+        new RpcCall<>(
+            ClusterMethods.TENANTS,
+            Route.ANY,
+            false,
+            header -> ListTenantsRequest.newBuilder().setHeader(header).build(),
+            (header, answer) ->
+                answer.getTenantsList().stream()
+                    .map(
+                        it ->
+                            new TenantInfo(
+                                it.getName(),
+                                it.getEtcdPrefixesList(),
+                                it.getUsageMap(),
+                                it.getLimitsMap()))
+                    .toList()));
   }
 
   private CompletableFuture<CallerName> name(RpcMethod<HelloRequest, HelloResponse> method) {

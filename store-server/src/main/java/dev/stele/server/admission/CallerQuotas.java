@@ -7,19 +7,25 @@ import dev.stele.server.common.AccessGuard;
 import dev.stele.server.core.auth.CallerLimit;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.auth.Rights;
+import dev.stele.server.core.auth.Tenant.Quota;
+import dev.stele.server.core.auth.Tenants;
 import dev.stele.server.core.command.Footprint;
+import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Ticker;
 import io.github.bucket4j.Bucket;
 import io.github.bucket4j.ConsumptionProbe;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
- * Enforces the write and lease quotas in callers' grants. Only the leader enforces them, and each
- * new leader starts with full budgets. Thread-safe; never blocks.
+ * Enforces the write and lease quotas in callers' grants, and the write rates of tenants. Only the
+ * leader enforces them, and each new leader starts with full budgets. Thread-safe; never blocks.
  */
 public final class CallerQuotas {
   /**
@@ -72,7 +78,64 @@ public final class CallerQuotas {
             new Verdict.OverBudget(Reason.LIMIT_REACHED, "", why.get(), Duration.ZERO));
       }
     }
-    return rights.limit(CallerLimit.Of.WRITES).flatMap(limit -> write(caller, rights, limit));
+    Optional<Verdict.OverBudget> over =
+        rights.limit(CallerLimit.Of.WRITES).flatMap(limit -> write(caller, rights, limit));
+    if (over.isPresent() || rights.tenants().byName().size() == 0) {
+      return over;
+    }
+    over = tenantWrite(rights.tenants(), bytesByTenant(rights, footprint));
+    over.ifPresent(it -> accesses.denied(caller.name(), it.message()));
+    return over;
+  }
+
+  /** The bytes that a command puts for each tenant. Deletes and releases are free. */
+  private static Map<String, Long> bytesByTenant(Rights rights, Footprint footprint) {
+    Map<String, Long> bytes = new TreeMap<>();
+    for (Footprint.Step step : footprint.all()) {
+      if (step instanceof Footprint.PutStep put) {
+        long size = (long) put.key().bytes().length() + put.body().length();
+        Optional.ofNullable(rights.tenants().ownerOf(put.key()))
+            .ifPresent(owner -> bytes.merge(owner, size, Long::sum));
+      }
+    }
+    String holder = rights.onlyTenant().map(Tenants::holder).orElse("");
+    footprint
+        .acquiredLease()
+        .map(name -> rights.tenants().ownerOfLease(Leases.key(name), holder))
+        .ifPresent(owner -> bytes.putIfAbsent(owner, 0L));
+    return bytes;
+  }
+
+  /**
+   * Charges all tenants or none. A budget that is not used up may go into debt, so that a write
+   * that is larger than one second's bytes can succeed.
+   */
+  private synchronized Optional<Verdict.OverBudget> tenantWrite(
+      Tenants tenants, Map<String, Long> bytes) {
+    List<Runnable> charges = new ArrayList<>();
+    for (Map.Entry<String, Long> owner : bytes.entrySet()) {
+      Map<Quota, Long> limits = tenants.byName().get(owner.getKey()).orElseThrow().limits();
+      for (Quota quota : List.of(Quota.WRITES, Quota.WRITTEN_BYTES)) {
+        Long limit = limits.get(quota);
+        long amount = quota == Quota.WRITES ? 1 : owner.getValue();
+        if (limit == null || amount == 0) {
+          continue;
+        }
+        // No caller's name starts with a space.
+        Bucket bucket = bucket(" " + quota + " " + owner.getKey(), limit.intValue());
+        long waitNanos = bucket.estimateAbilityToConsume(1).getNanosToWaitForRefill();
+        if (waitNanos > 0) {
+          String why =
+              "tenant %s uses all of its quota of %s %s per second: retry later, or ask an admin to raise it"
+                  .formatted(owner.getKey(), limit, quota.word());
+          return Optional.of(
+              new Verdict.OverBudget(Reason.OVER_BUDGET, "", why, Duration.ofNanos(waitNanos)));
+        }
+        charges.add(() -> bucket.consumeIgnoringRateLimits(amount));
+      }
+    }
+    charges.forEach(Runnable::run);
+    return Optional.empty();
   }
 
   private Optional<Verdict.OverBudget> write(Principal caller, Rights rights, CallerLimit limit) {

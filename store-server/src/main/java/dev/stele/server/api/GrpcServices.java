@@ -19,6 +19,7 @@ import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.proto.v1.MaintenanceGrpc;
 import dev.stele.proto.v1.MembersGrpc;
 import dev.stele.proto.v1.PipelineGrpc;
+import dev.stele.proto.v1.TenantsGrpc;
 import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.server.api.etcd.EtcdServices;
 import dev.stele.server.api.grpc.AwaitApplied;
@@ -32,6 +33,7 @@ import dev.stele.server.api.grpc.MembersService;
 import dev.stele.server.api.grpc.OpenPipelines;
 import dev.stele.server.api.grpc.PipelineService;
 import dev.stele.server.api.grpc.ResponseHeaders;
+import dev.stele.server.api.grpc.TenantsService;
 import dev.stele.server.api.grpc.WatchService;
 import dev.stele.server.diagnostics.DiagnosticsService;
 import dev.stele.server.peer.CheckpointSender;
@@ -144,6 +146,7 @@ final class GrpcServices implements AutoCloseable {
         leases(new LeasesService(requests, headers)),
         members(new MembersService(requests, headers)),
         claims(new ClaimsService(headers, requests.writes())),
+        tenants(new TenantsService(headers, requests.reads())),
         builtIn(health.getHealthService().bindService(), Role.ANYBODY),
         builtIn(
             ServerInterceptors.intercept(ProtoReflectionServiceV1.newInstance(), reflected), KNOWN),
@@ -262,6 +265,12 @@ final class GrpcServices implements AutoCloseable {
         .add(ClaimsGrpc.getTakeoverMethod(), BY_REQUEST, WRITE, claims::takeover)
         .add(ClaimsGrpc.getDrainMethod(), BY_REQUEST, WRITE, claims::drain)
         .add(ClaimsGrpc.getReleaseMethod(), BY_REQUEST, WRITE, claims::release)
+        .build();
+  }
+
+  private ServerServiceDefinition tenants(TenantsService tenants) {
+    return service(TenantsGrpc.getServiceDescriptor())
+        .add(TenantsGrpc.getListMethod(), KNOWN, READ, tenants::list)
         .build();
   }
 

@@ -31,6 +31,7 @@ final class ConsensusMetrics {
   private final MultiGauge facts;
   private final MultiGauge factsLimit;
   private final MultiGauge lag;
+  private final TenantMetrics tenants;
 
   ConsensusMetrics(
       MeterRegistry meters,
@@ -48,6 +49,7 @@ final class ConsensusMetrics {
         MultiGauge.builder("stele.facts.limit")
             .description("Maximum number of facts")
             .register(meters);
+    this.tenants = new TenantMetrics(meters, meta, store);
     this.lag =
         MultiGauge.builder("stele.raft.lag")
             .description("Committed log entries that a peer has not acknowledged; leader only")
@@ -109,6 +111,7 @@ final class ConsensusMetrics {
     }
     facts.register(kinds, false);
     factsLimit.register(limits, false);
+    tenants.refresh();
     List<Row<?>> peers = new ArrayList<>();
     if (role() == Role.LEADER) {
       for (String peer : peerCommits.get().keySet()) {
@@ -135,6 +138,7 @@ final class ConsensusMetrics {
     facts.register(List.of(), true);
     factsLimit.register(List.of(), true);
     lag.register(List.of(), true);
+    tenants.unbind();
   }
 
   private Role role() {

@@ -46,6 +46,13 @@ public final class CallRights {
 
   /** Requires that the caller may renew {@code lease}. */
   public void requireRenewal(Snapshot snapshot, Call call, LeaseRef lease) {
+    if (snapshot.meta().hasTenants()) {
+      Principal caller = call.caller().principal();
+      if (EtcdLeaseRights.isCoveredByTenant(
+          snapshot, caller, rights(snapshot, caller), lease.name())) {
+        return;
+      }
+    }
     require(snapshot, call, Access.WRITE, lease.key(), "lease");
     if (lease.name().startsWith(EtcdKeys.LEASE_PREFIX)) {
       Principal caller = call.caller().principal();

@@ -10,6 +10,7 @@ import dev.stele.server.core.command.Footprint;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Position;
@@ -55,6 +56,13 @@ final class PermissionWrites {
           || Permissions.NONE.violation(key, body).isPresent()) {
         // It is refused anyway.
         return Optional.empty();
+      }
+      int level = snapshot.meta().featureLevel();
+      if (Permissions.NONE.violation(key, body, level).isPresent()) {
+        String why =
+            "tenants need feature level %s, but the cluster is at level %s: upgrade all nodes, then run 'stele cluster level --raise'"
+                .formatted(FeatureLevels.TENANTS, level);
+        return Optional.of(Refusal.of(Reason.INVALID_FIELD, path + "key", why));
       }
       return typo(key, body, snapshot.fact(key).map(fact -> lines(fact.body())).orElse(List.of()))
           .or(() -> uselessKeys(key, body))

@@ -369,6 +369,10 @@ public final class WriteRouter {
         if (context.store().meta().hasPermissions()) {
           AdminLog.decided(call.caller().principal(), command, decided.result());
         }
+        if (decided.result() instanceof Refusal no && no.details().containsKey(Refusal.TENANT)) {
+          // An etcd client receives etcd's own error text, which does not name the tenant.
+          context.accesses().denied(call.caller().name(), no.displayMessage());
+        }
         leaderCall.complete(answer.apply(decided.result()));
       } else if (proposal instanceof Proposal.Unknown unknown) {
         Failure failure = Failure.of(Reason.OUTCOME_UNKNOWN, unknown.message());

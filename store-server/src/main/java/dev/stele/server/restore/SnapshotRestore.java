@@ -7,8 +7,10 @@ import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.EntryApplier;
 import dev.stele.server.core.command.EntryApplier.Decided;
+import dev.stele.server.core.command.EntryEffects;
 import dev.stele.server.core.command.LeaseCommands.ExpireLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
+import dev.stele.server.core.kind.LeaseChanges;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Bytes;
@@ -20,12 +22,15 @@ import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Limits;
+import dev.stele.server.core.model.PersistentMap;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.SessionUsage;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.core.model.TenantUsage;
 import dev.stele.server.core.model.Usage;
 import dev.stele.server.core.view.Kinds;
+import dev.stele.server.core.view.TenantAccounts;
 import dev.stele.server.core.view.View;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
@@ -149,6 +154,7 @@ public final class SnapshotRestore implements AutoCloseable {
     }
     try (RocksStateStore store = RocksStateStore.open(directory, settings)) {
       requireWhole(store.latest(), contents);
+      countTenants(store);
       long leases = header().keepsLeases() ? 0 : LeaseEnds.endAll(store);
       LogPosition applied = store.flush();
       return new Restored(
@@ -159,6 +165,22 @@ public final class SnapshotRestore implements AutoCloseable {
           store.meta(),
           authMode(store.latest()),
           store.latest().permissions());
+    }
+  }
+
+  /** A tenant's definition comes after most of its facts in the file, so they are counted last. */
+  private static void countTenants(StateStore store) {
+    View view = store.latest();
+    PersistentMap<TenantUsage> usage = PersistentMap.empty();
+    for (String name : view.permissions().tenants().byName().toMap().keySet()) {
+      usage =
+          usage.with(name, TenantAccounts.count(view, name, view.meta().usage().byKind().keySet()));
+    }
+    if (usage.size() > 0) {
+      store.commit(
+          new LogPosition(store.applied().term(), store.applied().index() + 1),
+          new EntryEffects(
+              view.meta().withTenants(usage), List.of(), List.of(), LeaseChanges.NONE));
     }
   }
 
@@ -424,7 +446,8 @@ public final class SnapshotRestore implements AutoCloseable {
     }
 
     private void takePermission(Fact fact, SnapshotFact saved) throws RestoreException {
-      Optional<Permissions.Violation> violation = permissions.violation(fact.key(), fact.body());
+      Optional<Permissions.Violation> violation =
+          permissions.violation(fact.key(), fact.body(), header.featureLevel());
       if (violation.isPresent()) {
         throw wrong(saved, "its " + violation.get().field() + " " + violation.get().message());
       }
@@ -491,7 +514,8 @@ public final class SnapshotRestore implements AutoCloseable {
           hash + sidesHash,
           // Permissions are loaded only if they were ever changed.
           hasPermissions() ? revision : 0,
-          0);
+          0,
+          PersistentMap.empty());
     }
 
     static RestoreException wrong(SnapshotFact saved, String what) {

@@ -208,6 +208,9 @@ public final class WriteBatches {
       if (memTable.sealedMeta().etcdCompacted() > 0) {
         needFormat(MetaCodec.FORMAT_ETCD);
       }
+      if (memTable.sealedMeta().hasTenants()) {
+        needFormat(MetaCodec.FORMAT_TENANTS);
+      }
       ChangeList changes = memTable.changes();
       for (int i = 0; i < changes.size(); i++) {
         if (!changes.get(i).by().isEmpty()) {

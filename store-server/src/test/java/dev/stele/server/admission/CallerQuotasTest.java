@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.server.admission.WriteAdmission.Verdict.OverBudget;
 import dev.stele.server.common.AccessGuard;
+import dev.stele.server.core.TenantStore;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
+import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.model.Bytes;
@@ -68,6 +70,30 @@ final class CallerQuotasTest {
     nanos.addAndGet(over.retryAfter().toNanos());
     assertThat(take(ALICE, WRITE)).isEmpty();
     assertThat(take(ALICE, WRITE)).isPresent();
+  }
+
+  @Test
+  void aTenantsRateIsSharedByAllWritersAndSparesOtherTenants() {
+    permissions.decide(new CallerCommand(Principal.STORE, new RaiseFeatureLevel(4)));
+    permissions.decide(new CallerCommand(Principal.STORE, new RaiseFeatureLevel(5)));
+    permit("tenant/acme", "limit writes 2");
+    permit("tenant/beta", "limit written-bytes 100");
+    Command acme = DecidingStore.put("config/acme/a", "");
+    Command beta = DecidingStore.put("config/beta/a", "x".repeat(286));
+    assertThat(take(ALICE, acme)).isEmpty();
+    assertThat(take(Principal.STORE, acme)).isEmpty();
+    OverBudget over = take(ALICE, acme).orElseThrow();
+    assertThat(over.reason()).isEqualTo(Reason.OVER_BUDGET);
+    assertThat(over.message()).contains("tenant acme", "2 writes per second");
+    assertThat(over.retryAfter()).isEqualTo(Duration.ofMillis(500));
+    assertThat(take(ALICE, TenantStore.acquire("acme/a"))).isPresent();
+    assertThat(take(ALICE, TenantStore.delete("config/acme/a"))).isEmpty();
+
+    assertThat(take(ALICE, beta)).isEmpty();
+    assertThat(take(ALICE, beta).orElseThrow().retryAfter()).isEqualTo(Duration.ofSeconds(2));
+    nanos.addAndGet(Duration.ofSeconds(2).toNanos());
+    assertThat(take(ALICE, beta)).isEmpty();
+    assertThat(take(ALICE, acme)).isEmpty();
   }
 
   @Test

@@ -12,6 +12,7 @@ import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.proto.v1.MaintenanceGrpc;
 import dev.stele.proto.v1.MembersGrpc;
+import dev.stele.proto.v1.TenantsGrpc;
 import dev.stele.proto.v1.WatchGrpc;
 import dev.stele.server.api.json.JsonRoutes;
 import dev.stele.server.api.json.MessageWriter;
@@ -44,6 +45,7 @@ final class FuzzTest {
       Stream.of(
               FactsGrpc.getServiceDescriptor(),
               ClusterGrpc.getServiceDescriptor(),
+              TenantsGrpc.getServiceDescriptor(),
               DiagnosticsGrpc.getServiceDescriptor(),
               WatchGrpc.getServiceDescriptor(),
               LeasesGrpc.getServiceDescriptor(),

@@ -43,6 +43,7 @@ import dev.stele.proto.v1.LeaseRef;
 import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.proto.v1.ListLeasesRequest;
 import dev.stele.proto.v1.ListMembersRequest;
+import dev.stele.proto.v1.ListTenantsRequest;
 import dev.stele.proto.v1.MaintenanceGrpc;
 import dev.stele.proto.v1.MemberReport.Labels;
 import dev.stele.proto.v1.MembersGrpc;
@@ -61,6 +62,7 @@ import dev.stele.proto.v1.ReportBackupRequest;
 import dev.stele.proto.v1.SlowRequest;
 import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.TakeoverClaimRequest;
+import dev.stele.proto.v1.TenantsGrpc;
 import dev.stele.proto.v1.TimelineRequest;
 import dev.stele.proto.v1.TransferLeadershipRequest;
 import dev.stele.proto.v1.WatchGrpc;
@@ -387,6 +389,11 @@ final class MethodTable {
         Needs.ANY_ROLE,
         List.of("read desired/unrelated"),
         HelloRequest::newBuilder);
+    row(
+        TenantsGrpc.getListMethod(),
+        Needs.ANY_ROLE,
+        List.of("read desired/unrelated"),
+        ListTenantsRequest::newBuilder);
     row(
         ClusterGrpc.getWhoAmIMethod(),
         Needs.NOT_TO_BE_SHUT_OUT,

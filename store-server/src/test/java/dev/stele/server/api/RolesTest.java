@@ -89,6 +89,7 @@ final class RolesTest {
             "stele.v1.Leases",
             "stele.v1.Members",
             "stele.v1.Claims",
+            "stele.v1.Tenants",
             "stele.v1.Maintenance",
             "stele.v1.Diagnostics",
             "stele.peer.v1.Peer",

@@ -73,6 +73,10 @@ final class ObservabilityTest {
               .isNotNull();
         }
       }
+      cluster
+          .node(cluster.awaitLeader(LocalCluster.START_TIMEOUT))
+          .putPermission("tenant/acme", "limit facts 10", LocalCluster.START_TIMEOUT)
+          .join();
       ManagedChannel channel =
           NettyChannelBuilder.forTarget("dns:///" + cluster.endpoints().get(0))
               .usePlaintext()
@@ -95,6 +99,7 @@ final class ObservabilityTest {
                 assertThat(EXPOSED.keySet())
                     .contains(
                         "stele_facts",
+                        "stele_tenant_limit",
                         "stele_raft_lag",
                         "stele_applied_lag",
                         "jvm_gc_pause_seconds_max");

@@ -478,6 +478,7 @@ final class Request<Q, A, R> extends ClientFuture<R> {
           || exception instanceof FencedException
           || exception instanceof LeaseHeldException
           || exception instanceof SessionExpiredException
+          || (exception instanceof LimitExceededException limit && limit.tenant().isPresent())
           || exception.reason() == Reason.REPLY_TOO_LARGE;
     }
   }

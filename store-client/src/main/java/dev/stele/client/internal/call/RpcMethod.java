@@ -39,6 +39,8 @@ import dev.stele.proto.v1.ListMembersRequest;
 import dev.stele.proto.v1.ListMembersResponse;
 import dev.stele.proto.v1.ListRequest;
 import dev.stele.proto.v1.ListResponse;
+import dev.stele.proto.v1.ListTenantsRequest;
+import dev.stele.proto.v1.ListTenantsResponse;
 import dev.stele.proto.v1.MaintenanceGrpc;
 import dev.stele.proto.v1.MembersGrpc;
 import dev.stele.proto.v1.NextClaimRequest;
@@ -69,6 +71,7 @@ import dev.stele.proto.v1.StatusRequest;
 import dev.stele.proto.v1.StatusResponse;
 import dev.stele.proto.v1.TakeoverClaimRequest;
 import dev.stele.proto.v1.TakeoverClaimResponse;
+import dev.stele.proto.v1.TenantsGrpc;
 import dev.stele.proto.v1.TransferLeadershipRequest;
 import dev.stele.proto.v1.TxnRequest;
 import dev.stele.proto.v1.TxnResponse;
@@ -240,6 +243,8 @@ public record RpcMethod<Q, A>(
     public static final RpcMethod<ReportBackupRequest, ReportBackupResponse> REPORT_BACKUP =
         new RpcMethod<>(
             MaintenanceGrpc.getReportBackupMethod(), ReportBackupResponse::getHeader, false);
+    public static final RpcMethod<ListTenantsRequest, ListTenantsResponse> TENANTS =
+        new RpcMethod<>(TenantsGrpc.getListMethod(), ListTenantsResponse::getHeader, false);
     public static final RpcMethod<StatusRequest, StatusResponse> STATUS =
         new RpcMethod<>(ClusterGrpc.getStatusMethod(), StatusResponse::getHeader, false);
     public static final RpcMethod<HashRequest, HashResponse> HASH =

@@ -220,7 +220,12 @@ public record CallFailure(
         case COMPACTED -> new CompactedException(message, field, details.number("floor"));
         case WRONG_EPOCH -> new WrongEpochException(message, field);
         case KIND_FULL, STORE_FULL, OVER_BUDGET, WINDOW_FULL, LIMIT_REACHED ->
-            new LimitExceededException(reason, message, field, details.retryAfter());
+            new LimitExceededException(
+                reason,
+                message,
+                field,
+                details.retryAfter(),
+                details.text("tenant").isEmpty() ? null : details.text("tenant"));
         case POOL_EXHAUSTED -> new PoolExhaustedException(message, field, details.retryAfter());
         case UNSAFE_CHANGE -> new UnsafeChangeException(message, field);
         case UNAUTHENTICATED, FORBIDDEN -> new ForbiddenException(reason, message, field, null);

@@ -67,6 +67,9 @@ public final class EtcdErrors implements ServerInterceptor {
     if (code != null) {
       return Code.valueOf(code).toStatus().withDescription(failure.message());
     }
+    if (failure.details().containsKey(Refusal.TENANT)) {
+      return EtcdError.NO_SPACE.status();
+    }
     return switch (failure.reason()) {
       case BODY_TOO_LARGE -> EtcdError.REQUEST_TOO_LARGE.status();
       case COMPACTED -> EtcdError.COMPACTED.status();

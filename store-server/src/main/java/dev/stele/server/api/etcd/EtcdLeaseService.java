@@ -17,7 +17,9 @@ import dev.stele.proto.etcd.ResponseHeader;
 import dev.stele.server.api.etcd.EtcdLeader.Operation;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.auth.Rights.Verdict;
+import dev.stele.server.core.auth.Tenants;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
 import dev.stele.server.core.command.LeaseCommands.ReleaseLease;
@@ -59,8 +61,6 @@ public final class EtcdLeaseService {
 
   /** Size limit for the keys in one LeaseTimeToLive response. */
   static final long KEYS_MAX_BYTES = 8L << 20;
-
-  private static final String HOLDER = "etcd";
 
   private static final ReadConsistency LINEARIZABLE = new ReadConsistency.Linearizable();
 
@@ -128,7 +128,10 @@ public final class EtcdLeaseService {
         .write(
             call,
             new AcquireLease(
-                EtcdKeys.leaseName(request.getID()), HOLDER, request.getTTL() * 1_000, Bytes.EMPTY),
+                EtcdKeys.leaseName(request.getID()),
+                Tenants.ETCD_HOLDER,
+                request.getTTL() * 1_000,
+                Bytes.EMPTY),
             result ->
                 result instanceof AcquireLease.Acquired acquired
                     ? new CallResult.Given<>(headers.at(acquired.token()))
@@ -296,18 +299,20 @@ public final class EtcdLeaseService {
         call,
         LINEARIZABLE,
         snapshot -> {
-          reads.rights().require(snapshot, call, Access.WRITE, EtcdKeys.LEASES);
+          Principal caller = call.caller().principal();
+          Rights rights = snapshot.rights(caller);
+          if (!rights.writesTenants()) {
+            reads.rights().require(snapshot, call, Access.WRITE, EtcdKeys.LEASES);
+          }
           LeaseLeasesResponse.Builder response =
               LeaseLeasesResponse.newBuilder().setHeader(headers.at(snapshot.meta().revision()));
-          Principal caller = call.caller().principal();
-          boolean seesAll =
-              EtcdLeaseRights.ofAnyLease(snapshot, snapshot.rights(caller)) != Verdict.REFUSED;
+          boolean seesAll = EtcdLeaseRights.ofAnyLease(snapshot, rights) != Verdict.REFUSED;
           snapshot.scan(
               EtcdKeys.LEASES,
               row -> {
                 boolean isShown =
                     row instanceof Fact lease
-                        && (seesAll || EtcdLeaseRights.isOwner(caller, lease));
+                        && (seesAll || EtcdLeaseRights.isOwn(caller, rights, lease));
                 long id = isShown ? EtcdKeys.leaseId(row.key().name()) : 0;
                 if (id != 0) {
                   response.addLeases(LeaseStatus.newBuilder().setID(id).build());

@@ -14,6 +14,7 @@ import dev.stele.proto.v1.LeasesGrpc;
 import dev.stele.proto.v1.MaintenanceGrpc;
 import dev.stele.proto.v1.MembersGrpc;
 import dev.stele.proto.v1.PipelineGrpc;
+import dev.stele.proto.v1.TenantsGrpc;
 import dev.stele.proto.v1.WatchGrpc;
 import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
 import java.util.stream.Stream;
@@ -28,6 +29,7 @@ public final class JsonRoutes {
               MembersGrpc.getServiceDescriptor(),
               ClaimsGrpc.getServiceDescriptor(),
               ClusterGrpc.getServiceDescriptor(),
+              TenantsGrpc.getServiceDescriptor(),
               DiagnosticsGrpc.getServiceDescriptor(),
               MaintenanceGrpc.getServiceDescriptor(),
               PipelineGrpc.getServiceDescriptor())

@@ -16,7 +16,14 @@ import java.util.Map;
  * <p>Each type has a {@code parse} method. Its exception messages follow the body's field name, for
  * instance {@code has in line 2 …}.
  */
-sealed interface AuthRecord {
+sealed interface AuthRecord
+    permits AuthRecord.Role,
+        AuthRecord.Grant,
+        AuthRecord.Token,
+        AuthRecord.Issuer,
+        AuthRecord.Denial,
+        AuthRecord.Mode,
+        Tenant {
 
   /**
    * {@code role/R}: what callers with the role {@code R} may do. Each line is a {@link Rule}.
@@ -24,8 +31,8 @@ sealed interface AuthRecord {
    * @param rules 1 to {@link Limits#ROLE_MAX_RULES}
    */
   record Role(List<Rule> rules) implements AuthRecord {
-    static Role parse(Bytes body) throws MalformedException {
-      return new Role(lines(body, Limits.ROLE_MAX_RULES, Rule::parse));
+    static Role parse(Bytes body, boolean hasTenants) throws MalformedException {
+      return new Role(lines(body, Limits.ROLE_MAX_RULES, line -> Rule.parse(line, hasTenants)));
     }
   }
 
@@ -263,8 +270,7 @@ sealed interface AuthRecord {
   }
 
   /** Parses 1 to {@code most} lines. */
-  private static <E> List<E> lines(Bytes body, int most, LineParser<E> parser)
-      throws MalformedException {
+  static <E> List<E> lines(Bytes body, int most, LineParser<E> parser) throws MalformedException {
     List<String> lines = body.toUtf8().lines().toList();
     if (lines.isEmpty() || lines.size() > most) {
       throw new MalformedException("has " + lines.size() + " lines, 1 to " + most + " are allowed");
@@ -305,7 +311,7 @@ sealed interface AuthRecord {
   }
 
   /** Whether {@code text} is a number that fits into a long, which 18 digits always do. */
-  private static boolean isNumber(String text) {
+  static boolean isNumber(String text) {
     return text.length() <= 18 && isMadeOf("0123456789", text);
   }
 

@@ -30,18 +30,20 @@ record CompiledRole(CompiledRole.Reach read, CompiledRole.Reach write) {
    *
    * @param watchers names of watchers
    * @param cluster whether the cluster itself is included
+   * @param tenants names of tenants; some may not exist
    */
-  record Reach(KeySet keys, KeySet watchers, boolean cluster) {
+  record Reach(KeySet keys, KeySet watchers, boolean cluster, List<String> tenants) {
     private static Reach of(Role role, Access access) {
       List<Rule> rules = role.rules().stream().filter(rule -> rule.access() == access).toList();
       return new Reach(
           KeySet.of(
               rules.stream()
-                  .filter(rule -> !rule.isCluster() && !rule.isWatcher())
+                  .filter(rule -> !rule.isCluster() && !rule.isWatcher() && !rule.isTenant())
                   .flatMap(rule -> rule.keys().stream())
                   .toList()),
           KeySet.of(rules.stream().filter(Rule::isWatcher).map(Rule::watchers).toList()),
-          rules.stream().anyMatch(Rule::isCluster));
+          rules.stream().anyMatch(Rule::isCluster),
+          rules.stream().filter(Rule::isTenant).map(Rule::tenant).toList());
     }
   }
 }

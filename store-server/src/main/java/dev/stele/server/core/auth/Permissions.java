@@ -10,11 +10,13 @@ import dev.stele.server.core.auth.AuthRecord.Token;
 import dev.stele.server.core.auth.Principal.Kind;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.MalformedException;
+import dev.stele.server.core.model.PersistentMap;
 import dev.stele.server.core.model.Row;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -36,6 +38,7 @@ public final class Permissions {
           RecordIndex.by(token -> token.hashes().stream().map(Token.Hash::sha256).toList()),
           RecordIndex.by(issuer -> List.of(issuer.iss())),
           RecordIndex.by(denial -> List.of(denial.subject())),
+          Tenants.NONE,
           Mode.OPEN);
 
   /** The keys of these facts. Only callers with the role {@link #ADMIN} write them. */
@@ -67,6 +70,7 @@ public final class Permissions {
   private final RecordIndex<Token> tokens;
   private final RecordIndex<Issuer> issuers;
   private final RecordIndex<Denial> denials;
+  private final Tenants tenants;
   private final Mode mode;
 
   private Permissions(
@@ -75,13 +79,19 @@ public final class Permissions {
       RecordIndex<Token> tokens,
       RecordIndex<Issuer> issuers,
       RecordIndex<Denial> denials,
+      Tenants tenants,
       Mode mode) {
     this.roles = roles;
     this.grants = grants;
     this.tokens = tokens;
     this.issuers = issuers;
     this.denials = denials;
+    this.tenants = tenants;
     this.mode = mode;
+  }
+
+  public Tenants tenants() {
+    return tenants;
   }
 
   /** Whether {@code range} is inside {@link #KEYS}. Every other range leaves these keys out. */
@@ -102,7 +112,7 @@ public final class Permissions {
       Place its =
           place.orElseThrow(
               () -> new IllegalStateException(row.key() + " should have been refused"));
-      return with(its.name(), its.type().parse(fact.body()));
+      return with(its.name(), its.type().parse(fact.body(), true));
     } catch (MalformedException e) {
       throw new IllegalStateException(row.key() + " should have been refused", e);
     }
@@ -111,32 +121,47 @@ public final class Permissions {
   private Permissions with(String name, AuthRecord record) {
     if (record instanceof Role role) {
       return new Permissions(
-          roles.with(name, CompiledRole.of(role)), grants, tokens, issuers, denials, mode);
+          roles.with(name, CompiledRole.of(role)), grants, tokens, issuers, denials, tenants, mode);
     }
     if (record instanceof Grant grant) {
-      return new Permissions(roles, grants.with(name, grant), tokens, issuers, denials, mode);
+      return new Permissions(
+          roles, grants.with(name, grant), tokens, issuers, denials, tenants, mode);
     }
     if (record instanceof Token token) {
-      return new Permissions(roles, grants, tokens.with(name, token), issuers, denials, mode);
+      return new Permissions(
+          roles, grants, tokens.with(name, token), issuers, denials, tenants, mode);
     }
     if (record instanceof Issuer issuer) {
-      return new Permissions(roles, grants, tokens, issuers.with(name, issuer), denials, mode);
+      return new Permissions(
+          roles, grants, tokens, issuers.with(name, issuer), denials, tenants, mode);
+    }
+    if (record instanceof Tenant tenant) {
+      return new Permissions(
+          roles, grants, tokens, issuers, denials, tenants.with(name, tenant), mode);
     }
     if (record instanceof Denial denial) {
-      return new Permissions(roles, grants, tokens, issuers, denials.with(name, denial), mode);
+      return new Permissions(
+          roles, grants, tokens, issuers, denials.with(name, denial), tenants, mode);
     }
-    return new Permissions(roles, grants, tokens, issuers, denials, (Mode) record);
+    return new Permissions(roles, grants, tokens, issuers, denials, tenants, (Mode) record);
   }
 
   private Permissions without(Place place) {
     String name = place.name();
     return switch (place.type()) {
-      case ROLE -> new Permissions(roles.without(name), grants, tokens, issuers, denials, mode);
-      case GRANT -> new Permissions(roles, grants.without(name), tokens, issuers, denials, mode);
-      case TOKEN -> new Permissions(roles, grants, tokens.without(name), issuers, denials, mode);
-      case ISSUER -> new Permissions(roles, grants, tokens, issuers.without(name), denials, mode);
-      case DENIAL -> new Permissions(roles, grants, tokens, issuers, denials.without(name), mode);
-      case MODE -> new Permissions(roles, grants, tokens, issuers, denials, Mode.OPEN);
+      case ROLE ->
+          new Permissions(roles.without(name), grants, tokens, issuers, denials, tenants, mode);
+      case GRANT ->
+          new Permissions(roles, grants.without(name), tokens, issuers, denials, tenants, mode);
+      case TOKEN ->
+          new Permissions(roles, grants, tokens.without(name), issuers, denials, tenants, mode);
+      case ISSUER ->
+          new Permissions(roles, grants, tokens, issuers.without(name), denials, tenants, mode);
+      case DENIAL ->
+          new Permissions(roles, grants, tokens, issuers, denials.without(name), tenants, mode);
+      case TENANT ->
+          new Permissions(roles, grants, tokens, issuers, denials, tenants.without(name), mode);
+      case MODE -> new Permissions(roles, grants, tokens, issuers, denials, tenants, Mode.OPEN);
     };
   }
 
@@ -145,15 +170,23 @@ public final class Permissions {
    * can.
    */
   public Optional<Violation> violation(Key key, Bytes body) {
-    Optional<Place> place = Place.of(key);
+    return violation(key, body, Limits.FEATURE_LEVEL_MAX);
+  }
+
+  /** The same by the rules of {@code featureLevel}. */
+  public Optional<Violation> violation(Key key, Bytes body, int featureLevel) {
+    boolean hasTenants = featureLevel >= FeatureLevels.TENANTS;
+    Optional<Place> place =
+        Place.of(key).filter(it -> hasTenants || it.type() != Place.Type.TENANT);
     if (place.isEmpty()) {
       return violation(
           "key",
-          "is none of role/NAME, grant/NAME, token/NAME, issuer/NAME, deny/NAME and mode of its"
-              + " kind");
+          "is none of role/NAME, grant/NAME, token/NAME, issuer/NAME, deny/NAME"
+              + (hasTenants ? ", tenant/NAME" : "")
+              + " and mode of its kind");
     }
     try {
-      return placeViolation(place.get(), place.get().type().parse(body));
+      return placeViolation(place.get(), place.get().type().parse(body, hasTenants));
     } catch (MalformedException e) {
       return violation("body", e.getMessage());
     }
@@ -176,6 +209,13 @@ public final class Permissions {
     if (record instanceof Issuer issuer) {
       return fullViolation(issuers.size(), issuers.get(name), Limits.ISSUERS_MAX, "issuers")
           .or(() -> issuerViolation(name, issuer));
+    }
+    if (record instanceof Tenant tenant) {
+      PersistentMap<Tenant> all = tenants.byName();
+      return Tenant.nameViolation(name)
+          .flatMap(why -> violation("key", why))
+          .or(() -> fullViolation(all.size(), all.get(name), Limits.TENANTS_MAX, "tenants"))
+          .or(() -> tenants.overlap(name, tenant).flatMap(why -> violation("body", why)));
     }
     return record instanceof Denial
         ? fullViolation(denials.size(), denials.get(name), Limits.DENIALS_MAX, "denials")
@@ -219,7 +259,7 @@ public final class Permissions {
    */
   public Rights of(Principal caller) {
     if (caller.kind() == Kind.STORE) {
-      return Rights.ofAdmin(mode);
+      return Rights.ofAdmin(mode, tenants);
     }
     Optional<String> denial = denial(caller);
     if (denial.isPresent()) {
@@ -229,7 +269,7 @@ public final class Permissions {
       return Rights.ofExcluded(mode, "the token of " + caller.name() + " is no longer valid");
     }
     if (caller.kind() == Kind.NODE) {
-      return Rights.ofAdmin(mode);
+      return Rights.ofAdmin(mode, tenants);
     }
     boolean admin = false;
     boolean backup = false;
@@ -250,7 +290,7 @@ public final class Permissions {
         roles.get(role).filter(reach -> !held.contains(reach)).ifPresent(held::add);
       }
     }
-    return Rights.of(mode, admin, backup, held, limits);
+    return Rights.of(mode, admin, backup, held, limits, tenants);
   }
 
   /** Whether the enforced rules would prevent {@code caller} from reverting them. */
@@ -406,6 +446,7 @@ public final class Permissions {
       TOKEN("token/"),
       ISSUER(Permissions.ISSUER),
       DENIAL("deny/"),
+      TENANT(Tenant.PATH),
       MODE("mode");
 
       private final String path;
@@ -414,9 +455,10 @@ public final class Permissions {
         this.path = path;
       }
 
-      AuthRecord parse(Bytes body) throws MalformedException {
+      AuthRecord parse(Bytes body, boolean hasTenants) throws MalformedException {
         return switch (this) {
-          case ROLE -> Role.parse(body);
+          case ROLE -> Role.parse(body, hasTenants);
+          case TENANT -> Tenant.parse(body);
           case GRANT -> Grant.parse(body);
           case TOKEN -> Token.parse(body);
           case ISSUER -> Issuer.parse(body);

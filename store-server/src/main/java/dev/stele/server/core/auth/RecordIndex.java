@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.auth;
 
+import dev.stele.server.core.model.PersistentMap;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -26,6 +26,7 @@ public final class Rights {
 
   private final List<CompiledRole> roles;
   private final Map<CallerLimit.Of, CallerLimit> limits;
+  private final Tenants tenants;
 
   /** Why the caller is denied all access in every mode; null if it is not excluded. */
   private final @Nullable String exclusion;
@@ -39,6 +40,7 @@ public final class Rights {
       boolean backup,
       List<CompiledRole> roles,
       Map<CallerLimit.Of, CallerLimit> limits,
+      Tenants tenants,
       @Nullable String exclusion,
       boolean hidesPermissions) {
     this.mode = mode;
@@ -46,6 +48,7 @@ public final class Rights {
     this.backup = backup;
     this.roles = roles;
     this.limits = limits;
+    this.tenants = tenants;
     this.exclusion = exclusion;
     this.hidesPermissions = hidesPermissions;
   }
@@ -55,22 +58,24 @@ public final class Rights {
       boolean admin,
       boolean backup,
       List<CompiledRole> roles,
-      Map<CallerLimit.Of, CallerLimit> limits) {
-    return new Rights(mode, admin, backup, roles, limits, null, false);
+      Map<CallerLimit.Of, CallerLimit> limits,
+      Tenants tenants) {
+    return new Rights(mode, admin, backup, roles, limits, tenants, null, false);
   }
 
-  static Rights ofAdmin(Mode mode) {
-    return of(mode, true, false, List.of(), Collections.emptyMap());
+  static Rights ofAdmin(Mode mode, Tenants tenants) {
+    return of(mode, true, false, List.of(), Collections.emptyMap(), tenants);
   }
 
   static Rights ofExcluded(Mode mode, String why) {
-    return new Rights(mode, false, false, List.of(), Collections.emptyMap(), why, false);
+    return new Rights(
+        mode, false, false, List.of(), Collections.emptyMap(), Tenants.NONE, why, false);
   }
 
   /** These rights without the built-in roles that {@code featureLevel} lacks. */
   public Rights at(int featureLevel) {
     return backup && featureLevel < FeatureLevels.BACKUP_ROLE
-        ? new Rights(mode, admin, false, roles, limits, exclusion, hidesPermissions)
+        ? new Rights(mode, admin, false, roles, limits, tenants, exclusion, hidesPermissions)
         : this;
   }
 
@@ -80,7 +85,7 @@ public final class Rights {
    */
   public Rights inLogAt(int featureLevel) {
     return featureLevel < FeatureLevels.STRICT_DENIALS
-        ? new Rights(mode, admin, false, roles, limits, null, true)
+        ? new Rights(mode, admin, false, roles, limits, tenants, null, true)
         : this;
   }
 
@@ -112,7 +117,57 @@ public final class Rights {
         return Verdict.ALLOWED;
       }
     }
-    return unlessAllowed();
+    return namesTenants(access) && hasTenant(access, tenants.ownerOf(key))
+        ? Verdict.ALLOWED
+        : unlessAllowed();
+  }
+
+  /** All tenants, whatever the caller may do with them. */
+  public Tenants tenants() {
+    return tenants;
+  }
+
+  /** Whether a rule of the caller names {@code tenant}, and that tenant exists. */
+  public boolean hasTenant(Access access, @Nullable String tenant) {
+    return tenant != null
+        && tenants.byName().get(tenant).isPresent()
+        && roles.stream().anyMatch(role -> role.reach(access).tenants().contains(tenant));
+  }
+
+  /** Whether the caller may read or write all that {@code tenant} can own. */
+  public Verdict tenant(Access access, String tenant) {
+    return hasTenant(access, tenant) ? Verdict.ALLOWED : range(access, KeyRange.ALL);
+  }
+
+  /** Whether a rule lets the caller write a tenant. */
+  public boolean writesTenants() {
+    return !writtenTenants().isEmpty();
+  }
+
+  /** The tenant that the caller may write. Empty if there is none, or more than one. */
+  public Optional<String> onlyTenant() {
+    List<String> written = writtenTenants();
+    return written.size() == 1 ? Optional.of(written.get(0)) : Optional.empty();
+  }
+
+  private List<String> writtenTenants() {
+    return !namesTenants(Access.WRITE)
+        ? List.of()
+        : roles.stream()
+            .flatMap(role -> role.write().tenants().stream())
+            .filter(name -> tenants.byName().get(name).isPresent())
+            .distinct()
+            .toList();
+  }
+
+  /** Spares the callers without tenant rules all other work. */
+  private boolean namesTenants(Access access) {
+    for (int i = 0; i < roles.size(); i++) {
+      if (!roles.get(i).reach(access).tenants().isEmpty()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /**
@@ -127,7 +182,9 @@ public final class Rights {
     if (Permissions.isInside(range)) {
       return permissions(access);
     }
-    return isOpen() || covers(range, role -> role.reach(access).keys())
+    return isOpen()
+            || covers(range, role -> role.reach(access).keys())
+            || (namesTenants(access) && hasTenant(access, tenants.ownerOf(range)))
         ? Verdict.ALLOWED
         : unlessAllowed();
   }
@@ -183,6 +240,7 @@ public final class Rights {
   public Verdict anyWrite() {
     return admin
             || isOpen()
+            || writesTenants()
             || roles.stream().anyMatch(role -> !role.reach(Access.WRITE).keys().isEmpty())
         ? Verdict.ALLOWED
         : unlessAllowed();

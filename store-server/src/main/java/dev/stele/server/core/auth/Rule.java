@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param target {@code desired/prod/web} for one key; {@code desired/prod/} for all keys below;
  *     {@code /} for every key; {@code cluster} for the nodes and their administration; {@code
  *     watcher:NAME} for the reports of a named watcher, where a trailing {@code *} matches any
- *     suffix
+ *     suffix; {@code tenant:NAME} for the keys and etcd leases of a tenant
  */
 record Rule(Access access, String target) {
   private static final String EVERY_KEY = "/";
@@ -30,11 +30,12 @@ record Rule(Access access, String target) {
    * @throws MalformedException if {@code line} is not a rule; the message follows the text that
    *     identifies the line
    */
-  static Rule parse(String line) throws MalformedException {
+  static Rule parse(String line, boolean hasTenants) throws MalformedException {
     for (Access access : Access.values()) {
       if (line.startsWith(access.verb())) {
         Rule rule = new Rule(access, line.substring(access.verb().length()));
-        Optional<String> violation = rule.violation();
+        Optional<String> violation =
+            hasTenants && rule.isTenant() ? Tenant.nameViolation(rule.tenant()) : rule.violation();
         if (violation.isPresent()) {
           throw new MalformedException(violation.get());
         }
@@ -60,6 +61,14 @@ record Rule(Access access, String target) {
     // The part before the last slash is a kind or a key.
     String whole = target.endsWith("/") ? target.substring(0, target.length() - 1) : target;
     return whole.contains("/") ? Key.violation(Bytes.utf8(whole)) : KindNames.violation(whole);
+  }
+
+  boolean isTenant() {
+    return target.startsWith(Tenant.TARGET);
+  }
+
+  String tenant() {
+    return target.substring(Tenant.TARGET.length());
   }
 
   boolean isCluster() {

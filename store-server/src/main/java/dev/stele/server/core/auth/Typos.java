@@ -48,6 +48,10 @@ public final class Typos {
       case "role read", "role write" -> inTarget(value);
       case "grant name" -> inText(value).or(() -> inGranted(value));
       case "grant role" -> inRole(value);
+      case "tenant etcd" ->
+          value.contains("*")
+              ? Optional.of("has a *, which is no wildcard: a prefix covers all keys below it")
+              : inText(value).or(() -> several(value));
       case "token sha256" -> inTime(line);
       case "issuer iss", "issuer aud", "issuer groups" -> inText(value);
       default -> Optional.empty();

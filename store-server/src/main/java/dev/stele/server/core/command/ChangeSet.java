@@ -31,6 +31,7 @@ import dev.stele.server.core.model.Usage;
 import dev.stele.server.core.view.Kinds;
 import dev.stele.server.core.view.Members;
 import dev.stele.server.core.view.OverlayView;
+import dev.stele.server.core.view.TenantAccounts;
 import dev.stele.server.core.view.View;
 import dev.stele.server.core.view.WorkMeter;
 import java.util.ArrayList;
@@ -311,7 +312,7 @@ final class ChangeSet {
                   + Limits.STORE_MAX_BYTES
                   + " are allowed"));
     }
-    return Optional.empty();
+    return TenantRules.putRefusal(view, step.before, step.after, keyField);
   }
 
   /**
@@ -358,7 +359,7 @@ final class ChangeSet {
       if (needed.isPresent()) {
         return Deletion.refused(needed.get());
       }
-      erase(fact);
+      erase(fact, null);
     }
     return Deletion.of(found.size());
   }
@@ -376,10 +377,11 @@ final class ChangeSet {
   /** Deletes {@code fact}, which exists. */
   void erase(Fact fact) {
     loaded(fact.sizeBytes());
-    erase(FactHead.of(fact));
+    erase(FactHead.of(fact), fact);
   }
 
-  private void erase(FactHead fact) {
+  private void erase(FactHead fact, @Nullable Fact whole) {
+    TenantAccounts.erase(view, fact, whole);
     usage = usage.plus(fact.key().kind(), -1, -fact.sizeBytes());
     contentHash -= fact.hash();
     bonds.move(fact.key(), fact.lease(), Optional.empty());
@@ -444,6 +446,7 @@ final class ChangeSet {
     }
 
     void take() {
+      TenantAccounts.put(view, before, after, usage);
       usage = usageAfter;
       contentHash += after.hash() - (before == null ? 0 : before.hash());
       bonds.move(after.key(), before == null ? Optional.empty() : before.lease(), after.lease());
@@ -512,7 +515,7 @@ final class ChangeSet {
                     + lease.name()
                     + ", the most that can be"));
       }
-      return Optional.empty();
+      return TenantRules.bondRefusal(view, key, lease, field);
     }
 
     /** Binds {@code key} to {@code after} and unbinds it from {@code before}. */

@@ -110,6 +110,11 @@ public final class CommandRights {
     require(rights.cluster(Access.WRITE), "", "write cluster");
   }
 
+  /** Whether the caller may write exactly one tenant, which then owns the etcd leases it grants. */
+  boolean hasOneTenant() {
+    return rights.onlyTenant().isPresent();
+  }
+
   void guards(List<LeaseRef> guards) {
     for (int i = 0; i < guards.size(); i++) {
       lease(Access.READ, guards.get(i).name(), "guards[" + i + "]");
@@ -123,6 +128,9 @@ public final class CommandRights {
   }
 
   void lease(Access access, String name, String field) {
+    if (access == Access.WRITE && EtcdLeaseRights.isCoveredByTenant(view, caller, rights, name)) {
+      return;
+    }
     key(access, Leases.key(name), field);
     if (access == Access.WRITE && name.startsWith(EtcdKeys.LEASE_PREFIX)) {
       etcdLease(name, field);

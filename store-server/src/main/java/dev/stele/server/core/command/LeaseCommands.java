@@ -2,6 +2,7 @@
 package dev.stele.server.core.command;
 
 import dev.stele.server.core.auth.Access;
+import dev.stele.server.core.auth.Tenants;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
 import dev.stele.server.core.kind.ClaimCodec;
 import dev.stele.server.core.kind.ClaimRecord;
@@ -60,9 +61,23 @@ public final class LeaseCommands {
           .orElseGet(
               () -> {
                 ChangeSet changeSet = new ChangeSet(view);
-                changeSet.set(Leases.key(name), LeaseRecordCodec.encode(lease()), Optional.empty());
+                changeSet.set(
+                    Leases.key(name),
+                    LeaseRecordCodec.encode(lease().heldBy(holderIn(view))),
+                    Optional.empty());
                 return changeSet.done(new Acquired(changeSet.revisionAfter()));
               });
+    }
+
+    /** An etcd lease belongs to the tenant of the caller that grants it. */
+    private String holderIn(View view) {
+      return view.meta().hasTenants() && isEtcdGrant()
+          ? view.granted(view.caller()).onlyTenant().map(Tenants::holder).orElse(holder)
+          : holder;
+    }
+
+    private boolean isEtcdGrant() {
+      return holder.equals(Tenants.ETCD_HOLDER) && EtcdKeys.leaseId(name) != EtcdKeys.NO_LEASE;
     }
 
     private LeaseRecord lease() {
@@ -89,13 +104,13 @@ public final class LeaseCommands {
       Optional<Fact> held = view.fact(Leases.key(name));
       return held.isPresent()
           ? Optional.of(heldRefusal(view, name, held.get(), "name"))
-          : limitRefusal(view, "name");
+          : limitRefusal(view, name, holderIn(view), "name");
     }
 
     /** Why no further lease can be acquired. */
-    static Optional<Refusal> limitRefusal(View view, String field) {
+    static Optional<Refusal> limitRefusal(View view, String name, String holder, String field) {
       return view.meta().usage().facts(KindNames.LEASE) < Limits.LEASES_MAX
-          ? Optional.empty()
+          ? TenantRules.leaseRefusal(view, name, holder, field)
           : Optional.of(
               Refusal.of(
                   Reason.LIMIT_REACHED,
@@ -125,7 +140,9 @@ public final class LeaseCommands {
 
     @Override
     public void requirePermissions(CommandRights rights) {
-      rights.key(Access.WRITE, Leases.key(name), "name");
+      if (!isEtcdGrant() || !rights.hasOneTenant()) {
+        rights.key(Access.WRITE, Leases.key(name), "name");
+      }
     }
 
     @Override
@@ -264,6 +281,8 @@ public final class LeaseCommands {
 
     @Override
     public void requirePermissions(CommandRights rights) {
+      // A tenant rule is not enough for an etcd lease, because its holder names the tenant.
+      rights.key(Access.WRITE, lease.key(), "lease");
       rights.lease(Access.WRITE, lease.name(), "lease");
     }
 

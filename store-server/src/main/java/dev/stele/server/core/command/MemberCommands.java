@@ -149,7 +149,7 @@ public final class MemberCommands {
         return refusal;
       }
       if (held.isEmpty()) {
-        return AcquireLease.limitRefusal(view, "name");
+        return AcquireLease.limitRefusal(view, leaseName(), name, "name");
       }
       return Leases.record(held.get()).holder().equals(name)
           ? Optional.empty()

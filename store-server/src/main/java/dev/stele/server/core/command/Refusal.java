@@ -2,6 +2,7 @@
 package dev.stele.server.core.command;
 
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.view.TenantAccounts;
 import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -30,6 +31,9 @@ public record Refusal(
 
   /** In {@link #details}: the current epoch of the claim. */
   public static final String EPOCH = "epoch";
+
+  /** In {@link #details}: the tenant whose quota is exhausted. */
+  public static final String TENANT = TenantAccounts.Excess.TENANT;
 
   public Refusal {
     details = Collections.unmodifiableSortedMap(details);

@@ -146,7 +146,7 @@ final class WriteRules {
         return Optional.empty();
       }
       return view.permissions()
-          .violation(after.key(), after.body())
+          .violation(after.key(), after.body(), view.meta().featureLevel())
           .map(
               wrong -> {
                 String named = field + wrong.field();

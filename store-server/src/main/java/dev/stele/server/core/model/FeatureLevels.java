@@ -62,5 +62,8 @@ public final class FeatureLevels {
   /** The log accepts etcd transactions up to {@link EtcdLimits#CEILING}. */
   public static final int ETCD_LARGE_REQUESTS = 5;
 
+  /** The facts {@code stele-auth/tenant/NAME} define tenants, and rules can name them. */
+  public static final int TENANTS = 5;
+
   private FeatureLevels() {}
 }

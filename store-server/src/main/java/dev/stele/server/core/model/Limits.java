@@ -198,6 +198,18 @@ public final class Limits {
   /** Roles that callers can have, not counting the built-in ones. */
   public static final int ROLES_MAX = 1_000;
 
+  /** Tenants. Each has its own metrics. */
+  public static final int TENANTS_MAX = 200;
+
+  /** Etcd prefixes of one tenant. */
+  public static final int TENANT_MAX_PREFIXES = 16;
+
+  /** Bytes of one such prefix. */
+  public static final int TENANT_PREFIX_MAX_BYTES = 128;
+
+  /** The highest rate that a tenant's quota can allow, per second. */
+  public static final int TENANT_RATE_MAX = 1_000_000_000;
+
   /** Rules in one role. */
   public static final int ROLE_MAX_RULES = 64;
 

@@ -20,6 +20,7 @@ import java.util.Optional;
  * @param contentHash the sum of the hashes of all facts, sessions and lease states
  * @param authRevision of the last change to the permissions; 0 before the first
  * @param etcdCompacted the revision of the last compaction by an etcd client; 0 before the first
+ * @param tenants the usage of each tenant, including the empty ones
  */
 public record StoreMeta(
     Optional<ClusterIdentity> identity,
@@ -32,7 +33,8 @@ public record StoreMeta(
     SessionUsage sessions,
     long contentHash,
     long authRevision,
-    long etcdCompacted) {
+    long etcdCompacted,
+    PersistentMap<TenantUsage> tenants) {
   public static final StoreMeta EMPTY =
       new StoreMeta(Optional.empty(), 0, 0, 0, 0, Usage.NONE, 0, SessionUsage.NONE, 0);
 
@@ -60,7 +62,8 @@ public record StoreMeta(
         sessions,
         contentHash,
         0,
-        0);
+        0,
+        PersistentMap.empty());
   }
 
   /** The store after the cluster was formed with this identity and feature level. */
@@ -76,7 +79,8 @@ public record StoreMeta(
         sessions,
         contentHash,
         authRevision,
-        etcdCompacted);
+        etcdCompacted,
+        tenants);
   }
 
   /** Whether the store supports callers and permissions. */
@@ -102,7 +106,30 @@ public record StoreMeta(
         sessions,
         contentHash,
         authRevision,
-        compacted);
+        compacted,
+        tenants);
+  }
+
+  /** Whether any tenant exists. */
+  public boolean hasTenants() {
+    return tenants.size() > 0;
+  }
+
+  /** The store after the tenants or their usage changed. */
+  public StoreMeta withTenants(PersistentMap<TenantUsage> newTenants) {
+    return new StoreMeta(
+        identity,
+        featureLevel,
+        revision,
+        floor,
+        storeTimeMillis,
+        usage,
+        kindsRevision,
+        sessions,
+        contentHash,
+        authRevision,
+        etcdCompacted,
+        newTenants);
   }
 
   /** The store at another feature level. */
@@ -118,7 +145,8 @@ public record StoreMeta(
         sessions,
         contentHash,
         authRevision,
-        etcdCompacted);
+        etcdCompacted,
+        tenants);
   }
 
   public StoreMeta withStoreTimeMillis(long millis) {
@@ -133,7 +161,8 @@ public record StoreMeta(
         sessions,
         contentHash,
         authRevision,
-        etcdCompacted);
+        etcdCompacted,
+        tenants);
   }
 
   /** The store after compaction through {@code newFloor}. */
@@ -149,7 +178,8 @@ public record StoreMeta(
         sessions,
         contentHash,
         authRevision,
-        etcdCompacted);
+        etcdCompacted,
+        tenants);
   }
 
   /** The store after a change of facts. */
@@ -166,7 +196,8 @@ public record StoreMeta(
         sessions,
         newContentHash,
         authRevision,
-        etcdCompacted);
+        etcdCompacted,
+        tenants);
   }
 
   /** The store after a change to the permissions at revision {@code changed}. */
@@ -182,7 +213,8 @@ public record StoreMeta(
         sessions,
         contentHash,
         changed,
-        etcdCompacted);
+        etcdCompacted,
+        tenants);
   }
 
   /** The store after a change of lease states alone. */
@@ -203,7 +235,8 @@ public record StoreMeta(
         newSessions,
         newContentHash,
         authRevision,
-        etcdCompacted);
+        etcdCompacted,
+        tenants);
   }
 
   /**
@@ -233,6 +266,10 @@ public record StoreMeta(
     }
     for (Map.Entry<String, Long> kind : usage.byKind().entrySet()) {
       print.add(kind.getKey()).add(kind.getValue());
+    }
+    if (hasTenants()) {
+      tenants.forEach(
+          (name, used) -> print.add(name).add(used.facts()).add(used.bytes()).add(used.leases()));
     }
     return print.value();
   }

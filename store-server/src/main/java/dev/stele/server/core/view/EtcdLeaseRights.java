@@ -32,12 +32,30 @@ public final class EtcdLeaseRights {
     return !lease.by().isEmpty() && lease.by().equals(caller.keptName());
   }
 
+  /** Whether a rule {@code write tenant:T} lets {@code caller} use the lease {@code name}. */
+  public static boolean isCoveredByTenant(View view, Principal caller, Rights rights, String name) {
+    return rights.writesTenants()
+        && EtcdKeys.leaseId(name) != EtcdKeys.NO_LEASE
+        // A missing lease is reported as such, so that its former holder grants a new one.
+        && view.fact(Leases.key(name)).map(lease -> isOwn(caller, rights, lease)).orElse(true);
+  }
+
+  /** Whether the lease is of a tenant that {@code caller} may write, or else was granted by it. */
+  public static boolean isOwn(Principal caller, Rights rights, Fact lease) {
+    String tenant = rights.tenants().ownerOf(lease);
+    return tenant != null ? rights.hasTenant(Access.WRITE, tenant) : isOwner(caller, lease);
+  }
+
   /** Whether {@code caller} may renew, revoke or hand over the lease, or attach a key to it. */
   public static Verdict of(View view, Principal caller, Rights rights, String name) {
     if (EtcdKeys.leaseId(name) == EtcdKeys.NO_LEASE
         || ofAnyLease(view, rights) == Verdict.ALLOWED
         || view.fact(Leases.key(name)).map(lease -> isOwner(caller, lease)).orElse(true)) {
       return Verdict.ALLOWED;
+    }
+    if (view.meta().hasTenants()
+        && view.fact(Leases.key(name)).map(rights.tenants()::ownerOf).isPresent()) {
+      return ofAnyLease(view, rights);
     }
     Verdict[] verdict = {Verdict.ALLOWED};
     view.scanBound(

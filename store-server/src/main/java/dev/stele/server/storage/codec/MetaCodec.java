@@ -6,9 +6,11 @@ import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.EntryProgress;
 import dev.stele.server.core.model.MalformedException;
+import dev.stele.server.core.model.PersistentMap;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.model.SessionUsage;
 import dev.stele.server.core.model.StoreMeta;
+import dev.stele.server.core.model.TenantUsage;
 import dev.stele.server.core.model.Usage;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StoreFault;
@@ -61,7 +63,13 @@ public final class MetaCodec {
    */
   public static final int FORMAT_ETCD = 8;
 
-  public static final int FORMAT_MAX = FORMAT_ETCD;
+  /**
+   * The format of a store that has ever had a tenant. The row ends with the usage of each, and the
+   * store may have everything that format 8 has.
+   */
+  public static final int FORMAT_TENANTS = 9;
+
+  public static final int FORMAT_MAX = FORMAT_TENANTS;
 
   private static final byte[] KEY = {'m'};
 
@@ -114,6 +122,17 @@ public final class MetaCodec {
     if (format >= FORMAT_ETCD) {
       out.putVarint(meta.etcdCompacted());
     }
+    if (format >= FORMAT_TENANTS) {
+      out.putVarint(meta.tenants().size());
+      meta.tenants()
+          .forEach(
+              (name, usage) -> {
+                out.putText(name);
+                out.putVarint(usage.facts());
+                out.putVarint(usage.bytes());
+                out.putVarint(usage.leases());
+              });
+    }
   }
 
   /** Reads the format from {@code value}, whatever else that contains. */
@@ -151,6 +170,12 @@ public final class MetaCodec {
     long contentHash = in.readLong();
     long authRevision = format >= FORMAT_NAMED ? in.readVarint() : 0;
     long etcdCompacted = format >= FORMAT_ETCD ? in.readVarint() : 0;
+    PersistentMap<TenantUsage> tenants = PersistentMap.empty();
+    for (int left = format >= FORMAT_TENANTS ? in.readSize() : 0; left > 0; left--) {
+      tenants =
+          tenants.with(
+              in.readText(), new TenantUsage(in.readVarint(), in.readVarint(), in.readVarint()));
+    }
     in.requireEnd();
     StoreMeta meta =
         new StoreMeta(
@@ -164,7 +189,8 @@ public final class MetaCodec {
             sessions,
             contentHash,
             authRevision,
-            etcdCompacted);
+            etcdCompacted,
+            tenants);
     return new Standing(format, applied, meta, progress);
   }
 

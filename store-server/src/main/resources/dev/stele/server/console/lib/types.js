@@ -28,6 +28,11 @@
  */
 
 /**
+ * @typedef {{name: string, etcdPrefixes: string[], usage: Record<string, number>,
+ *   limits: Record<string, number | undefined>}} Tenant
+ */
+
+/**
  * @typedef {{
  *   "cluster/hello": Hello,
  *   "cluster/status": Status,
@@ -36,6 +41,7 @@
  *   "facts/history": {changes: Change[], more: boolean},
  *   "facts/put": {revision: number},
  *   "facts/delete": {revision: number},
+ *   "tenants/list": {tenants: Tenant[]},
  *   "watch/awaitApplied": Reports,
  *   "diagnostics/findings": {findings: Finding[]},
  *   "diagnostics/inspect": {readings: Reading[]},

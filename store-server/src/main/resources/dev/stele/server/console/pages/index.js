@@ -8,6 +8,7 @@ import { LeasesPage } from "./leases.js";
 import { LoadPage } from "./load.js";
 import { MembersPage } from "./members.js";
 import { RolloutsPage } from "./rollouts.js";
+import { TenantsPage } from "./tenants.js";
 
 /**
  * A page with a `parent` has no menu entry.
@@ -29,4 +30,5 @@ export const PAGES = [
   { id: "rollouts", title: "Rollouts", summary: "Progress from ring to ring", view: RolloutsPage, slider: true },
   { id: "load", title: "Load", summary: "Slow requests, busy clients and quotas", view: LoadPage },
   { id: "access", title: "Access", summary: "Who is allowed to do what", view: AccessPage, slider: true },
+  { id: "tenants", title: "Tenants", summary: "Each tenant's usage and quotas", view: TenantsPage },
 ];

@@ -266,7 +266,7 @@ final class PermissionsTest {
         "read watcher:"
       })
   void invalidRuleIsRejectedWithReason(String text) {
-    assertThatThrownBy(() -> Rule.parse(text))
+    assertThatThrownBy(() -> Rule.parse(text, true))
         .isInstanceOf(MalformedException.class)
         .message()
         .isNotBlank();

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.core.auth;
+package dev.stele.server.core.model;
 
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable sorted map. A modified copy shares all but a few entries with the original, so that
- * readers keep the rules of their snapshot while new rules are built. It is an AVL tree: the
+ * readers keep the version of their snapshot while the next is built. It is an AVL tree: the
  * heights of sibling subtrees differ by at most one, whatever the order of the changes.
  */
-final class PersistentMap<V> {
+public final class PersistentMap<V> {
   private final @Nullable Node<V> root;
   private final int size;
 
@@ -18,20 +21,20 @@ final class PersistentMap<V> {
     this.size = size;
   }
 
-  static <V> PersistentMap<V> empty() {
+  public static <V> PersistentMap<V> empty() {
     return new PersistentMap<>(null, 0);
   }
 
-  int size() {
+  public int size() {
     return size;
   }
 
   /** The number of entries on the longest path from the root. */
-  int height() {
+  public int height() {
     return height(root);
   }
 
-  Optional<V> get(String key) {
+  public Optional<V> get(String key) {
     Node<V> node = root;
     while (node != null) {
       int order = key.compareTo(node.key);
@@ -44,7 +47,7 @@ final class PersistentMap<V> {
   }
 
   /** The greatest key that is not greater than {@code key}; null if there is none. */
-  @Nullable String floorKey(String key) {
+  public @Nullable String floorKey(String key) {
     String floor = null;
     Node<V> node = root;
     while (node != null) {
@@ -59,13 +62,49 @@ final class PersistentMap<V> {
   }
 
   /** This map with {@code value} at {@code key}. */
-  PersistentMap<V> with(String key, V value) {
+  public PersistentMap<V> with(String key, V value) {
     return new PersistentMap<>(put(root, key, value), get(key).isPresent() ? size : size + 1);
   }
 
   /** This map without {@code key}. */
-  PersistentMap<V> without(String key) {
+  public PersistentMap<V> without(String key) {
     return get(key).isPresent() ? new PersistentMap<>(remove(root, key), size - 1) : this;
+  }
+
+  /** Visits the entries in the order of their keys. */
+  public void forEach(BiConsumer<String, V> visitor) {
+    visit(root, visitor);
+  }
+
+  private static <V> void visit(@Nullable Node<V> node, BiConsumer<String, V> visitor) {
+    if (node != null) {
+      visit(node.left, visitor);
+      visitor.accept(node.key, node.value);
+      visit(node.right, visitor);
+    }
+  }
+
+  /** A sorted copy of the entries. */
+  public Map<String, V> toMap() {
+    Map<String, V> map = new TreeMap<>();
+    forEach(map::put);
+    return map;
+  }
+
+  @Override
+  public boolean equals(Object other) {
+    return other instanceof PersistentMap<?> map
+        && (root == map.root || toMap().equals(map.toMap()));
+  }
+
+  @Override
+  public int hashCode() {
+    return toMap().hashCode();
+  }
+
+  @Override
+  public String toString() {
+    return toMap().toString();
   }
 
   private static <V> Node<V> put(@Nullable Node<V> node, String key, V value) {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.core.auth;
+package dev.stele.server.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.stele.server.core.model.PersistentMap;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
