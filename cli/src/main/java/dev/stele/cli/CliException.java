@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 public final class CliException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
-  private final Ending ending;
+  private final ErrorType type;
   private final @Nullable String field;
 
   /**
@@ -21,12 +21,12 @@ public final class CliException extends RuntimeException {
    * @param field the invalid part of the input, if any
    */
   public CliException(Reason reason, String message, @Nullable String field) {
-    this(Ending.of(reason), message, field);
+    this(ErrorType.of(reason), message, field);
   }
 
-  CliException(Ending ending, String message, @Nullable String field) {
+  CliException(ErrorType type, String message, @Nullable String field) {
     super(message, null, false, false);
-    this.ending = ending;
+    this.type = type;
     this.field = field;
   }
 
@@ -45,65 +45,66 @@ public final class CliException extends RuntimeException {
    * which.
    */
   public static CliException file(Path path, IOException failure) {
-    return new CliException(Ending.FILE_FAILED, FileProblem.of(path, failure), null);
+    return new CliException(ErrorType.FILE_FAILED, FileProblem.of(path, failure), null);
   }
 
   /** An operation on a snapshot location failed. */
   public static CliException place(String message) {
-    return new CliException(Ending.PLACE_FAILED, message, null);
+    return new CliException(ErrorType.PLACE_FAILED, message, null);
   }
 
   /** A multi-step command completed only some of its steps. */
   public static CliException incomplete(String message) {
-    return new CliException(Ending.INCOMPLETE, message, null);
+    return new CliException(ErrorType.INCOMPLETE, message, null);
   }
 
   /** A node that the command started exited, or did not become ready. */
   public static CliException notStarted(String message) {
-    return new CliException(Ending.NOT_STARTED, message, null);
+    return new CliException(ErrorType.NOT_STARTED, message, null);
   }
 
   /** This machine lacks a program or a feature that the command needs. */
   public static CliException prerequisiteMissing(String message) {
-    return new CliException(Ending.PREREQUISITE_MISSING, message, null);
+    return new CliException(ErrorType.PREREQUISITE_MISSING, message, null);
   }
 
   /** A TLS handshake failed. */
   public static CliException tlsFailed(String message) {
-    return new CliException(Ending.TLS_FAILED, message, null);
+    return new CliException(ErrorType.TLS_FAILED, message, null);
   }
 
   /** The etcd that is being imported does not answer. */
   public static CliException etcdUnavailable(String message) {
-    return new CliException(Ending.ETCD_UNAVAILABLE, message, null);
+    return new CliException(ErrorType.ETCD_UNAVAILABLE, message, null);
   }
 
   /** The clients of the etcd that is being imported did not stop writing in time. */
   public static CliException etcdBusy(String message) {
-    return new CliException(Ending.ETCD_BUSY, message, null);
+    return new CliException(ErrorType.ETCD_BUSY, message, null);
   }
 
   /** A local file prevents the command from running now. Exits with code 3, so callers retry. */
   public static CliException fileUnavailable(String message) {
-    return new CliException(Ending.FILE_FAILED, message, null).withExitCode(ExitCode.UNAVAILABLE);
+    return new CliException(ErrorType.FILE_FAILED, message, null)
+        .withExitCode(ExitCode.UNAVAILABLE);
   }
 
   /** Replaces the reason's usual advice, for a cause that it does not fit. */
   public CliException withAdvice(String advice) {
-    return new CliException(ending.withAdvice(advice), String.valueOf(getMessage()), field);
+    return new CliException(type.withAdvice(advice), String.valueOf(getMessage()), field);
   }
 
   /** Replaces the reason's usual exit code. */
   public CliException withExitCode(int code) {
-    return new CliException(ending.withExitCode(code), String.valueOf(getMessage()), field);
+    return new CliException(type.withExitCode(code), String.valueOf(getMessage()), field);
   }
 
   static CliException outputLost(String why) {
-    return new CliException(Ending.OUTPUT_LOST, "cannot write to standard output: " + why, null);
+    return new CliException(ErrorType.OUTPUT_LOST, "cannot write to standard output: " + why, null);
   }
 
-  Ending ending() {
-    return ending;
+  ErrorType type() {
+    return type;
   }
 
   Optional<String> field() {

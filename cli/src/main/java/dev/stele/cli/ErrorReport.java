@@ -26,14 +26,14 @@ import org.jspecify.annotations.Nullable;
 
 /** Reports a failed command on standard error, with advice. */
 final class ErrorReport {
-  private static final Ending INVALID_CONFIG =
-      Ending.of(Reason.INVALID_FIELD)
+  private static final ErrorType INVALID_CONFIG =
+      ErrorType.of(Reason.INVALID_FIELD)
           .withAdvice("Nothing was changed. See docs/reference/configuration.md.");
-  private static final Ending INVALID_SNAPSHOT =
-      Ending.of(Reason.INVALID_FIELD)
+  private static final ErrorType INVALID_SNAPSHOT =
+      ErrorType.of(Reason.INVALID_FIELD)
           .withAdvice("Use another snapshot. 'stele snapshot verify FILE' checks one.");
-  private static final Ending INTERNAL_ERROR =
-      Ending.of(Reason.OUTCOME_UNKNOWN)
+  private static final ErrorType INTERNAL_ERROR =
+      ErrorType.of(Reason.OUTCOME_UNKNOWN)
           .withAdvice(
               "This is a bug in Stele. If the command writes, read to find out whether it did.");
 
@@ -63,16 +63,16 @@ final class ErrorReport {
     if (failure instanceof SteleException refused) {
       return report(
           refused instanceof UnavailableException && CertificateProblem.explain(refused).isPresent()
-              ? Ending.TLS_FAILED
-              : Ending.of(refused.reason()),
+              ? ErrorType.TLS_FAILED
+              : ErrorType.of(refused.reason()),
           refused.getMessage(),
           refused.field().orElse(null),
           refused.mayHaveHappened());
     }
     if (failure instanceof CliException own) {
-      boolean happened = own.ending().exitCode() == ExitCode.UNKNOWN;
+      boolean happened = own.type().exitCode() == ExitCode.UNKNOWN;
       String message = String.valueOf(own.getMessage());
-      return report(own.ending(), message, own.field().orElse(null), happened);
+      return report(own.type(), message, own.field().orElse(null), happened);
     }
     if (failure instanceof ConfigException config) {
       String message = String.valueOf(config.getMessage());
@@ -87,16 +87,18 @@ final class ErrorReport {
         || failure instanceof CertificateProblem) {
       String message =
           failure instanceof CertificateProblem ? failure.getMessage() : causes(failure);
-      Ending ending =
-          failure instanceof SnapshotException ? INVALID_SNAPSHOT : Ending.of(Reason.INVALID_FIELD);
-      return report(ending, String.valueOf(message), null, false);
+      ErrorType type =
+          failure instanceof SnapshotException
+              ? INVALID_SNAPSHOT
+              : ErrorType.of(Reason.INVALID_FIELD);
+      return report(type, String.valueOf(message), null, false);
     }
     if (failure instanceof IOException || failure instanceof UncheckedIOException) {
       IOException file =
           failure instanceof UncheckedIOException wrapped
               ? wrapped.getCause()
               : (IOException) failure;
-      return report(Ending.FILE_FAILED, FileProblem.of(file), null, false);
+      return report(ErrorType.FILE_FAILED, FileProblem.of(file), null, false);
     }
     failure.printStackTrace(terminal.err());
     String message = "internal error: " + failure;
@@ -110,7 +112,7 @@ final class ErrorReport {
       boolean data = failure instanceof DataDirectoryException;
       ObjectNode error =
           Json.object()
-              .put("reason", data ? Reason.INVALID_FIELD.name() : Ending.NOT_STARTED.reason())
+              .put("reason", data ? Reason.INVALID_FIELD.name() : ErrorType.NOT_STARTED.reason())
               .put("message", message);
       if (data) {
         error.put("field", "node.data-dir");
@@ -142,28 +144,28 @@ final class ErrorReport {
   }
 
   /** More specific advice replaces the general advice for one of the store's reasons. */
-  private String advice(Ending ending, String message) {
+  private String advice(ErrorType type, String message) {
     return Arrays.stream(Reason.values())
-        .filter(reason -> ending.equals(Ending.of(reason)))
+        .filter(reason -> type.equals(ErrorType.of(reason)))
         .findAny()
         .map(reason -> Advice.after(arguments, reason, message))
-        .orElse(ending.advice());
+        .orElse(type.advice());
   }
 
   private int report(
-      Ending ending, String message, @Nullable String field, boolean mayHaveHappened) {
+      ErrorType type, String message, @Nullable String field, boolean mayHaveHappened) {
     if (isJson()) {
-      ObjectNode error = Json.object().put("reason", ending.reason()).put("message", message);
+      ObjectNode error = Json.object().put("reason", type.reason()).put("message", message);
       if (field != null) {
         error.put("field", field);
       }
       terminal.err().println(Json.write(error.put("mayHaveHappened", mayHaveHappened)));
     } else {
       String where = field == null || message.contains(field) ? "" : field + ": ";
-      terminal.err().println("stele: " + ending.reason() + ": " + where + Printable.lines(message));
-      terminal.err().println("       " + advice(ending, message));
+      terminal.err().println("stele: " + type.reason() + ": " + where + Printable.lines(message));
+      terminal.err().println("       " + advice(type, message));
     }
     terminal.err().flush();
-    return ending.exitCode();
+    return type.exitCode();
   }
 }

@@ -27,10 +27,10 @@ final class Applications implements AutoCloseable {
   private static final Duration BAKE = Duration.ofMillis(500);
 
   private final List<LiveConfig<Integer>> configs = new ArrayList<>();
-  private final List<Taken> taken = new CopyOnWriteArrayList<>();
+  private final List<AppliedPort> taken = new CopyOnWriteArrayList<>();
 
   /** An application has started to listen on a port. */
-  private record Taken(FactKey<ConfigDocument> ring, int port) {}
+  private record AppliedPort(FactKey<ConfigDocument> ring, int port) {}
 
   Applications(StoreClient store) {
     for (int i = 1; i <= FIRST + LATER; i++) {
@@ -39,7 +39,7 @@ final class Applications implements AutoCloseable {
           store
               .config(ring, document -> Integer.parseInt(document.text()))
               .named("app-" + i)
-              .onChange(port -> taken.add(new Taken(ring, port)))
+              .onChange(port -> taken.add(new AppliedPort(ring, port)))
               .start());
     }
   }
@@ -64,7 +64,7 @@ final class Applications implements AutoCloseable {
   /** Whether the two canaries took {@code port} before any of the others did. */
   boolean tookInOrder(int port) {
     List<FactKey<ConfigDocument>> rings =
-        taken.stream().filter(each -> each.port() == port).map(Taken::ring).toList();
+        taken.stream().filter(each -> each.port() == port).map(AppliedPort::ring).toList();
     return rings.size() == FIRST + LATER && !rings.subList(0, FIRST).contains(OTHERS);
   }
 

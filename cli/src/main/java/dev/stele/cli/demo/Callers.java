@@ -61,12 +61,12 @@ final class Callers implements AutoCloseable {
               List.of("read " + PATRONI_KEYS, "write " + PATRONI_KEYS)));
 
   private final Terminal terminal;
-  private final Stage stage;
+  private final DemoCluster demoCluster;
   private final Map<String, StoreClient> clients = new HashMap<>();
 
-  Callers(Terminal terminal, Stage stage) {
+  Callers(Terminal terminal, DemoCluster demoCluster) {
     this.terminal = terminal;
-    this.stage = stage;
+    this.demoCluster = demoCluster;
   }
 
   /** All but {@link #ADMIN}, whom every secure local cluster has. */
@@ -77,7 +77,7 @@ final class Callers implements AutoCloseable {
   /** Only a node can create the first admin, who then grants the rest. */
   void grantRoles() throws InterruptedException {
     try (StoreClient node =
-        terminal.stores().open(stage.endpoints(), stage.plan().nodeFiles(), TIMEOUT)) {
+        terminal.stores().open(demoCluster.endpoints(), demoCluster.plan().nodeFiles(), TIMEOUT)) {
       grant(node, ADMIN, List.of(ADMIN));
     }
     for (Role role : ROLES) {
@@ -90,7 +90,9 @@ final class Callers implements AutoCloseable {
       throws InterruptedException {
     String names =
         callers.stream()
-            .map(name -> "name " + CertificateName.client(stage.plan().name(), name).uri() + "\n")
+            .map(
+                name ->
+                    "name " + CertificateName.client(demoCluster.plan().name(), name).uri() + "\n")
             .collect(Collectors.joining());
     put(by, "grant/" + role, names + "role " + role);
   }
@@ -103,7 +105,11 @@ final class Callers implements AutoCloseable {
   /** The client of one caller. Its watches, leases and controllers end when this is closed. */
   StoreClient as(String name) {
     return clients.computeIfAbsent(
-        name, any -> terminal.stores().open(stage.endpoints(), stage.plan().files(name), TIMEOUT));
+        name,
+        any ->
+            terminal
+                .stores()
+                .open(demoCluster.endpoints(), demoCluster.plan().files(name), TIMEOUT));
   }
 
   @Override

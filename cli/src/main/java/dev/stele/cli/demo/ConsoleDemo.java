@@ -24,19 +24,19 @@ final class ConsoleDemo {
   /** Runs until it is interrupted, and leaves nothing behind. */
   static int run(Terminal terminal, ConsoleOptions console)
       throws IOException, InterruptedException {
-    try (Stage stage = new Stage(terminal, true)) {
-      stage.plan().makeCertificates(Callers.names());
-      ClientFiles admin = stage.plan().files(Callers.ADMIN);
+    try (DemoCluster demoCluster = new DemoCluster(terminal, true)) {
+      demoCluster.plan().makeCertificates(Callers.names());
+      ClientFiles admin = demoCluster.plan().files(Callers.ADMIN);
       try (NodeConnector connector = new NodeConnector(Optional.of(admin), Callers.TIMEOUT);
           ConsoleProxy proxy =
-              console.listen(terminal, stage.endpoints(), connector, Callers.TIMEOUT);
-          Callers callers = new Callers(terminal, stage);
-          EtcdWorkload etcd = new EtcdWorkload(stage.plan())) {
+              console.listen(terminal, demoCluster.endpoints(), connector, Callers.TIMEOUT);
+          Callers callers = new Callers(terminal, demoCluster);
+          EtcdWorkload etcd = new EtcdWorkload(demoCluster.plan())) {
         terminal
             .out()
             .println("Starting three Stele nodes on this machine, with TLS and permissions.");
         terminal.out().flush();
-        stage.startNodes();
+        demoCluster.startNodes();
         callers.grantRoles();
         List<Workload> workloads =
             List.of(
@@ -57,7 +57,7 @@ final class ConsoleDemo {
                 Locale.ROOT,
                 "The demo runs until Ctrl-C, and then deletes its data. To use the CLI with it:%n"
                     + "  export STELE_ENDPOINTS=%s STELE_CA='%s' STELE_CERT='%s'%n",
-                stage.endpoints(),
+                demoCluster.endpoints(),
                 admin.authorities(),
                 admin.certificate());
         console.show(terminal, proxy);

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class ControllerProcess {
   private final String name;
   private final Ledger ledger;
-  private final Caretaker caretaker;
+  private final CleanupShell cleanup;
   private final Process process;
   private final BufferedWriter answers;
   private final AtomicReference<@Nullable Stop> next = new AtomicReference<>();
@@ -32,10 +32,10 @@ final class ControllerProcess {
   /** Suspends the process when it sends a request. */
   private record Stop(CompletableFuture<Entry> asked, CompletableFuture<Void> goOn) {}
 
-  private ControllerProcess(String name, Ledger ledger, Caretaker caretaker, Process process) {
+  private ControllerProcess(String name, Ledger ledger, CleanupShell cleanup, Process process) {
     this.name = name;
     this.ledger = ledger;
-    this.caretaker = caretaker;
+    this.cleanup = cleanup;
     this.process = process;
     this.answers = process.outputWriter(StandardCharsets.UTF_8);
   }
@@ -47,7 +47,7 @@ final class ControllerProcess {
    * @param log receives its other output
    */
   static ControllerProcess start(
-      String name, String endpoints, Ledger ledger, Caretaker caretaker, Path launcher, Path log)
+      String name, String endpoints, Ledger ledger, CleanupShell cleanup, Path launcher, Path log)
       throws IOException {
     ProcessBuilder builder =
         new ProcessBuilder(launcher.toString(), "demo", "--controller-of", endpoints)
@@ -55,8 +55,8 @@ final class ControllerProcess {
     // Use the same jars as this process.
     builder.environment().put("STELE_NO_BUILD", "1");
     Process process = builder.start();
-    caretaker.mind(process.pid());
-    ControllerProcess started = new ControllerProcess(name, ledger, caretaker, process);
+    cleanup.mind(process.pid());
+    ControllerProcess started = new ControllerProcess(name, ledger, cleanup, process);
     Thread reader = new Thread(started::serve, "demo-" + name);
     reader.setDaemon(true);
     reader.start();
@@ -94,7 +94,7 @@ final class ControllerProcess {
             Long.parseLong(words[5]));
     Stop stop = next.getAndSet(null);
     if (stop != null) {
-      caretaker.stop(process.pid());
+      cleanup.stop(process.pid());
       stop.asked().complete(entry);
       stop.goOn().join();
     }
@@ -139,7 +139,7 @@ final class ControllerProcess {
 
   /** Resumes the process, and delivers the request that it sent. */
   void wake() throws IOException {
-    caretaker.wake(process.pid());
+    cleanup.wake(process.pid());
     letArrive();
   }
 

@@ -45,45 +45,45 @@ final class Demo {
   private static final int SOME = 40;
   private static final long POLL_MILLIS = 10;
 
-  private final Teller teller;
-  private final Stage stage;
+  private final Narrator narrator;
+  private final DemoCluster demoCluster;
   private final StoreClient store;
-  private final Wishes wishes;
+  private final DesiredStateWriter writer;
   private final Ledger ledger = new Ledger();
   private final List<ControllerProcess> controllers = new ArrayList<>();
   private final List<String> broken = new ArrayList<>();
   private CompletableFuture<Void> restarted = CompletableFuture.completedFuture(null);
 
-  private Demo(Teller teller, Stage stage, StoreClient store) {
-    this.teller = teller;
-    this.stage = stage;
+  private Demo(Narrator narrator, DemoCluster demoCluster, StoreClient store) {
+    this.narrator = narrator;
+    this.demoCluster = demoCluster;
     this.store = store;
-    this.wishes = new Wishes(store);
+    this.writer = new DesiredStateWriter(store);
   }
 
   /** Runs the scenario, cleans up, and returns the exit code. */
   static int play(Terminal terminal) throws IOException, InterruptedException {
-    Teller teller = new Teller(terminal.out());
+    Narrator narrator = new Narrator(terminal.out());
     List<String> broken;
-    try (Stage stage = new Stage(terminal, false)) {
-      teller.tell("Starting three Stele nodes on this machine, each in its own process.");
-      stage.startNodes();
-      try (StoreClient store = terminal.stores().open(stage.endpoints(), TIMEOUT)) {
-        Demo demo = new Demo(teller, stage, store);
+    try (DemoCluster demoCluster = new DemoCluster(terminal, false)) {
+      narrator.tell("Starting three Stele nodes on this machine, each in its own process.");
+      demoCluster.startNodes();
+      try (StoreClient store = terminal.stores().open(demoCluster.endpoints(), TIMEOUT)) {
+        Demo demo = new Demo(narrator, demoCluster, store);
         demo.play();
         broken = demo.broken;
       }
     }
-    broken.forEach(promise -> teller.tell("FAILED: %s", promise));
+    broken.forEach(promise -> narrator.tell("FAILED: %s", promise));
     if (broken.isEmpty()) {
-      teller.tell("All guarantees held. The processes have exited, and their files are deleted.");
+      narrator.tell("All guarantees held. The processes have exited, and their files are deleted.");
     }
     return broken.isEmpty() ? ExitCode.OK : ExitCode.REFUSED;
   }
 
   private void play() throws IOException, InterruptedException {
-    teller.tell("The cluster is ready. %s is the leader.", storeLeader());
-    try (wishes;
+    narrator.tell("The cluster is ready. %s is the leader.", storeLeader());
+    try (writer;
         Applications applications = new Applications(store)) {
       twoControllersCompete();
       aVersionIsRolledOut(applications);
@@ -96,31 +96,31 @@ final class Demo {
   }
 
   private void twoControllersCompete() throws IOException, InterruptedException, TimeoutException {
-    controllers.add(stage.startController("ada", ledger));
-    controllers.add(stage.startController("bob", ledger));
+    controllers.add(demoCluster.startController("ada", ledger));
+    controllers.add(demoCluster.startController("bob", ledger));
     ControllerProcess active = awaitActive();
-    teller.tell(
+    narrator.tell(
         "Two controllers start, ada and bob. They run the same program, and only one may"
             + " act at a time. %s is elected at revision %d, which is its fencing token.",
         active.name(), active.token());
-    wishes.start();
+    writer.start();
     await("the ledger is written", () -> ledger.size() >= SOME);
-    teller.tell(
+    narrator.tell(
         "A client keeps changing the desired state of %d services. %s acts on each"
             + " change, and records it with its token in a ledger outside the store.",
-        Wishes.SERVICES, active.name());
+        DesiredStateWriter.SERVICES, active.name());
   }
 
   private void aVersionIsRolledOut(Applications applications)
       throws InterruptedException, TimeoutException {
-    teller.title("A new version is rolled out to six applications in stages");
+    narrator.title("A new version is rolled out to six applications in stages");
     Calls.await(store.facts().put(Applications.CANARIES, Applications.port("8080")));
     Calls.await(store.facts().put(Applications.OTHERS, Applications.port("8080")));
     applications.awaitReady(TIMEOUT);
     Rollout good = rollOut("9090");
     require("port 9090 is rolled out", good.phase() == Rollout.Phase.SUCCEEDED);
     require("all six have applied it, two of them first", applications.tookInOrder(9090));
-    teller.tell(
+    narrator.tell(
         "The applications must move from port 8080 to 9090. Two canaries get the change"
             + " at revision %d. Both report success, so the other four follow at revision %d.",
         revision(Applications.CANARIES), revision(Applications.OTHERS));
@@ -129,7 +129,7 @@ final class Demo {
     require("port 'ninety' is rolled back", bad.phase() == Rollout.Phase.ROLLED_BACK);
     require("four never see it", revision(Applications.OTHERS) == others);
     require("all six stay on 9090", applications.allHave(9090));
-    teller.tell(
+    narrator.tell(
         "The next version has the invalid port 'ninety'. The canaries refuse it and stay"
             + " on 9090. It is rolled back at revision %d, and the other four never see it.",
         revision(Applications.CANARIES));
@@ -154,34 +154,34 @@ final class Demo {
   }
 
   private void theStoreLosesItsLeader() throws IOException, InterruptedException, TimeoutException {
-    teller.title("The store loses its leader");
+    narrator.title("The store loses its leader");
     String old = storeLeader();
-    wishes.forgetLongestGap();
-    long before = wishes.written();
-    stage.kill(old);
-    teller.tell("%s is killed with SIGKILL while writes are in flight.", old);
-    await("writes resume", () -> wishes.written() >= before + SOME);
-    teller.tell(
+    writer.forgetLongestGap();
+    long before = writer.written();
+    demoCluster.kill(old);
+    narrator.tell("%s is killed with SIGKILL while writes are in flight.", old);
+    await("writes resume", () -> writer.written() >= before + SOME);
+    narrator.tell(
         "%s is the new leader. Writes stalled for at most %s. Meanwhile, %s restarts.",
-        storeLeader(), Durations.show(wishes.longestGap()), old);
-    restarted = stage.startNodesMeanwhile();
+        storeLeader(), Durations.show(writer.longestGap()), old);
+    restarted = demoCluster.startNodesMeanwhile();
   }
 
   private void theActiveControllerIsPaused()
       throws IOException, InterruptedException, TimeoutException {
-    teller.title("The active controller is paused without knowing it");
+    narrator.title("The active controller is paused without knowing it");
     ControllerProcess old = awaitActive();
     ControllerProcess other = controllers.get(controllers.get(0) == old ? 1 : 0);
     long token = old.token();
     CompletableFuture<Entry> stopped = old.pause();
     await(old.name() + " acts", stopped::isDone);
     Entry onItsWay = stopped.join();
-    teller.tell(
+    narrator.tell(
         "%s is suspended with SIGSTOP. Its last request to the ledger is still in flight:"
             + " %s, as of revision %d.",
         old.name(), onItsWay.service(), onItsWay.revision());
     await(other.name() + " takes over", () -> other.token() > token);
-    teller.tell(
+    narrator.tell(
         "After %s without a lease renewal, %s is elected at revision %d, and finishes the"
             + " work of %s.",
         Durations.show(DemoController.TTL), other.name(), other.token(), old.name());
@@ -190,21 +190,22 @@ final class Demo {
     old.wake();
     await(old.name() + " is fenced", () -> old.storeSaid().isPresent());
     require("the ledger rejects an old token", ledger.refused() > 0);
-    teller.tell(
+    narrator.tell(
         "%s resumes, and acts as if it were still the leader. The ledger rejects its"
             + " delayed request: token %d is older than %d.",
         old.name(), token, other.token());
     String answer = old.storeSaid().orElseThrow();
     require("the store rejects an old token", answer.equals("FENCED"));
-    teller.tell("%s writes to the store with its old token. The response: %s.", old.name(), answer);
+    narrator.tell(
+        "%s writes to the store with its old token. The response: %s.", old.name(), answer);
   }
 
   /** Waits until the latest desired state is applied. */
   private void theLedgerIsHeldAgainstTheStore() throws InterruptedException, TimeoutException {
-    teller.title("Checking the results");
+    narrator.title("Checking the results");
     boolean back = awaitRestart();
-    wishes.close();
-    wishes.failure().ifPresent(why -> broken.add("a write failed: " + why));
+    writer.close();
+    writer.failure().ifPresent(why -> broken.add("a write failed: " + why));
     Map<String, Long> stands = new TreeMap<>();
     Calls.await(
         store
@@ -214,26 +215,26 @@ final class Demo {
                 DemoController.SERVICES,
                 ListOptions.defaults(),
                 fact -> stands.put(fact.key().name(), fact.modRevision())));
-    require("the store has every acknowledged write", stands.equals(wishes.last()));
+    require("the store has every acknowledged write", stands.equals(writer.last()));
     await("the last changes are reconciled", () -> ledger.last().equals(stands));
     broken.addAll(ledger.problems(stands));
     require(
         "the store has no write from a deposed controller",
         Calls.await(store.facts().get(Keys.config(DemoController.LATE))).fact().isEmpty());
-    teller.tell(
+    narrator.tell(
         "%d writes were acknowledged, and none was lost. The ledger has %d entries, with"
             + " no duplicates, and with the latest change of each service.",
-        wishes.written(), ledger.size());
+        writer.written(), ledger.size());
     if (back) {
       StateComparison states = Calls.await(store.cluster().compareStates());
       require("all nodes have the same state", states.equal());
-      teller.tell("All three nodes are healthy, and have the same state.");
+      narrator.tell("All three nodes are healthy, and have the same state.");
     }
   }
 
   /** A node starts in a few seconds, or in a minute under CPU contention. */
   private boolean awaitRestart() throws InterruptedException {
-    while (!restarted.isDone() && teller.time().compareTo(PATIENCE) < 0) {
+    while (!restarted.isDone() && narrator.time().compareTo(PATIENCE) < 0) {
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
     }
     return restarted.isDone() && !restarted.isCompletedExceptionally();
@@ -273,7 +274,7 @@ final class Demo {
   private void await(String what, BooleanSupplier condition)
       throws InterruptedException, TimeoutException {
     while (!condition.getAsBoolean()) {
-      if (teller.time().compareTo(LONGEST) > 0) {
+      if (narrator.time().compareTo(LONGEST) > 0) {
         throw new TimeoutException("timed out waiting until " + what);
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
@@ -281,14 +282,14 @@ final class Demo {
   }
 
   /** Prints each event with the time since the start. */
-  private static final class Teller {
+  private static final class Narrator {
     private static final int WIDTH = 100;
     private static final String INDENT = " ".repeat(8);
 
     private final PrintStream out;
     private final long start = System.nanoTime();
 
-    Teller(PrintStream out) {
+    Narrator(PrintStream out) {
       this.out = out;
     }
 

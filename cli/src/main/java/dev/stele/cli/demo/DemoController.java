@@ -72,9 +72,9 @@ final class DemoController {
             .ttl(TTL)
             .start(demo::reconcile);
     Controller unused = store.rollouts().start();
-    Thread teller = new Thread(() -> demo.tellWhoLeads(controller), "tell-who-leads");
-    teller.setDaemon(true);
-    teller.start();
+    Thread narrator = new Thread(() -> demo.tellWhoLeads(controller), "tell-who-leads");
+    narrator.setDaemon(true);
+    narrator.start();
     try (BufferedReader lines =
         new BufferedReader(new InputStreamReader(terminal.in(), StandardCharsets.UTF_8))) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
@@ -137,11 +137,11 @@ final class DemoController {
 
   /** The external effect for one desired service. */
   private final class LedgerEntry implements Effect {
-    private final Fact<DesiredState> wish;
+    private final Fact<DesiredState> desired;
     private final long token;
 
-    LedgerEntry(Fact<DesiredState> wish, long token) {
-      this.wish = wish;
+    LedgerEntry(Fact<DesiredState> desired, long token) {
+      this.desired = desired;
       this.token = token;
     }
 
@@ -153,9 +153,9 @@ final class DemoController {
               WRITE,
               Long.toString(token),
               id,
-              wish.key().name(),
-              Long.toString(wish.modRevision()),
-              Long.toString(wish.body().replicas()));
+              desired.key().name(),
+              Long.toString(desired.modRevision()),
+              Long.toString(desired.body().replicas()));
       if (ask(what) == Answer.REFUSED) {
         say(STORE_SAID + " " + tryTheStore());
         throw refused();

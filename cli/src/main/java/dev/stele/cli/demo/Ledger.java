@@ -80,9 +80,9 @@ final class Ledger {
   /**
    * Descriptions of the violated guarantees.
    *
-   * @param wished the last revision of each service's desired state
+   * @param desired the last revision of each service's desired state
    */
-  synchronized List<String> problems(Map<String, Long> wished) {
+  synchronized List<String> problems(Map<String, Long> desired) {
     List<String> problems = new ArrayList<>();
     Set<String> seen = new HashSet<>();
     for (Entry entry : entries) {
@@ -91,7 +91,7 @@ final class Ledger {
       }
     }
     Map<String, Long> last = last();
-    wished.forEach(
+    desired.forEach(
         (service, revision) -> {
           long done = last.getOrDefault(service, 0L);
           if (done != revision) {

@@ -29,12 +29,12 @@ public final class Results extends PrintStream {
   private static final int PIPE = 0010000;
   private static final int SOCKET = 0140000;
 
-  private final Noting noting;
+  private final FailureRecorder recorder;
   private final BooleanSupplier hasReader;
 
-  private Results(Noting noting, BooleanSupplier hasReader) {
-    super(noting, false, StandardCharsets.UTF_8);
-    this.noting = noting;
+  private Results(FailureRecorder recorder, BooleanSupplier hasReader) {
+    super(recorder, false, StandardCharsets.UTF_8);
+    this.recorder = recorder;
     this.hasReader = hasReader;
   }
 
@@ -44,7 +44,7 @@ public final class Results extends PrintStream {
    * @param hasReader whether another program reads the output, and may exit early
    */
   public static Results to(OutputStream to, BooleanSupplier hasReader) {
-    return new Results(new Noting(to), hasReader);
+    return new Results(new FailureRecorder(to), hasReader);
   }
 
   /** The standard output of this process. */
@@ -60,7 +60,7 @@ public final class Results extends PrintStream {
         || results.hasReader.getAsBoolean()) {
       return Optional.empty();
     }
-    IOException failure = results.noting.failure;
+    IOException failure = results.recorder.failure;
     return Optional.of(failure == null ? "it is closed" : String.valueOf(failure.getMessage()));
   }
 
@@ -74,31 +74,31 @@ public final class Results extends PrintStream {
   }
 
   /** Keeps the first failure. */
-  private static final class Noting extends FilterOutputStream {
+  private static final class FailureRecorder extends FilterOutputStream {
     private volatile @Nullable IOException failure;
 
-    Noting(OutputStream to) {
+    FailureRecorder(OutputStream to) {
       super(to);
     }
 
     @Override
     public void write(int octet) throws IOException {
-      noting(() -> out.write(octet));
+      record(() -> out.write(octet));
     }
 
     @Override
     public void write(byte[] bytes, int from, int length) throws IOException {
-      noting(() -> out.write(bytes, from, length));
+      record(() -> out.write(bytes, from, length));
     }
 
     @Override
     public void flush() throws IOException {
-      noting(out::flush);
+      record(out::flush);
     }
 
-    private void noting(Writing writing) throws IOException {
+    private void record(Write write) throws IOException {
       try {
-        writing.run();
+        write.run();
       } catch (IOException e) {
         if (failure == null) {
           failure = e;
@@ -108,8 +108,7 @@ public final class Results extends PrintStream {
     }
   }
 
-  /** A write. */
-  private interface Writing {
+  private interface Write {
     void run() throws IOException;
   }
 }

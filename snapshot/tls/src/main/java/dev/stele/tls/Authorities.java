@@ -65,17 +65,18 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
   }
 
   /** Checks a server's certificate, including host name verification. */
-  void checkServer(X509Certificate[] chain, Called called, Instant now) throws CertificateProblem {
+  void checkServer(X509Certificate[] chain, Handshake handshake, Instant now)
+      throws CertificateProblem {
     checkServer(chain, now);
     try {
-      called.check().run(checks, chain);
+      handshake.check().run(checks, chain);
     } catch (CertificateException e) {
-      if (HostName.isUnusualAndNamedBy(called.host(), CertificateName.hosts(chain[0]))) {
+      if (HostName.isUnusualAndNamedBy(handshake.host(), CertificateName.hosts(chain[0]))) {
         return;
       }
       throw new CertificateProblem(
           "%s presents a certificate for %s: issue one for that host, or use one of these"
-              .formatted(called.host(), String.join(", ", CertificateName.hosts(chain[0]))),
+              .formatted(handshake.host(), String.join(", ", CertificateName.hosts(chain[0]))),
           e);
     }
   }
@@ -85,15 +86,15 @@ record Authorities(String source, List<X509Certificate> all, X509ExtendedTrustMa
    *
    * @param check verifies that a certificate is valid for {@code host}
    */
-  record Called(String host, HostCheck check) {
-    static Called by(SSLEngine engine) {
-      return new Called(
+  record Handshake(String host, HostCheck check) {
+    static Handshake of(SSLEngine engine) {
+      return new Handshake(
           engine.getPeerHost(),
           (checks, chain) -> checks.checkServerTrusted(chain, "UNKNOWN", engine));
     }
 
-    static Called by(SSLSocket socket) {
-      return new Called(
+    static Handshake of(SSLSocket socket) {
+      return new Handshake(
           socket.getHandshakeSession().getPeerHost(),
           (checks, chain) -> checks.checkServerTrusted(chain, "UNKNOWN", socket));
     }

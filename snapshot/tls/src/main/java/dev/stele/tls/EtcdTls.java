@@ -148,7 +148,7 @@ public final class EtcdTls implements ServerTls {
 
   @Override
   public SSLEngine serverEngine(String... application) {
-    return TlsContext.serverEngine(loaded.keys(), (chain, called) -> check(chain), application);
+    return TlsContext.serverEngine(loaded.keys(), (chain, handshake) -> check(chain), application);
   }
 
   private void check(X509Certificate[] chain) throws CertificateProblem {

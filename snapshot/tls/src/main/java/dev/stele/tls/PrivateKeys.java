@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.tls;
 
-import java.io.ByteArrayOutputStream;
+import java.math.BigInteger;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
@@ -27,16 +27,13 @@ final class PrivateKeys {
   /** The key types that TLS can sign with. */
   private static final List<String> ALGORITHMS = List.of("EC", "RSA", "EdDSA", "RSASSA-PSS");
 
-  private static final byte[] VERSION_0 = HexFormat.of().parseHex("020100");
+  private static final byte[] VERSION_0 = Der.integer(BigInteger.ZERO);
 
   /** The object identifier rsaEncryption and its NULL parameter. */
   private static final byte[] RSA = HexFormat.of().parseHex("06092a864886f70d0101010500");
 
-  /** The object identifier id-ecPublicKey. */
-  private static final byte[] EC = HexFormat.of().parseHex("06072a8648ce3d0201");
+  private static final byte[] EC_PUBLIC_KEY = Der.objectId("1.2.840.10045.2.1");
 
-  private static final int OCTET_STRING = 0x04;
-  private static final int SEQUENCE = 0x30;
   private static final int EC_PARAMETERS = 0xa0;
   private static final int LONG_LENGTH = 0x80;
 
@@ -57,7 +54,7 @@ final class PrivateKeys {
 
   /** An {@code RSA PRIVATE KEY} (RFC 8017, A.1.2). */
   static Optional<PrivateKey> pkcs1(byte[] der) {
-    return pkcs8(element(SEQUENCE, VERSION_0, element(SEQUENCE, RSA), element(OCTET_STRING, der)));
+    return pkcs8(Der.sequence(VERSION_0, Der.sequence(RSA), Der.octets(der)));
   }
 
   /** An {@code EC PRIVATE KEY} (RFC 5915, section 3), whose third field names its curve. */
@@ -68,8 +65,8 @@ final class PrivateKeys {
         int tag = fields.get(fields.position()) & 0xff;
         byte[] field = content(fields);
         if (tag == EC_PARAMETERS) {
-          byte[] algorithm = element(SEQUENCE, EC, field);
-          return pkcs8(element(SEQUENCE, VERSION_0, algorithm, element(OCTET_STRING, der)));
+          byte[] algorithm = Der.sequence(EC_PUBLIC_KEY, field);
+          return pkcs8(Der.sequence(VERSION_0, algorithm, Der.octets(der)));
         }
       }
     } catch (BufferUnderflowException truncated) {
@@ -94,25 +91,6 @@ final class PrivateKeys {
     byte[] content = new byte[length];
     der.get(content);
     return content;
-  }
-
-  private static byte[] element(int tag, byte[]... parts) {
-    ByteArrayOutputStream content = new ByteArrayOutputStream();
-    for (byte[] part : parts) {
-      content.writeBytes(part);
-    }
-    int length = content.size();
-    ByteArrayOutputStream der = new ByteArrayOutputStream();
-    der.write(tag);
-    if (length < LONG_LENGTH) {
-      der.write(length);
-    } else {
-      int bytes = Integer.BYTES - Integer.numberOfLeadingZeros(length) / 8;
-      der.write(LONG_LENGTH | bytes);
-      der.write(ByteBuffer.allocate(4).putInt(length).array(), Integer.BYTES - bytes, bytes);
-    }
-    der.writeBytes(content.toByteArray());
-    return der.toByteArray();
   }
 
   /**

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.tls;
 
-import dev.stele.tls.Authorities.Called;
+import dev.stele.tls.Authorities.Handshake;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -380,7 +380,7 @@ public final class TlsContext implements ServerTls {
    */
   @Override
   public SSLEngine serverEngine(String... application) {
-    return serverEngine(keys(), (chain, called) -> checkCaller(chain), application);
+    return serverEngine(keys(), (chain, handshake) -> checkCaller(chain), application);
   }
 
   static SSLEngine serverEngine(KeyManager keys, Check clients, String... application) {
@@ -502,12 +502,12 @@ public final class TlsContext implements ServerTls {
   public X509ExtendedTrustManager servers() {
     return new Trust(
         NOBODY,
-        (chain, called) ->
+        (chain, handshake) ->
             latest()
                 .nodes()
                 .checkServer(
                     chain,
-                    Objects.requireNonNull(called, "a connection knows its host"),
+                    Objects.requireNonNull(handshake, "a connection knows its host"),
                     clock.instant()));
   }
 
@@ -516,7 +516,7 @@ public final class TlsContext implements ServerTls {
     CertificateName needed = CertificateName.node(self.orElseThrow().cluster(), id);
     return new Trust(
         NOBODY,
-        (chain, called) -> {
+        (chain, handshake) -> {
           loaded.nodes().checkServer(chain, clock.instant());
           requireName(chain[0], needed);
         });
@@ -539,7 +539,7 @@ public final class TlsContext implements ServerTls {
 
   /** Checks the leaf certificate, which is the first in the chain. */
   interface Check {
-    void run(X509Certificate[] chain, @Nullable Called called) throws CertificateProblem;
+    void run(X509Certificate[] chain, @Nullable Handshake handshake) throws CertificateProblem;
   }
 
   private static final class Trust extends X509ExtendedTrustManager {
@@ -560,7 +560,7 @@ public final class TlsContext implements ServerTls {
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String type, SSLEngine engine)
         throws CertificateException {
-      servers.run(chain, Called.by(engine));
+      servers.run(chain, Handshake.of(engine));
     }
 
     @Override
@@ -572,7 +572,7 @@ public final class TlsContext implements ServerTls {
     @Override
     public void checkServerTrusted(X509Certificate[] chain, String type, @Nullable Socket socket)
         throws CertificateException {
-      servers.run(chain, socket instanceof SSLSocket secured ? Called.by(secured) : null);
+      servers.run(chain, socket instanceof SSLSocket secured ? Handshake.of(secured) : null);
     }
 
     @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.admission;
 
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.FaultPolicy;
 import java.time.Duration;
 import java.util.concurrent.Executors;
@@ -30,12 +31,7 @@ public final class DiskLooks implements AutoCloseable {
   public static DiskLooks start(DiskSpaceMonitor watch, FaultPolicy faults) {
     watch.look();
     ScheduledExecutorService thread =
-        Executors.newSingleThreadScheduledExecutor(
-            task -> {
-              Thread named = new Thread(task, "stele-disk");
-              named.setDaemon(true);
-              return named;
-            });
+        Executors.newSingleThreadScheduledExecutor(WorkerThread.named("stele-disk"));
     ScheduledFuture<?> unused =
         thread.scheduleWithFixedDelay(
             () -> look(watch, faults), EVERY.toMillis(), EVERY.toMillis(), TimeUnit.MILLISECONDS);

@@ -211,7 +211,7 @@ public final class DataRestore {
 
   /** Syncs all files and moves them up. The directory has data once the marker is there. */
   private void publish(Path staging, Path target) throws IOException {
-    delete(staging.resolve(DataDirectory.LIBRARIES));
+    DurableFiles.REAL.delete(staging.resolve(DataDirectory.LIBRARIES));
     for (Path file : inside(staging)) {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
         channel.force(true);
@@ -230,7 +230,7 @@ public final class DataRestore {
         StandardCopyOption.ATOMIC_MOVE);
     DurableFiles.REAL.sync(target);
     steps.accept(Step.NAMED);
-    delete(staging);
+    DurableFiles.REAL.delete(staging);
   }
 
   /**
@@ -268,18 +268,10 @@ public final class DataRestore {
   private static void clear(Path target) throws IOException {
     if (isHalfMoved(target)) {
       for (DataParts part : DataParts.values()) {
-        delete(part.in(target));
+        DurableFiles.REAL.delete(part.in(target));
       }
     }
-    delete(target.resolve(DataDirectory.STAGING));
-  }
-
-  private static void delete(Path tree) throws IOException {
-    if (Files.exists(tree, LinkOption.NOFOLLOW_LINKS)) {
-      for (Path file : inside(tree)) {
-        Files.delete(file);
-      }
-    }
+    DurableFiles.REAL.delete(target.resolve(DataDirectory.STAGING));
   }
 
   /** All files and directories in it, then the directory itself. */

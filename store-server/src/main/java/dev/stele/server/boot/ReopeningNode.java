@@ -3,6 +3,7 @@ package dev.stele.server.boot;
 
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Leadership;
 import java.util.Optional;
@@ -102,9 +103,7 @@ final class ReopeningNode {
 
   /** Returns immediately, because one of the components calls this. */
   private void reopenSoon() {
-    Thread thread = new Thread(this::reopen, "stele-reopen-" + config.node().id());
-    thread.setDaemon(true);
-    thread.start();
+    WorkerThread.named("stele-reopen-" + config.node().id()).newThread(this::reopen).start();
   }
 
   /** Closes and reopens the components. Returns when they are open, or the node has stopped. */

@@ -4,6 +4,7 @@ package dev.stele.server.boot;
 import dev.stele.server.boot.FaultPolicies.ProcessFaults;
 import dev.stele.server.boot.config.LoadedConfig;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
 import java.io.IOException;
@@ -28,13 +29,9 @@ public final class ServerProcess {
    * <p>Sets the process's uncaught exception handler: an uncaught exception in any thread is a
    * fault.
    *
+   * @param options their fault policy is replaced
    * @throws StartException when the node does not start
    */
-  public static void run(LoadedConfig loaded) throws InterruptedException {
-    run(loaded, StoreServer.Options.embedded());
-  }
-
-  /** The same with {@code options}, whose fault policy is replaced. */
   public static void run(LoadedConfig loaded, StoreServer.Options options)
       throws InterruptedException {
     StoreConfig config = loaded.config();
@@ -46,9 +43,7 @@ public final class ServerProcess {
     }
     StoreServer server = StoreServer.start(config, options.withFaults(faults));
     Runtime.getRuntime().addShutdownHook(new Thread(server::close, "stele-stop"));
-    Thread readiness = new Thread(() -> sayWhenReady(server), "stele-ready");
-    readiness.setDaemon(true);
-    readiness.start();
+    WorkerThread.named("stele-ready").newThread(() -> sayWhenReady(server)).start();
     server.awaitStopped();
   }
 

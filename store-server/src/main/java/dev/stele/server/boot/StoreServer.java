@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.boot;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import dev.stele.server.boot.FaultPolicies.EmbeddedFaults;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
@@ -391,7 +392,7 @@ public final class StoreServer implements AutoCloseable {
 
   private void stop(String manner, Consumer<NodeComponents> close) {
     if (!stopping.compareAndSet(false, true)) {
-      awaitStoppedUninterruptibly();
+      Uninterruptibles.awaitUninterruptibly(stopped);
       return;
     }
     LOG.atInfo().addKeyValue("node", nodeId()).addKeyValue("manner", manner).log("stopping");
@@ -401,21 +402,6 @@ public final class StoreServer implements AutoCloseable {
       stopped.countDown();
       LOG.atInfo().addKeyValue("node", nodeId()).log("stopped");
       end.complete(faults.first());
-    }
-  }
-
-  private void awaitStoppedUninterruptibly() {
-    boolean interrupted = false;
-    while (true) {
-      try {
-        stopped.await();
-        break;
-      } catch (InterruptedException e) {
-        interrupted = true;
-      }
-    }
-    if (interrupted) {
-      Thread.currentThread().interrupt();
     }
   }
 }

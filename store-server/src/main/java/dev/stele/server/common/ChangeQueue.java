@@ -120,11 +120,6 @@ public final class ChangeQueue implements ChangeListener {
     missed.set(false);
   }
 
-  /** Whether there is nothing to drain. */
-  public boolean isEmpty() {
-    return waiting.isEmpty() && !missed.get();
-  }
-
   /**
    * Passes all changes so far to {@code taker}, in order. Returns whether changes were missed. A
    * state that is read after this call includes the missed changes.

@@ -132,7 +132,7 @@ public final class HttpListener implements AutoCloseable {
               new InetSocketAddress(settings.host(), settings.port()),
               new Site(List.of(), List.of(), false, routes, new PlainText(tls.isPresent())),
               List.of(),
-              new OldestLeaves((ChannelInboundHandler) connections.acceptor("http", tls, false)),
+              new EvictOldest((ChannelInboundHandler) connections.acceptor("http", tls, false)),
               loop,
               new HttpRuntime(
                   limits(settings),
@@ -274,11 +274,11 @@ public final class HttpListener implements AutoCloseable {
   /**
    * Evicts the oldest connection for a new one, so that idle ones cannot get the node restarted.
    */
-  private static final class OldestLeaves extends ChannelInboundHandlerAdapter {
+  private static final class EvictOldest extends ChannelInboundHandlerAdapter {
     private final Set<Channel> open = new LinkedHashSet<>();
     private final ChannelInboundHandler acceptor;
 
-    OldestLeaves(ChannelInboundHandler acceptor) {
+    EvictOldest(ChannelInboundHandler acceptor) {
       this.acceptor = acceptor;
     }
 

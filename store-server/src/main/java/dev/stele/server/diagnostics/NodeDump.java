@@ -2,6 +2,7 @@
 package dev.stele.server.diagnostics;
 
 import dev.stele.proto.v1.DumpFile;
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.request.SupportInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
@@ -23,11 +24,7 @@ final class NodeDump {
   static CompletableFuture<List<DumpFile>> collect(MeterRegistry meters, SupportInfo support) {
     return CompletableFuture.supplyAsync(
         () -> files(meters, support),
-        task -> {
-          Thread thread = new Thread(task, "stele-dump");
-          thread.setDaemon(true);
-          thread.start();
-        });
+        task -> WorkerThread.named("stele-dump").newThread(task).start());
   }
 
   private static List<DumpFile> files(MeterRegistry meters, SupportInfo support) {

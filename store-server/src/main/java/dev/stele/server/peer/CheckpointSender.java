@@ -8,6 +8,7 @@ import dev.stele.proto.peer.v1.OpenCheckpointRequest;
 import dev.stele.proto.peer.v1.OpenCheckpointResponse;
 import dev.stele.proto.peer.v1.ReadCheckpointRequest;
 import dev.stele.proto.peer.v1.ReadCheckpointResponse;
+import dev.stele.server.common.WorkerThread;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Alarm;
@@ -19,7 +20,6 @@ import dev.stele.server.port.StoreFault;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
-import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.call.ResponseStream;
 import dev.stele.server.transport.call.StreamCall.RequestListener;
@@ -80,12 +80,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
     this.rate = new RateLimiter(context.checkpoints().bytesPerSecond(), context.ticker().nanos());
     this.thread =
         new ScheduledThreadPoolExecutor(
-            1,
-            task -> {
-              Thread worker = new Thread(task, "stele-checkpoint-" + context.selfId());
-              worker.setDaemon(true);
-              return worker;
-            });
+            1, WorkerThread.named("stele-checkpoint-" + context.selfId()));
     ScheduledFuture<?> unusedLook =
         thread.scheduleWithFixedDelay(
             this::deleteIfIdle,
@@ -112,7 +107,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
    */
   public CompletableFuture<CallResult<OpenCheckpointResponse>> open(
       Call call, OpenCheckpointRequest request) {
-    checkGroup(request.getGroupId());
+    PeerService.checkGroup(context, request.getGroupId());
     CompletableFuture<CallResult<OpenCheckpointResponse>> answer = new CompletableFuture<>();
     Opening waiting = new Opening(answer, context.ticker().nanos());
     opening.add(waiting);
@@ -165,14 +160,6 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
 
   private static Failure stopping() {
     return Failure.of(Reason.OVERLOADED, "this node is stopping");
-  }
-
-  private void checkGroup(String groupId) {
-    String own = context.peerQueries().groupId();
-    if (!groupId.equals(own)) {
-      throw new RefusedException(
-          Reason.INVALID_FIELD, "group_id", "group_id is " + groupId + ", this is " + own);
-    }
   }
 
   /**
@@ -335,7 +322,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
 
     @Override
     public void request(ReadCheckpointRequest request) {
-      checkGroup(request.getGroupId());
+      PeerService.checkGroup(context, request.getGroupId());
       wanted = Optional.of(request);
       runSoon(() -> begin(request));
     }

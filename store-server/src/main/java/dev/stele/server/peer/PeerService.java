@@ -39,7 +39,7 @@ public final class PeerService {
   /** Returns this node's term. A leader calls this to confirm that it is still the leader. */
   public CompletableFuture<CallResult<ConfirmTermResponse>> confirmTerm(
       Call call, ConfirmTermRequest request) {
-    checkGroup(request.getGroupId());
+    checkGroup(context, request.getGroupId());
     // The response counts as the vote of the addressed node.
     if (!request.getTo().equals(context.selfId())) {
       throw new RefusedException(
@@ -55,7 +55,7 @@ public final class PeerService {
 
   public CompletableFuture<CallResult<ConfirmedIndexResponse>> confirmedIndex(
       Call call, ConfirmedIndexRequest request) {
-    checkGroup(request.getGroupId());
+    checkGroup(context, request.getGroupId());
     return context.peerQueries().confirmedIndex(call.deadlineNanos()).thenApply(this::answer);
   }
 
@@ -73,14 +73,14 @@ public final class PeerService {
   }
 
   public CompletableFuture<CallResult<NodeResponse>> node(Call call, NodeRequest request) {
-    checkGroup(request.getGroupId());
+    checkGroup(context, request.getGroupId());
     return statuses.readOwn();
   }
 
   /** Returns the state hash at an index, once this node has applied it. */
   public CompletableFuture<CallResult<StateHashResponse>> stateHash(
       Call call, StateHashRequest request) {
-    checkGroup(request.getGroupId());
+    checkGroup(context, request.getGroupId());
     if (!hasSameHistory(request)) {
       return CallResult.now(
           StateHashResponse.newBuilder()
@@ -124,7 +124,7 @@ public final class PeerService {
     if (isOther && context.membership().comesTo(request.getGroupId(), request.getCluster())) {
       throw new RefusedException(Reason.NO_QUORUM, "", "goes over to that group: ask again");
     }
-    checkGroup(request.getGroupId());
+    checkGroup(context, request.getGroupId());
     Membership.Members members = context.membership().members();
     BelongingResponse.Builder response =
         BelongingResponse.newBuilder()
@@ -141,11 +141,11 @@ public final class PeerService {
   /** Returns the progress of this node's named watchers, once there is an update for the caller. */
   public CompletableFuture<CallResult<WatchersResponse>> watchers(
       Call call, WatchersRequest request) {
-    checkGroup(request.getGroupId());
+    checkGroup(context, request.getGroupId());
     return watchers.watchers(call, request);
   }
 
-  private void checkGroup(String groupId) {
+  static void checkGroup(ServerContext context, String groupId) {
     String own = context.peerQueries().groupId();
     if (!groupId.equals(own)) {
       throw new RefusedException(

@@ -5,6 +5,7 @@ import dev.stele.server.boot.StartException;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.DurableFiles;
 import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.Reason;
@@ -23,7 +24,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -40,7 +40,6 @@ import java.util.function.IntFunction;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -503,10 +502,8 @@ public final class LocalCluster implements AutoCloseable {
                 .mapToObj(node -> CompletableFuture.runAsync(() -> kill(node), ownThread))
                 .toArray(CompletableFuture[]::new))
         .join();
-    try (Stream<Path> files = Files.walk(directory)) {
-      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(file);
-      }
+    try {
+      DurableFiles.REAL.delete(directory);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

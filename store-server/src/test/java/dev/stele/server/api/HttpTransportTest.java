@@ -31,7 +31,7 @@ import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.CallLimits;
 import dev.stele.server.transport.TransportLimits;
 import dev.stele.server.transport.call.CallRuntime;
-import dev.stele.server.transport.call.Pieces;
+import dev.stele.server.transport.call.ChunkedResponse;
 import dev.stele.server.transport.call.Role;
 import dev.stele.server.transport.call.ServiceBuilder;
 import dev.stele.server.transport.call.UnaryCall;
@@ -317,15 +317,15 @@ final class HttpTransportTest {
    */
   private void servePieces(int pieces, int failsAt) throws IOException {
     // A repeated message field is merged, so any number of these is one valid response.
-    ByteString body = ByteString.copyFrom(new byte[Pieces.USUAL_BYTES]);
+    ByteString body = ByteString.copyFrom(new byte[ChunkedResponse.USUAL_BYTES]);
     Bytes piece =
         Bytes.wrap(
             GetResponse.newBuilder()
                 .setFact(Fact.newBuilder().setBody(body))
                 .build()
                 .toByteArray());
-    Pieces response =
-        new Pieces() {
+    ChunkedResponse response =
+        new ChunkedResponse() {
           @Override
           public int totalBytes() {
             return pieces * piece.length();
@@ -353,7 +353,8 @@ final class HttpTransportTest {
                 FactsGrpc.getGetMethod(),
                 Role.BY_REQUEST,
                 UnaryCall.Access.READ,
-                (call, request) -> CompletableFuture.completedFuture(new Pieces.Answer<>(response)))
+                (call, request) ->
+                    CompletableFuture.completedFuture(new ChunkedResponse.Answer<>(response)))
             .build();
     port = TestSite.open(node, List.of(get));
     channel.shutdownNow();
@@ -373,7 +374,7 @@ final class HttpTransportTest {
   @Test
   void aMessageLargerThanTheBudgetArrivesInPieces() throws IOException {
     servePieces(12, -1);
-    assertThat(get().getFact().getBody().size()).isEqualTo(Pieces.USUAL_BYTES);
+    assertThat(get().getFact().getBody().size()).isEqualTo(ChunkedResponse.USUAL_BYTES);
     assertThat(produced).hasValue(12);
     awaitPiecesClosed();
   }

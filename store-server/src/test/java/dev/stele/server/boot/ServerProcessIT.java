@@ -39,7 +39,9 @@ final class ServerProcessIT {
         Runtime.getRuntime().addShutdownHook(new Thread(() -> System.out.println("a hook ran")));
         new Thread(Main::dieWhenTold, "doomed").start();
       }
-      ServerProcess.run(ConfigLoader.load(ConfigSources.none().withOverrides(settings)));
+      ServerProcess.run(
+          ConfigLoader.load(ConfigSources.none().withOverrides(settings)),
+          StoreServer.Options.embedded());
     }
 
     private static void dieWhenTold() {

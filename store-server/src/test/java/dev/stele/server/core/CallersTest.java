@@ -88,7 +88,7 @@ final class CallersTest {
     Result first = ((IdempotentWrite.Answered) decide(sent).results().get(0)).result();
     Result again = ((IdempotentWrite.Answered) decide(sent).results().get(0)).result();
     assertThat(again).isEqualTo(first);
-    Operation.Got got = (Operation.Got) ((Txn.Ran) again).answers().get(1);
+    Operation.Got got = (Operation.Got) ((Txn.Executed) again).answers().get(1);
     assertThat(got.fact().orElseThrow().by()).isEqualTo("alice");
   }
 

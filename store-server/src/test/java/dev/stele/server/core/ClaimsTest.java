@@ -677,7 +677,7 @@ final class ClaimsTest {
     List<Result> results =
         decideEntry(TERM, List.of(next, new ReleaseLease(lease), change)).results();
     assertThat(results.get(0)).isInstanceOf(ClaimOwned.class);
-    assertThat(results.get(2)).isInstanceOf(Txn.Ran.class);
+    assertThat(results.get(2)).isInstanceOf(Txn.Executed.class);
     LeaseRef again = acquire("l", "x");
     Command first = new NextClaim("ports", again);
     List<String> keys =

@@ -94,7 +94,7 @@ final class CoreLimitsTest {
   void theReadsOfATransactionReturnAtMostAMebibyte() {
     int bodyBytes = Limits.TXN_MAX_REPLY_BYTES / 64 - Synthetic.key(0).bytes().length();
     View view = new Synthetic(65, bodyBytes, Usage.NONE);
-    assertThat(decide(view, reads(64))).isInstanceOf(Txn.Ran.class);
+    assertThat(decide(view, reads(64))).isInstanceOf(Txn.Executed.class);
     assertRefused(view, reads(65), Reason.REPLY_TOO_LARGE, "then[64].get");
   }
 
@@ -102,10 +102,10 @@ final class CoreLimitsTest {
   void txnScanLimitAlsoAppliesToKeysOnlyReads() {
     int bodyBytes = (int) (Limits.TXN_MAX_LOADED_BYTES / 512) - Synthetic.key(0).bytes().length();
     View atLimit = new Synthetic(512, bodyBytes, Usage.NONE).atLevel(BOUNDED);
-    assertThat(decide(atLimit, keys())).isInstanceOf(Txn.Ran.class);
+    assertThat(decide(atLimit, keys())).isInstanceOf(Txn.Executed.class);
     Synthetic beyond = new Synthetic(512, bodyBytes + 1, Usage.NONE);
     assertRefused(beyond.atLevel(BOUNDED), keys(), Reason.LIMIT_REACHED, "then[0].list");
-    assertThat(decide(beyond.atLevel(BOUNDED - 1), keys())).isInstanceOf(Txn.Ran.class);
+    assertThat(decide(beyond.atLevel(BOUNDED - 1), keys())).isInstanceOf(Txn.Executed.class);
   }
 
   @Test

@@ -52,7 +52,7 @@ final class GuardsTest {
   void aWriteGuardedByTheCurrentTokenTakesEffect() {
     assertThat(decide(put(List.of(CURRENT))).result()).isEqualTo(new Put.Written(8, 8, 1));
     assertThat(decide(delete(List.of(CURRENT))).result()).isEqualTo(new Delete.Deleted(7, 0));
-    assertThat(decide(txn(List.of(), List.of(CURRENT))).result()).isInstanceOf(Txn.Ran.class);
+    assertThat(decide(txn(List.of(), List.of(CURRENT))).result()).isInstanceOf(Txn.Executed.class);
   }
 
   @Test
@@ -98,7 +98,7 @@ final class GuardsTest {
   }
 
   private boolean holds(Compare compare) {
-    return ((Txn.Ran) decide(txn(List.of(compare), List.of())).result()).succeeded();
+    return ((Txn.Executed) decide(txn(List.of(compare), List.of())).result()).succeeded();
   }
 
   private void assertFenced(Command command, String field) {

@@ -68,7 +68,7 @@ final class KindRuleTest {
         new Operation.PutFact(Kinds.key("deploys"), KindPolicyCodec.encode(JSON), Optional.empty());
     Operation fact = new Operation.PutFact(Key.of("deploys/a"), Bytes.utf8("1"), Optional.empty());
     assertThat(decide(new Txn(List.of(), List.of(policy, fact), List.of(), List.of())))
-        .isInstanceOf(Txn.Ran.class);
+        .isInstanceOf(Txn.Executed.class);
     assertThat(store.meta().kindsRevision()).isEqualTo(1);
   }
 
@@ -227,7 +227,7 @@ final class KindRuleTest {
         Reason.INVALID_FIELD,
         "then[0].delete.target");
     assertThat(decide(new Txn(List.of(), List.of(facts, policy), List.of(), List.of())))
-        .isInstanceOf(Txn.Ran.class);
+        .isInstanceOf(Txn.Executed.class);
   }
 
   @Test

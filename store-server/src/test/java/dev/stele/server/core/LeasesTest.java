@@ -290,7 +290,7 @@ final class LeasesTest {
       for (int i = from; i < Math.min(most, from + Limits.TXN_MAX_OPERATIONS); i++) {
         puts.add(new Operation.PutFact(Key.of("desired/" + i), Bytes.EMPTY, Optional.of(lease)));
       }
-      assertThat(decide(txn(puts))).isInstanceOf(Txn.Ran.class);
+      assertThat(decide(txn(puts))).isInstanceOf(Txn.Executed.class);
     }
     assertRefused(put("desired/more", Optional.of(lease)), Reason.LIMIT_REACHED, "lease");
     Operation more = new Operation.PutFact(Key.of("desired/more"), Bytes.EMPTY, Optional.of(lease));

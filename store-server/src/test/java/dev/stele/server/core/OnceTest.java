@@ -171,7 +171,7 @@ final class OnceTest {
   void writeFailsIfReplyIsTooLargeToCache() {
     decide(put("b".repeat(3_000)));
     assertThat(((IdempotentWrite.Answered) decide(once(1, 1, reads(1)))).result())
-        .isInstanceOf(Txn.Ran.class);
+        .isInstanceOf(Txn.Executed.class);
     IdempotentWrite.Answered refused = (IdempotentWrite.Answered) decide(once(2, 1, reads(2)));
     assertThat(((Refusal) refused.result()).reason()).isEqualTo(Reason.REPLY_TOO_LARGE);
     assertThat(store.meta().revision()).isEqualTo(2);

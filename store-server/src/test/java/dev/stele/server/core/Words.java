@@ -87,7 +87,7 @@ final class Words {
     if (result instanceof ClaimChanged changed) {
       return "changed " + changed.revision();
     }
-    Txn.Ran ran = (Txn.Ran) result;
+    Txn.Executed ran = (Txn.Executed) result;
     StringBuilder words = new StringBuilder("ran " + ran.revision() + " " + ran.succeeded());
     ran.answers().forEach(answer -> words.append(' ').append(of(answer)));
     return words.toString();

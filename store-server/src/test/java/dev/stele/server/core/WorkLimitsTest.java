@@ -82,7 +82,7 @@ final class WorkLimitsTest {
   @Test
   void belowLevelFourAnEntryPassesTombstonesOnce() {
     Rows rows = Rows.deleted(3, 400_000);
-    assertThat(decide(rows, lists(), lists()).results()).hasOnlyElementsOfType(Txn.Ran.class);
+    assertThat(decide(rows, lists(), lists()).results()).hasOnlyElementsOfType(Txn.Executed.class);
     assertThat(rows.visited).isEqualTo(400_000);
   }
 

@@ -92,11 +92,11 @@ final class AdminLogTest {
     int count = AdminLog.NAMED_MAX + 3;
     Txn txn = new Txn(List.of(), Collections.nCopies(count, put), List.of(), List.of());
     List<Operation.Answer> answers = Collections.nCopies(count, new Operation.PutDone());
-    AdminLog.decided(ALICE, txn, new Txn.Ran(9, true, answers));
+    AdminLog.decided(ALICE, txn, new Txn.Executed(9, true, answers));
     assertThat(logged()).hasSize(1);
     assertThat(logged().get(0)).endsWith("put stele-auth/token/ci and 3 more\"]");
     // The other branch ran, and has nothing.
-    AdminLog.decided(ALICE, txn, new Txn.Ran(9, false, List.of()));
+    AdminLog.decided(ALICE, txn, new Txn.Executed(9, false, List.of()));
     assertThat(logged()).hasSize(1);
   }
 

@@ -22,7 +22,7 @@ abstract class CertIssueCommand extends CertSubcommand {
               + " automatically.")
   private boolean replace;
 
-  final void issue(String name, Maker maker) throws CertificateProblem {
+  final void issue(String name, Issuance maker) throws CertificateProblem {
     CertificateIssuer authority = authority();
     if (name.equals(AUTHORITY)) {
       throw new IllegalArgumentException("this name is reserved for the CA's files");
@@ -32,7 +32,7 @@ abstract class CertIssueCommand extends CertSubcommand {
   }
 
   /** Makes the certificate. */
-  interface Maker {
+  interface Issuance {
     Issued make(CertificateIssuer authority, String cluster, Duration life);
   }
 }

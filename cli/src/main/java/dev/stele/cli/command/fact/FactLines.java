@@ -50,7 +50,7 @@ final class FactLines {
   }
 
   /** Receives the facts of a file. */
-  interface Visitor {
+  interface LineConsumer {
     void visit(Line line) throws Exception;
   }
 
@@ -66,7 +66,7 @@ final class FactLines {
    * Reads a file. Besides JSON Lines it accepts what jq and 'stele list -o json' make of facts:
    * objects that span lines, an array of them, and an object with the array {@code facts}.
    */
-  static void read(Path file, Visitor visitor) throws Exception {
+  static void read(Path file, LineConsumer visitor) throws Exception {
     try (InputStream in = new BufferedInputStream(Files.newInputStream(file));
         JsonParser parser = JsonTrees.parser(text(in))) {
       while (parser.nextToken() != null) {
@@ -83,13 +83,13 @@ final class FactLines {
     }
   }
 
-  private static void readArray(JsonParser parser, Visitor visitor) throws Exception {
+  private static void readArray(JsonParser parser, LineConsumer visitor) throws Exception {
     while (parser.nextToken() != JsonToken.END_ARRAY) {
       readValue(parser, visitor);
     }
   }
 
-  private static void readValue(JsonParser parser, Visitor visitor) throws Exception {
+  private static void readValue(JsonParser parser, LineConsumer visitor) throws Exception {
     String place = "line " + parser.currentTokenLocation().getLineNr();
     JsonNode value = JsonTrees.read(parser);
     if (value.has("key") || !value.path("facts").isArray()) {

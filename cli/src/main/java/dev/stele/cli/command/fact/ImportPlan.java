@@ -74,7 +74,7 @@ final class ImportPlan {
   }
 
   /** Visits the facts that have the prefix. */
-  void forEach(FactLines.Visitor visitor) throws Exception {
+  void forEach(FactLines.LineConsumer visitor) throws Exception {
     FactLines.read(
         file,
         line -> {

@@ -51,7 +51,6 @@ class KeyQueue<K> {
     private boolean taken;
     private @Nullable Lane lane;
     private long dueNanos;
-    private long readyNanos;
     private int failures;
 
     private Entry(K key, long number) {
@@ -109,7 +108,6 @@ class KeyQueue<K> {
     if (entry.dueNanos > nowNanos) {
       later.add(entry);
     } else {
-      entry.readyNanos = nowNanos;
       lane(lane).add(entry.key);
     }
   }
@@ -195,14 +193,6 @@ class KeyQueue<K> {
   /** Keys that could be taken now. */
   int ready(Lane lane) {
     return lane(lane).size();
-  }
-
-  /** When the first key of a lane became ready; empty if none is ready. */
-  OptionalLong oldestNanos(Lane lane) {
-    Set<K> keys = lane(lane);
-    return keys.isEmpty()
-        ? OptionalLong.empty()
-        : OptionalLong.of(entry(keys.iterator().next()).readyNanos);
   }
 
   /** Drops all keys except those being processed, which are not requeued either. */

@@ -48,7 +48,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
   private final LeaseRenewer renewer;
   private final LeaseRpc calls;
   private final TaskThreads threads;
-  private final List<Told> listeners = new ArrayList<>();
+  private final List<Subscriber> listeners = new ArrayList<>();
   private final Set<LeaseTask<?>> tasks = new HashSet<>();
   private final List<CompletableFuture<LeaseStatus>> awaiting = new ArrayList<>();
   private final SharedCall<LeaseChange> ending = new SharedCall<>();
@@ -65,7 +65,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
   /**
    * @param queued renewals not yet delivered to the listener
    */
-  private record Told(
+  private record Subscriber(
       LeaseListener listener, SerialExecutor serialExecutor, AtomicInteger queued) {}
 
   DefaultLeaseHandle(
@@ -115,7 +115,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
                     .log(
                         "cannot notify the listeners of a lease because of a bug in this"
                             + " client"));
-    Told told = new Told(listener, serialExecutor, new AtomicInteger());
+    Subscriber told = new Subscriber(listener, serialExecutor, new AtomicInteger());
     renewer.execute(
         () -> {
           listeners.add(told);
@@ -123,7 +123,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
         });
   }
 
-  private void tell(Told told, LeaseStatus status) {
+  private void tell(Subscriber told, LeaseStatus status) {
     told.serialExecutor.postReplaceable(() -> guarded(() -> told.listener.onStatus(this, status)));
   }
 
@@ -291,7 +291,7 @@ final class DefaultLeaseHandle implements LeaseHandle {
 
   /** Notifies listeners of an acknowledged renewal. */
   void announceRenewed(long roundTripNanos) {
-    for (Told told : listeners) {
+    for (Subscriber told : listeners) {
       Duration roundTrip = Duration.ofNanos(roundTripNanos);
       if (told.queued.get() < MAX_QUEUED_RENEWALS) {
         told.queued.incrementAndGet();

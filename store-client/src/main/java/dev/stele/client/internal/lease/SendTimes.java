@@ -61,10 +61,6 @@ public final class SendTimes {
     return duplicate ? firstNanos : lastNanos;
   }
 
-  synchronized long firstNanos() {
-    return firstNanos;
-  }
-
   synchronized long lastNanos() {
     return lastNanos;
   }

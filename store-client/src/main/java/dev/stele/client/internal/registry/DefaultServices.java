@@ -47,7 +47,8 @@ public final class DefaultServices implements Services {
   @Override
   public ServiceWatch watch(String service, ServiceListener listener) {
     Watch watch =
-        PrefixCache.follow(watches, Kinds.ENDPOINT, service + "/", new Told(service, listener));
+        PrefixCache.follow(
+            watches, Kinds.ENDPOINT, service + "/", new ChangeFilter(service, listener));
     return watch::close;
   }
 
@@ -66,12 +67,12 @@ public final class DefaultServices implements Services {
   }
 
   /** Passes on changes that matter to a listener of one service. */
-  private static final class Told implements Listener<Endpoint> {
+  private static final class ChangeFilter implements Listener<Endpoint> {
     private final String service;
     private final ServiceListener listener;
     private @Nullable Map<String, Endpoint> last;
 
-    Told(String service, ServiceListener listener) {
+    ChangeFilter(String service, ServiceListener listener) {
       this.service = service;
       this.listener = listener;
     }

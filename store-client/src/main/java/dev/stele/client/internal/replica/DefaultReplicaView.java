@@ -75,10 +75,6 @@ final class DefaultReplicaView implements ReplicaView {
     }
   }
 
-  Origin origin() {
-    return origin;
-  }
-
   FactTable facts() {
     return facts;
   }

@@ -6,7 +6,7 @@ import dev.stele.client.informer.Informer;
 import dev.stele.client.informer.InformerBuilder;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.replica.Replicas.DefaultReplicaBuilder;
-import dev.stele.client.internal.replica.SharedReplicas.Wanted;
+import dev.stele.client.internal.replica.SharedReplicas.ReplicaKey;
 import dev.stele.client.internal.transport.EpochTracker;
 import dev.stele.client.internal.watch.Watches;
 import dev.stele.client.kind.FactKind;
@@ -112,7 +112,7 @@ public final class Informers implements AutoCloseable {
               new ViewIndexer(selected.values(), indexes),
               onSwitch ->
                   informers.shared.look(
-                      new Wanted(
+                      new ReplicaKey(
                           Set.copyOf(selected.keySet()), maxBytes, Optional.ofNullable(directory)),
                       this::replica,
                       onSwitch),

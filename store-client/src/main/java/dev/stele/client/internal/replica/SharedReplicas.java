@@ -22,10 +22,10 @@ import org.jspecify.annotations.Nullable;
 final class SharedReplicas {
   private static final Log LOG = Log.of(SharedReplicas.class);
 
-  private final Map<Wanted, Shared> open = new HashMap<>();
+  private final Map<ReplicaKey, Shared> open = new HashMap<>();
 
   /** Informers with equal values share a replica. */
-  record Wanted(Set<String> selections, long maxBytes, Optional<Path> directory) {}
+  record ReplicaKey(Set<String> selections, long maxBytes, Optional<Path> directory) {}
 
   /** One replica and its subscribers. */
   private static final class Shared {
@@ -51,7 +51,9 @@ final class SharedReplicas {
    * @param onState receives states one at a time; if several are pending, only the newest
    */
   Look look(
-      Wanted wanted, Supplier<DefaultReplicaBuilder> draft, Consumer<DefaultReplicaView> onState) {
+      ReplicaKey wanted,
+      Supplier<DefaultReplicaBuilder> draft,
+      Consumer<DefaultReplicaView> onState) {
     synchronized (this) {
       Shared shared = open.computeIfAbsent(wanted, first -> new Shared(draft.get()));
       shared.users++;
@@ -70,7 +72,7 @@ final class SharedReplicas {
 
   /** An informer's subscription to a replica. */
   final class Look {
-    private final Wanted wanted;
+    private final ReplicaKey wanted;
     private final Shared shared;
     private final boolean isFirst;
     private final Consumer<DefaultReplicaView> onState;
@@ -78,7 +80,7 @@ final class SharedReplicas {
     private boolean closed;
 
     private Look(
-        Wanted wanted, Shared shared, boolean isFirst, Consumer<DefaultReplicaView> onState) {
+        ReplicaKey wanted, Shared shared, boolean isFirst, Consumer<DefaultReplicaView> onState) {
       this.wanted = wanted;
       this.shared = shared;
       this.isFirst = isFirst;

@@ -15,14 +15,14 @@ final class BakeClock {
   private final long epoch;
   private final long token;
   private final long revision;
-  private Heard last = Heard.NOTHING;
+  private WatcherHealth last = WatcherHealth.NOTHING;
   private long lastNanos;
   private long bakedNanos;
   private long lateNanos;
   private long checkingNanos;
 
   /** What is known of the watchers and their health. */
-  enum Heard {
+  enum WatcherHealth {
     /** Enough watchers have applied the body and are healthy. */
     YES,
     /**
@@ -59,12 +59,13 @@ final class BakeClock {
    * @param askedNanos when the query was sent. The response says nothing about the time since,
    *     during which this process may have been paused
    */
-  void hear(Heard now, long askedNanos, long nowNanos) {
-    long since = last == Heard.NOTHING ? 0 : Math.min(nowNanos - lastNanos, LONGEST_GAP_NANOS);
+  void hear(WatcherHealth now, long askedNanos, long nowNanos) {
+    long since =
+        last == WatcherHealth.NOTHING ? 0 : Math.min(nowNanos - lastNanos, LONGEST_GAP_NANOS);
     switch (now) {
       case YES, CHECKING -> {
         bakedNanos = bakedAt(askedNanos);
-        checkingNanos = now == Heard.YES ? 0 : checkingNanos + since;
+        checkingNanos = now == WatcherHealth.YES ? 0 : checkingNanos + since;
       }
       case NOT_YET -> {
         // The bake time must be continuous. A flapping ring eventually counts as late.
@@ -82,7 +83,7 @@ final class BakeClock {
 
   /** The ring's bake time if a query sent at this time returns YES. */
   long bakedAt(long askedNanos) {
-    boolean baking = last == Heard.YES || last == Heard.CHECKING;
+    boolean baking = last == WatcherHealth.YES || last == WatcherHealth.CHECKING;
     return bakedNanos + (baking ? Math.min(askedNanos - lastNanos, LONGEST_GAP_NANOS) : 0);
   }
 

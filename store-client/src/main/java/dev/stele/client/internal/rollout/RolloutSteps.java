@@ -20,7 +20,7 @@ import dev.stele.client.internal.background.BackgroundSteps;
 import dev.stele.client.internal.concurrent.Scheduler;
 import dev.stele.client.internal.controller.ControlKind;
 import dev.stele.client.internal.controller.WorkThreads;
-import dev.stele.client.internal.rollout.BakeClock.Heard;
+import dev.stele.client.internal.rollout.BakeClock.WatcherHealth;
 import dev.stele.client.internal.rollout.RolloutRecords.StoredRing;
 import dev.stele.client.kind.Kinds;
 import dev.stele.client.kind.Rollout;
@@ -172,7 +172,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     Answer answer = ask(steps.ring(), steps.revision());
     long answeredNanos = time.nanoTime();
     HealthProbe running = turn.probe;
-    if (answer.heard() == Heard.YES) {
+    if (answer.heard() == WatcherHealth.YES) {
       boolean baked = turn.clock.bakedAt(askedNanos) >= plan.bake().toNanos();
       answer = check(turn, new Step(name, steps.ring().key(), steps.revision()), baked);
     } else if (running != null) {
@@ -187,13 +187,14 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     if (answer.ending() == Ending.DONE) {
       return steps.next();
     }
-    if (answer.heard() != Heard.YES && turn.clock.lateNanos() >= plan.deadline().toNanos()) {
+    if (answer.heard() != WatcherHealth.YES
+        && turn.clock.lateNanos() >= plan.deadline().toNanos()) {
       forget(name);
       String why = ApplicationCode.text(answer.why()) + ", after " + plan.deadline();
       return plan.late() == Late.PAUSE ? steps.pause(why) : steps.fail(why);
     }
     long pause = PAUSE.toNanos() - (time.nanoTime() - askedNanos);
-    if (answer.heard() == Heard.YES) {
+    if (answer.heard() == WatcherHealth.YES) {
       pause = Math.min(pause, plan.bake().toNanos() - turn.clock.bakedAt(time.nanoTime()));
     }
     // The controller's status lists a failing health check among the stuck keys.
@@ -216,13 +217,13 @@ public final class RolloutSteps implements Reconciler<Rollout> {
    *
    * @param why the reason if it is not YES
    */
-  private record Answer(Heard heard, Ending ending, String why) {
-    static Answer of(Heard heard, String why) {
+  private record Answer(WatcherHealth heard, Ending ending, String why) {
+    static Answer of(WatcherHealth heard, String why) {
       return new Answer(heard, Ending.NONE, why);
     }
 
     static Answer no(String why) {
-      return new Answer(Heard.NOT_YET, Ending.REFUSED, why);
+      return new Answer(WatcherHealth.NOT_YET, Ending.REFUSED, why);
     }
   }
 
@@ -237,7 +238,7 @@ public final class RolloutSteps implements Reconciler<Rollout> {
                       .count(ring.watchers())
                       .timeout(HOLD)));
     } catch (UnavailableException | LimitExceededException silence) {
-      return Answer.of(Heard.NOTHING, silence.getMessage());
+      return Answer.of(WatcherHealth.NOTHING, silence.getMessage());
     }
     boolean undecided = false;
     for (Watcher watcher : report.watchers()) {
@@ -251,10 +252,11 @@ public final class RolloutSteps implements Reconciler<Rollout> {
     return switch (report.outcome()) {
       case APPLIED, LAGGING, REFUSED ->
           report.applied() && !undecided
-              ? Answer.of(Heard.YES, "")
-              : Answer.of(Heard.NOT_YET, tooFew(ring, report));
+              ? Answer.of(WatcherHealth.YES, "")
+              : Answer.of(WatcherHealth.NOT_YET, tooFew(ring, report));
       case INCOMPLETE ->
-          Answer.of(Heard.NOTHING, "could not query " + String.join(", ", report.unheardNodes()));
+          Answer.of(
+              WatcherHealth.NOTHING, "could not query " + String.join(", ", report.unheardNodes()));
     };
   }
 
@@ -303,19 +305,19 @@ public final class RolloutSteps implements Reconciler<Rollout> {
       if (probe.hangs()) {
         turn.steps.failed("run " + what, "it has not returned for more than a minute");
       }
-      return Answer.of(Heard.CHECKING, what + " has not returned");
+      return Answer.of(WatcherHealth.CHECKING, what + " has not returned");
     }
     turn.probe = null;
     Verdict verdict = outcome.get().value();
     if (verdict == null) {
       Throwable failure = Objects.requireNonNull(outcome.get().failure());
       turn.steps.failed("run " + what, failure);
-      return Answer.of(Heard.NOT_YET, what + " threw " + failure);
+      return Answer.of(WatcherHealth.NOT_YET, what + " threw " + failure);
     }
     turn.steps.succeeded("run " + what);
     return verdict
         .refusal()
         .map(why -> Answer.no("the health check refuses " + step.ring() + ": " + why))
-        .orElse(new Answer(Heard.YES, probe.isDecisive() ? Ending.DONE : Ending.NONE, ""));
+        .orElse(new Answer(WatcherHealth.YES, probe.isDecisive() ? Ending.DONE : Ending.NONE, ""));
   }
 }

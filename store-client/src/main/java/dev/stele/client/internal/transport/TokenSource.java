@@ -41,15 +41,15 @@ public final class TokenSource implements ClientInterceptor {
   private final @Nullable Path file;
   private final LongSupplier nanoTime;
   private final AtomicLong readNanos;
-  private volatile Shown shown;
+  private volatile NumberedToken shown;
 
   /**
    * @param number counts the tokens that this client has had
    */
-  private record Shown(AccessToken token, int number) {}
+  private record NumberedToken(AccessToken token, int number) {}
 
   private TokenSource(AccessToken token, @Nullable Path file, LongSupplier nanoTime) {
-    this.shown = new Shown(token, 0);
+    this.shown = new NumberedToken(token, 0);
     this.file = file;
     this.nanoTime = nanoTime;
     this.readNanos = new AtomicLong(nanoTime.getAsLong());
@@ -106,11 +106,11 @@ public final class TokenSource implements ClientInterceptor {
   }
 
   private void refresh(Path source) {
-    Shown before = shown;
+    NumberedToken before = shown;
     try {
       AccessToken next = read(source);
       if (!next.equals(before.token())) {
-        shown = new Shown(next, before.number() + 1);
+        shown = new NumberedToken(next, before.number() + 1);
       }
     } catch (IllegalArgumentException unusable) {
       LOG.atWarn()

@@ -37,7 +37,7 @@ public final class Watches implements AutoCloseable {
   private final Scheduler scheduler;
   private final Executor executor;
   private final Duration patience;
-  private final Map<Road, WatchConnection> connections = new ConcurrentHashMap<>();
+  private final Map<Route, WatchConnection> connections = new ConcurrentHashMap<>();
   private final AtomicInteger count = new AtomicInteger();
   private final Incarnations incarnations;
   private boolean closed;
@@ -49,7 +49,7 @@ public final class Watches implements AutoCloseable {
    * @param stay whether a node without a leader is acceptable. Such watches have their own
    *     connection, because the others leave a node that has lost its leader
    */
-  private record Road(@Nullable EndpointConnection only, boolean stay) {}
+  private record Route(@Nullable EndpointConnection only, boolean stay) {}
 
   /**
    * The watches of one client, with their own connections.
@@ -153,8 +153,8 @@ public final class Watches implements AutoCloseable {
   private synchronized WatchConnection connectionOn(WatchSpec spec) {
     EndpointConnection only = spec.endpoint() == null ? null : endpoints.at(spec.endpoint());
     return connections.computeIfAbsent(
-        new Road(only, spec.stay()),
-        road ->
+        new Route(only, spec.stay()),
+        route ->
             new WatchConnection(
                 epochs,
                 scheduler,

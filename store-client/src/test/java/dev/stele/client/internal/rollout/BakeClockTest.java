@@ -3,7 +3,7 @@ package dev.stele.client.internal.rollout;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.stele.client.internal.rollout.BakeClock.Heard;
+import dev.stele.client.internal.rollout.BakeClock.WatcherHealth;
 import org.junit.jupiter.api.Test;
 
 /** Silence neither bakes nor is late. */
@@ -12,58 +12,58 @@ final class BakeClockTest {
 
   private final BakeClock clock = new BakeClock(1, 7, 20);
 
-  private void hear(Heard heard, int second) {
+  private void hear(WatcherHealth heard, int second) {
     clock.hear(heard, second * SECOND, second * SECOND);
   }
 
   @Test
   void processPauseAfterACheckDoesNotCount() {
-    hear(Heard.YES, 100);
-    clock.hear(Heard.YES, 101 * SECOND, 106 * SECOND);
+    hear(WatcherHealth.YES, 100);
+    clock.hear(WatcherHealth.YES, 101 * SECOND, 106 * SECOND);
     assertThat(clock.bakedNanos()).isEqualTo(SECOND);
   }
 
   @Test
   void onlyTimeBetweenTwoPassingChecksCountsAsBakeTime() {
-    hear(Heard.YES, 100);
-    hear(Heard.YES, 102);
-    hear(Heard.NOTHING, 104);
-    hear(Heard.YES, 106);
-    hear(Heard.YES, 107);
+    hear(WatcherHealth.YES, 100);
+    hear(WatcherHealth.YES, 102);
+    hear(WatcherHealth.NOTHING, 104);
+    hear(WatcherHealth.YES, 106);
+    hear(WatcherHealth.YES, 107);
     assertThat(clock.bakedNanos()).isEqualTo(3 * SECOND);
-    hear(Heard.YES, 1_000);
+    hear(WatcherHealth.YES, 1_000);
     assertThat(clock.bakedNanos()).as("nobody looked for so long").isEqualTo(13 * SECOND);
-    hear(Heard.NOT_YET, 1_001);
+    hear(WatcherHealth.NOT_YET, 1_001);
     assertThat(clock.bakedNanos()).isZero();
   }
 
   @Test
   void flappingCheckAccumulatesLateTime() {
-    hear(Heard.NOT_YET, 100);
+    hear(WatcherHealth.NOT_YET, 100);
     assertThat(clock.lateNanos()).isZero();
-    hear(Heard.NOT_YET, 103);
-    hear(Heard.YES, 104);
-    hear(Heard.NOT_YET, 105);
-    hear(Heard.NOTHING, 106);
-    hear(Heard.NOT_YET, 109);
+    hear(WatcherHealth.NOT_YET, 103);
+    hear(WatcherHealth.YES, 104);
+    hear(WatcherHealth.NOT_YET, 105);
+    hear(WatcherHealth.NOTHING, 106);
+    hear(WatcherHealth.NOT_YET, 109);
     assertThat(clock.lateNanos()).isEqualTo(4 * SECOND);
   }
 
   @Test
   void slowPassingCheckCountsAsBakeTime() {
-    hear(Heard.CHECKING, 100);
-    hear(Heard.CHECKING, 104);
+    hear(WatcherHealth.CHECKING, 100);
+    hear(WatcherHealth.CHECKING, 104);
     assertThat(clock.lateNanos()).isEqualTo(4 * SECOND);
-    hear(Heard.YES, 105);
+    hear(WatcherHealth.YES, 105);
     assertThat(clock.bakedNanos()).isEqualTo(5 * SECOND);
     assertThat(clock.lateNanos()).isZero();
   }
 
   @Test
   void slowFailingCheckCountsTowardTheDeadline() {
-    hear(Heard.CHECKING, 100);
-    hear(Heard.CHECKING, 104);
-    hear(Heard.NOT_YET, 105);
+    hear(WatcherHealth.CHECKING, 100);
+    hear(WatcherHealth.CHECKING, 104);
+    hear(WatcherHealth.NOT_YET, 105);
     assertThat(clock.bakedNanos()).isZero();
     assertThat(clock.lateNanos()).isEqualTo(5 * SECOND);
   }

@@ -109,7 +109,7 @@ final class EtcdAuth {
   }
 
   private CallResult<AuthenticateResponse> result(
-      TokenCallers.Shown shown, AuthenticateRequest request, Connection connection) {
+      TokenCallers.Check shown, AuthenticateRequest request, Connection connection) {
     if (shown instanceof TokenCallers.Known known) {
       String owner = known.caller().name();
       return owner.equals(Principal.TOKEN + request.getName())

@@ -30,7 +30,7 @@ import dev.stele.server.request.ReadExecutor.SnapshotStep;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
-import dev.stele.server.transport.call.Pieces;
+import dev.stele.server.transport.call.ChunkedResponse;
 import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.List;
@@ -88,7 +88,7 @@ public final class EtcdKv {
 
   private ResponseEncoder encoder(Call call, StateStore.Snapshot snapshot) {
     return new ResponseEncoder(
-        snapshot, counts, LargeResponses.readyBytes(call, Pieces.USUAL_BYTES));
+        snapshot, counts, LargeResponses.readyBytes(call, ChunkedResponse.USUAL_BYTES));
   }
 
   KeySelection selection(RangeRequest request) {

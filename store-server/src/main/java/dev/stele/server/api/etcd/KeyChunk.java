@@ -11,7 +11,7 @@ import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.Position;
 import dev.stele.server.core.view.EtcdReader;
 import dev.stele.server.port.StateStore;
-import dev.stele.server.transport.call.Pieces;
+import dev.stele.server.transport.call.ChunkedResponse;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,8 +19,9 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Consecutive elements of a repeated {@code KeyValue} field: at most {@link Pieces#USUAL_BYTES}, or
- * one larger value. The keys were selected and measured by their heads, and are read when needed.
+ * Consecutive elements of a repeated {@code KeyValue} field: at most {@link
+ * ChunkedResponse#USUAL_BYTES}, or one larger value. The keys were selected and measured by their
+ * heads, and are read when needed.
  */
 final class KeyChunk implements Encoding.Part {
   private static final int OBJECT_BYTES = 96;
@@ -130,7 +131,7 @@ final class KeyChunk implements Encoding.Part {
 
     void add(EtcdHead head) {
       int size = Encoding.fieldBytes(shape.field(), KeyValues.sizeBytes(head, shape.withValues()));
-      if (sizeBytes + size > Pieces.USUAL_BYTES) {
+      if (sizeBytes + size > ChunkedResponse.USUAL_BYTES) {
         endChunk();
       }
       if (shape.isScan() && keys.size() == 2) {

@@ -15,7 +15,7 @@ import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.CallLimits;
-import dev.stele.server.transport.call.Pieces;
+import dev.stele.server.transport.call.ChunkedResponse;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -64,15 +64,15 @@ final class LargeResponses {
               + " bytes, but a gRPC message is limited to 2 GiB: set a limit and read in pages");
     }
     Runnable release = retain(call, response.retainedBytes(), oldestRevision);
-    return new Pieces.Answer<>(new Reader(call, response, reported, release));
+    return new ChunkedResponse.Answer<>(new Reader(call, response, reported, release));
   }
 
   /** How much of a response that needs {@code bytes} may be read before the client asks for it. */
   static long readyBytes(Call call, long bytes) {
     boolean fits =
         bytes <= CallLimits.FREE_RESPONSE_BYTES
-            || call.memory().fits(Purpose.RESPONSE, Math.min(bytes, Pieces.USUAL_BYTES));
-    return fits ? Pieces.USUAL_BYTES : CallLimits.FREE_RESPONSE_BYTES;
+            || call.memory().fits(Purpose.RESPONSE, Math.min(bytes, ChunkedResponse.USUAL_BYTES));
+    return fits ? ChunkedResponse.USUAL_BYTES : CallLimits.FREE_RESPONSE_BYTES;
   }
 
   /**
@@ -96,11 +96,11 @@ final class LargeResponses {
   }
 
   /** The pieces of {@code message}, for which the caller retains what it needs. */
-  Pieces pieces(Call call, Encoding message) {
+  ChunkedResponse pieces(Call call, Encoding message) {
     return new Reader(call, message, UnaryOperator.identity(), () -> {});
   }
 
-  private final class Reader implements Pieces {
+  private final class Reader implements ChunkedResponse {
     private final Call call;
     private final UnaryOperator<Failure> reported;
     private final Runnable release;

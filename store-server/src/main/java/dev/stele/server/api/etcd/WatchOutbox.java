@@ -7,7 +7,7 @@ import dev.stele.server.memory.Reservation;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.call.CallRuntime;
-import dev.stele.server.transport.call.Pieces;
+import dev.stele.server.transport.call.ChunkedResponse;
 import dev.stele.server.transport.call.ResponseStream;
 import dev.stele.server.watch.LargeRevision;
 import dev.stele.server.watch.LargeRevision.Piece;
@@ -201,7 +201,7 @@ final class WatchOutbox {
     closed = true;
   }
 
-  private final class WholeRevision implements Pieces {
+  private final class WholeRevision implements ChunkedResponse {
     private final WatchResponse.Builder head;
     private final LargeRevision large;
     private final Size size;

@@ -83,7 +83,7 @@ public final class AwaitApplied {
   public CompletableFuture<CallResult<AwaitAppliedResponse>> awaitApplied(
       Call call, AwaitAppliedRequest request) {
     headers.checkRead(request.getHeader());
-    AppliedParser.Asked asked = AppliedParser.asked(request);
+    AppliedParser.Parsed asked = AppliedParser.asked(request);
     if (!unanswered.tryTake()) {
       return CallResult.now(
           Failure.of(
@@ -110,7 +110,7 @@ public final class AwaitApplied {
 
   /** Refuses kinds and revisions that do not exist. */
   private static void check(
-      StateStore.Snapshot snapshot, AwaitAppliedRequest request, AppliedParser.Asked asked) {
+      StateStore.Snapshot snapshot, AwaitAppliedRequest request, AppliedParser.Parsed asked) {
     AppliedParser.requireKnownKinds(request, snapshot);
     long revision = snapshot.meta().revision();
     if (asked.question().revision() > revision) {
@@ -125,7 +125,7 @@ public final class AwaitApplied {
   }
 
   private CompletableFuture<CallResult<AwaitAppliedResponse>> gather(
-      Call call, AwaitAppliedRequest request, AppliedParser.Asked asked) {
+      Call call, AwaitAppliedRequest request, AppliedParser.Parsed asked) {
     AppliedCall waiting = new AppliedCall(call, asked.question());
     ScatterGather.Scope scope =
         new ScatterGather.Scope(asked.filter(), request.getSelector(), context.nodes());

@@ -148,7 +148,7 @@ public final class FactsService {
   private static Function<Result, CallResult<TxnResponse>> answer(
       TxnRequest request, ResponseHeader header) {
     return ResponseMessages.answer(
-        Txn.Ran.class,
+        Txn.Executed.class,
         field -> FieldNames.inRequest(request, field),
         (ran, duplicate) -> response(request, header, ran, duplicate));
   }
@@ -174,7 +174,7 @@ public final class FactsService {
   }
 
   private static TxnResponse response(
-      TxnRequest request, ResponseHeader header, Txn.Ran ran, boolean duplicate) {
+      TxnRequest request, ResponseHeader header, Txn.Executed ran, boolean duplicate) {
     TxnResponse.Builder response =
         TxnResponse.newBuilder()
             .setHeader(header)

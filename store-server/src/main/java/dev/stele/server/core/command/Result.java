@@ -23,7 +23,7 @@ public sealed interface Result
         FormCluster.Formed,
         Put.Written,
         Delete.Deleted,
-        Txn.Ran,
+        Txn.Executed,
         IdempotentWrite.Answered,
         AcquireLease.Acquired,
         HandOverLease.HandedOver,

@@ -101,7 +101,7 @@ final class ResultCodec {
       write(refusal, out);
     } else {
       out.putByte(RAN);
-      write((Txn.Ran) result, out);
+      write((Txn.Executed) result, out);
     }
     return Bytes.wrap(out.finish());
   }
@@ -186,7 +186,7 @@ final class ResultCodec {
     return new Refusal(reason, field, message, details);
   }
 
-  private static void write(Txn.Ran ran, BinaryWriter out) {
+  private static void write(Txn.Executed ran, BinaryWriter out) {
     out.putVarint(ran.revision());
     out.putByte(ran.succeeded() ? 1 : 0);
     out.putVarint(ran.answers().size());
@@ -195,14 +195,14 @@ final class ResultCodec {
     }
   }
 
-  private static Txn.Ran readRan(BinaryReader in) throws MalformedException {
+  private static Txn.Executed readRan(BinaryReader in) throws MalformedException {
     long revision = in.readVarint();
     boolean succeeded = in.readByte() != 0;
     List<Operation.Answer> answers = new ArrayList<>();
     for (int left = in.readSize(); left > 0; left--) {
       answers.add(readAnswer(in));
     }
-    return new Txn.Ran(revision, succeeded, List.copyOf(answers));
+    return new Txn.Executed(revision, succeeded, List.copyOf(answers));
   }
 
   private static void write(Operation.Answer answer, BinaryWriter out) {

@@ -185,7 +185,7 @@ public record Txn(
 
   @Override
   public List<String> auditedChanges(Result result) {
-    Ran ran = (Ran) result;
+    Executed ran = (Executed) result;
     List<Operation> branch = ran.succeeded() ? then : orElse;
     List<String> changes = new ArrayList<>(0);
     for (int i = 0; i < branch.size(); i++) {
@@ -256,7 +256,8 @@ public record Txn(
    * @param succeeded whether all compares held
    * @param answers one for each operation of the branch that ran
    */
-  public record Ran(long revision, boolean succeeded, List<Answer> answers) implements Result {}
+  public record Executed(long revision, boolean succeeded, List<Answer> answers)
+      implements Result {}
 
   /** A branch while it runs. */
   private static final class Branch {
@@ -271,7 +272,8 @@ public record Txn(
     }
 
     Decision done(boolean succeeded) {
-      return changeSet.done(new Ran(changeSet.revisionAfter(), succeeded, List.copyOf(answers)));
+      return changeSet.done(
+          new Executed(changeSet.revisionAfter(), succeeded, List.copyOf(answers)));
     }
 
     Optional<Refusal> run(Operation operation) {

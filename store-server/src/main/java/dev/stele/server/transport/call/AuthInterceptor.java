@@ -23,7 +23,7 @@ import dev.stele.server.request.InFlightLimit;
 import dev.stele.server.request.Source;
 import dev.stele.server.transport.Connection;
 import dev.stele.server.transport.TlsAcceptor;
-import dev.stele.server.transport.call.TokenCallers.Shown;
+import dev.stele.server.transport.call.TokenCallers.Check;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.Grpc;
@@ -159,8 +159,8 @@ public final class AuthInterceptor implements ServerInterceptor {
       ServerCall<Q, R> call,
       Metadata headers,
       ServerCallHandler<Q, R> next,
-      @Nullable Shown token) {
-    Admission<Q, R> with(Shown shown) {
+      @Nullable Check token) {
+    Admission<Q, R> with(Check shown) {
       return new Admission<>(role, call, headers, next, shown);
     }
 
@@ -288,7 +288,7 @@ public final class AuthInterceptor implements ServerInterceptor {
   private <Q, R> ServerCall.Listener<Q> recognise(
       Admission<Q, R> admission, Connection connection) {
     ServerCall<Q, R> call = admission.call();
-    CompletableFuture<Shown> caller =
+    CompletableFuture<Check> caller =
         tokens.caller(
             String.valueOf(admission.headers().get(Credentials.TOKEN)),
             address(call),
@@ -297,7 +297,7 @@ public final class AuthInterceptor implements ServerInterceptor {
   }
 
   private <Q, R> ServerCall.Listener<Q> admit(
-      Admission<Q, R> admission, Connection connection, Shown shown) {
+      Admission<Q, R> admission, Connection connection, Check shown) {
     if (shown instanceof TokenCallers.Refused refused) {
       return refuse(admission.call(), refused.failure(), new Metadata());
     }

@@ -19,9 +19,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends one message in {@link Pieces}. A piece is read only when the client has consumed the
- * previous one and its memory is reserved. The call is aborted if the client takes longer than
- * {@link CallLimits#REPLY_TIME} for a piece. For JSON, the pieces are collected and sent together.
+ * Sends a {@link ChunkedResponse}. A piece is read only when the client has consumed the previous
+ * one and its memory is reserved. The call is aborted if the client takes longer than {@link
+ * CallLimits#REPLY_TIME} for a piece. For JSON, the pieces are collected and sent together.
  *
  * <p>Any thread may call its methods. Its state is confined to the connection's event loop.
  */
@@ -30,7 +30,7 @@ final class PieceWriter {
   private final CallControl control;
   private final CallRuntime runtime;
   private final Credential credential;
-  private final Pieces pieces;
+  private final ChunkedResponse pieces;
   private final Consumer<Optional<Failure>> onEnd;
 
   /** Null if the pieces are sent one by one. */
@@ -53,7 +53,7 @@ final class PieceWriter {
       CallControl control,
       CallRuntime runtime,
       Credential credential,
-      Pieces pieces,
+      ChunkedResponse pieces,
       Consumer<Optional<Failure>> onEnd) {
     this.call = call;
     this.control = control;

@@ -55,7 +55,7 @@ public final class ResponseStream {
   private boolean ended;
 
   /** Either a whole message or {@code pieces}. */
-  private record Queued(List<Bytes> parts, @Nullable Pieces pieces) {}
+  private record Queued(List<Bytes> parts, @Nullable ChunkedResponse pieces) {}
 
   ResponseStream(
       ServerCall<RequestBytes, ResponseBytes> call, CallControl control, CallRuntime runtime) {
@@ -202,7 +202,7 @@ public final class ResponseStream {
    * Sends one message in pieces. Until it is complete the stream is not ready, and later messages
    * are queued behind it. Then the method gets its usual ready callback.
    */
-  public synchronized void send(Pieces pieces) {
+  public synchronized void send(ChunkedResponse pieces) {
     if (ended) {
       connection().execute(pieces::close);
     } else if (writer != null) {

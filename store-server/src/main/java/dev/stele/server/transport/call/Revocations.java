@@ -10,10 +10,10 @@ import dev.stele.server.request.Credential;
 import dev.stele.server.request.Failure;
 import dev.stele.server.transport.Connection;
 import dev.stele.server.transport.ConnectionLimiter;
+import dev.stele.server.transport.call.TokenCallers.Check;
 import dev.stele.server.transport.call.TokenCallers.Ignored;
 import dev.stele.server.transport.call.TokenCallers.Known;
 import dev.stele.server.transport.call.TokenCallers.Refused;
-import dev.stele.server.transport.call.TokenCallers.Shown;
 import java.time.Clock;
 import java.util.Optional;
 import java.util.Set;
@@ -96,7 +96,7 @@ public final class Revocations {
    *
    * @param token the result of checking its token; null without one
    */
-  Credential credential(Connection connection, Caller caller, @Nullable Shown token) {
+  Credential credential(Connection connection, Caller caller, @Nullable Check token) {
     return new Admitted(connection, caller, token);
   }
 
@@ -121,10 +121,10 @@ public final class Revocations {
   private final class Admitted implements Credential {
     private final Connection connection;
     private final Caller caller;
-    private final @Nullable Shown token;
+    private final @Nullable Check token;
     private volatile Checked checked = new Checked(UNCHECKED, Optional.empty(), Long.MAX_VALUE);
 
-    Admitted(Connection connection, Caller caller, @Nullable Shown token) {
+    Admitted(Connection connection, Caller caller, @Nullable Check token) {
       this.connection = connection;
       this.caller = caller;
       this.token = token;
@@ -168,7 +168,7 @@ public final class Revocations {
         return new Checked(revision, Optional.of(Failure.of(Reason.FORBIDDEN, denial.get())), 0);
       }
       if (token instanceof Known known) {
-        Shown again = tokens.again(known, now.permissions(), connection.address());
+        Check again = tokens.again(known, now.permissions(), connection.address());
         if (again instanceof Refused refused) {
           return new Checked(revision, Optional.of(refused.failure()), 0);
         }

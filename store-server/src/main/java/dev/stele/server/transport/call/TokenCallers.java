@@ -99,7 +99,7 @@ public final class TokenCallers {
   }
 
   /** The result for a token that is presented before tokens are supported. */
-  static Shown unknowable() {
+  static Check unknowable() {
     return new Ignored(0);
   }
 
@@ -111,7 +111,7 @@ public final class TokenCallers {
    * @param from the caller's address
    * @param deadlineNanos on the node's ticker
    */
-  public CompletableFuture<Shown> caller(
+  public CompletableFuture<Check> caller(
       String header, @Nullable SocketAddress from, long deadlineNanos) {
     Optional<AccessToken> token = AccessToken.ofHeader(header);
     if (token.isEmpty()) {
@@ -137,7 +137,7 @@ public final class TokenCallers {
         : Optional.empty();
   }
 
-  private CompletableFuture<Shown> check(
+  private CompletableFuture<Check> check(
       AccessToken token, @Nullable SocketAddress from, long deadlineNanos) {
     // Unauthenticated callers must not crowd out reads that also wait for a quorum check.
     if (!checks.tryTake()) {
@@ -157,7 +157,7 @@ public final class TokenCallers {
     }
   }
 
-  private static Shown unexpected(Throwable thrown) {
+  private static Check unexpected(Throwable thrown) {
     log.atWarn().setCause(thrown).log("token verification failed unexpectedly");
     return new Refused(Failure.of(Reason.NO_QUORUM, "this node cannot verify tokens now"));
   }
@@ -203,7 +203,7 @@ public final class TokenCallers {
   }
 
   /** Rechecks an invalid token after a quorum check: a newer change may make it valid. */
-  private CompletableFuture<Shown> confirmed(
+  private CompletableFuture<Check> confirmed(
       Judged first,
       AccessToken token,
       @Nullable SocketAddress from,
@@ -232,7 +232,7 @@ public final class TokenCallers {
    * A cluster that is being secured serves callers whose JWTs it can't verify yet, as it did below
    * feature level 3.
    */
-  private Shown ignoredOrRefused(AccessToken token, @Nullable SocketAddress from, Bad bad) {
+  private Check ignoredOrRefused(AccessToken token, @Nullable SocketAddress from, Bad bad) {
     try (StateStore.Snapshot snapshot = store.snapshot()) {
       if (token.isJwt() && snapshot.permissions().ignoresJwts()) {
         accesses.ignored(host(from), bad.why());
@@ -246,7 +246,7 @@ public final class TokenCallers {
    * Revalidates a previously valid token against {@code permissions}: it is either known or
    * refused.
    */
-  Shown again(Known known, Permissions permissions, @Nullable SocketAddress from) {
+  Check again(Known known, Permissions permissions, @Nullable SocketAddress from) {
     Good before = known.good();
     if (before.issuer().isPresent() && before.issuer().equals(permissions.issuer(before.iss()))) {
       // Avoids reverifying the signatures of all streams whenever a grant changes.
@@ -285,10 +285,10 @@ public final class TokenCallers {
   }
 
   /** The result of checking a token. */
-  public sealed interface Shown {}
+  public sealed interface Check {}
 
   /** The token names a caller. */
-  public static final class Known implements Shown {
+  public static final class Known implements Check {
     private final AccessToken token;
     private final Good good;
 
@@ -319,8 +319,8 @@ public final class TokenCallers {
    *
    * @param authRevision the revision of the permissions under which the token is ignored
    */
-  public record Ignored(long authRevision) implements Shown {}
+  public record Ignored(long authRevision) implements Check {}
 
   /** The call must be refused. */
-  public record Refused(Failure failure) implements Shown {}
+  public record Refused(Failure failure) implements Check {}
 }

@@ -250,7 +250,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
         if (hasRoom(passed.message().length(), parsed, reserved)) {
           send(passed.message());
         }
-      } else if (answer instanceof Pieces.Answer<R> large) {
+      } else if (answer instanceof ChunkedResponse.Answer<R> large) {
         send(large.pieces());
       } else if (answer instanceof PeerFailure<R> passed) {
         close(passed.status(), passed.trailers());
@@ -301,7 +301,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
       grpc.close(Status.OK, trailers);
     }
 
-    private void send(Pieces pieces) {
+    private void send(ChunkedResponse pieces) {
       // From here on, the client sets the pace.
       stopClock(Status.Code.OK.name(), pieces.totalBytes());
       PieceWriter started =

@@ -2,7 +2,6 @@
 package dev.stele.server.boot.config;
 
 import dev.stele.server.GeneratedFile;
-import dev.stele.server.boot.config.ConfigFile.DefaultFile;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 

@@ -7,8 +7,8 @@ import dev.stele.server.common.AccessGuard;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.storage.MapStateStore;
+import dev.stele.server.transport.call.TokenCallers.Check;
 import dev.stele.server.transport.call.TokenCallers.Refused;
-import dev.stele.server.transport.call.TokenCallers.Shown;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Clock;
 import java.time.Duration;
@@ -51,7 +51,7 @@ final class TokenCallersTest {
     }
   }
 
-  private static Reason reason(CompletableFuture<Shown> caller) {
+  private static Reason reason(CompletableFuture<Check> caller) {
     return ((Refused) caller.getNow(null)).failure().reason();
   }
 
@@ -59,7 +59,7 @@ final class TokenCallersTest {
   void limitsUnknownTokensWaitingForQuorumCheck() {
     TokenCallers callers =
         new TokenCallers(store, new Gate(), accesses, Clock.systemUTC(), Runnable::run);
-    List<CompletableFuture<Shown>> strangers = new ArrayList<>();
+    List<CompletableFuture<Check>> strangers = new ArrayList<>();
     for (int i = 0; i < TokenCallers.CHECKS_MAX; i++) {
       strangers.add(callers.caller("Bearer stele_" + i, null, 0));
     }

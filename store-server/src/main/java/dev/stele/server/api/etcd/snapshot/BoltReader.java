@@ -40,7 +40,7 @@ final class BoltReader {
   /** A part of the file. */
   record Span(long offset, long bytes) {}
 
-  interface Visitor {
+  interface EntryConsumer {
     void visit(ByteString key, Span value) throws IOException;
   }
 
@@ -105,7 +105,7 @@ final class BoltReader {
   }
 
   /** Visits the keys of a bucket in order, once. Returns false if there is no such bucket. */
-  boolean forEach(ByteString name, Visitor visitor) throws IOException {
+  boolean forEach(ByteString name, EntryConsumer visitor) throws IOException {
     Span bucket = buckets.get(name);
     if (bucket == null) {
       return false;
@@ -157,7 +157,7 @@ final class BoltReader {
   /**
    * @param flags that every leaf element must have
    */
-  private void walk(Span node, int depth, int flags, Visitor visitor) throws IOException {
+  private void walk(Span node, int depth, int flags, EntryConsumer visitor) throws IOException {
     ByteBuffer header = read(within(node, 0, Bolt.HEADER_BYTES));
     short type = header.getShort(8);
     int count = Short.toUnsignedInt(header.getShort(10));

@@ -24,9 +24,9 @@ public final class AppliedParser {
 
   private AppliedParser() {}
 
-  public record Asked(AppliedQuestion question, WatcherFilter filter) {}
+  public record Parsed(AppliedQuestion question, WatcherFilter filter) {}
 
-  public static Asked asked(AwaitAppliedRequest request) {
+  public static Parsed asked(AwaitAppliedRequest request) {
     long revision = RequestFields.atLeastOne(request.getRevision(), "revision");
     WatcherFilter filter =
         WatcherFilter.parse(request.hasSelector(), request.getSelector(), request.getKey());
@@ -37,7 +37,7 @@ public final class AppliedParser {
           case PERCENT -> percent(request.getPercent());
           case NEED_NOT_SET -> new RequiredWatchers.All();
         };
-    return new Asked(new AppliedQuestion(revision, expected, need), filter);
+    return new Parsed(new AppliedQuestion(revision, expected, need), filter);
   }
 
   /** Refuses kinds of the selector that {@code view} does not know. */

@@ -12,7 +12,7 @@ import java.nio.file.Path;
  * waits until all processes are gone (they exit with this one), and deletes the directory.
  * Thread-safe.
  */
-final class Caretaker implements AutoCloseable {
+final class CleanupShell implements AutoCloseable {
   private static final String SCRIPT =
       """
       trap '' INT TERM HUP
@@ -39,7 +39,7 @@ final class Caretaker implements AutoCloseable {
   private final BufferedReader answers;
 
   /** Cleans up this directory. */
-  Caretaker(Path folder) throws IOException {
+  CleanupShell(Path folder) throws IOException {
     shell = new ProcessBuilder("sh", "-c", SCRIPT, "sh", folder.toString()).start();
     orders = shell.outputWriter(StandardCharsets.UTF_8);
     answers = shell.inputReader(StandardCharsets.UTF_8);

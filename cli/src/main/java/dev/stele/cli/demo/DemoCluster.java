@@ -21,7 +21,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
 /** The nodes and controllers of the demo. Closing it removes all of them. */
-final class Stage implements AutoCloseable {
+final class DemoCluster implements AutoCloseable {
   private static final int NODES = 3;
 
   /** From the first node's first port to the last node's last. */
@@ -29,7 +29,7 @@ final class Stage implements AutoCloseable {
 
   private final Path launcher;
   private final Path folder;
-  private final Caretaker caretaker;
+  private final CleanupShell cleanup;
   private final DevCluster cluster;
   private final List<ControllerProcess> controllers = new ArrayList<>();
   private final ExecutorService background = Executors.newSingleThreadExecutor();
@@ -37,10 +37,10 @@ final class Stage implements AutoCloseable {
   /**
    * @param secure whether the nodes use TLS, which gives authors names, and also serve etcd clients
    */
-  Stage(Terminal terminal, boolean secure) throws IOException {
+  DemoCluster(Terminal terminal, boolean secure) throws IOException {
     launcher = DevCluster.launcher(terminal);
     folder = Files.createTempDirectory("stele-demo");
-    caretaker = new Caretaker(folder);
+    cleanup = new CleanupShell(folder);
     DevPlan plan = DevPlan.create(folder.resolve("nodes"), NODES, FreePorts.findRow(PORTS));
     cluster =
         new DevCluster(
@@ -67,7 +67,7 @@ final class Stage implements AutoCloseable {
   /** Starts the nodes that don't run, and returns when they serve. */
   void startNodes() throws IOException, InterruptedException {
     for (NodeProcess node : cluster.start(List.of(), true, plan().secure())) {
-      caretaker.mind(node.pid());
+      cleanup.mind(node.pid());
     }
   }
 
@@ -106,7 +106,7 @@ final class Stage implements AutoCloseable {
   ControllerProcess startController(String name, Ledger ledger) throws IOException {
     Path log = folder.resolve(name + ".log");
     ControllerProcess started =
-        ControllerProcess.start(name, endpoints(), ledger, caretaker, launcher, log);
+        ControllerProcess.start(name, endpoints(), ledger, cleanup, launcher, log);
     controllers.add(started);
     return started;
   }
@@ -115,7 +115,7 @@ final class Stage implements AutoCloseable {
   public void close() throws IOException, InterruptedException {
     // Another interrupt, such as a second Ctrl-C, must not leave the cleanup half done.
     boolean interrupted = Thread.interrupted();
-    try (caretaker) {
+    try (cleanup) {
       controllers.forEach(ControllerProcess::end);
       background.shutdownNow();
       background.awaitTermination(DevCluster.STOP_BOUND.toSeconds(), TimeUnit.SECONDS);

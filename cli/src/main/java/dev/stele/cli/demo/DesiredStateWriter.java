@@ -13,7 +13,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /** Continuously changes the desired number of replicas of each service. */
-final class Wishes implements AutoCloseable {
+final class DesiredStateWriter implements AutoCloseable {
   /** How many services there are. */
   static final int SERVICES = 20;
 
@@ -28,7 +28,7 @@ final class Wishes implements AutoCloseable {
   private volatile long longestGapNanos;
   private volatile Optional<String> failure = Optional.empty();
 
-  Wishes(StoreClient store) {
+  DesiredStateWriter(StoreClient store) {
     this.store = store;
     writer.setDaemon(true);
   }
@@ -43,9 +43,9 @@ final class Wishes implements AutoCloseable {
     try {
       while (!enough) {
         String service = DemoController.SERVICES + "web-" + made % SERVICES;
-        DesiredState wish = DesiredState.replicas(1 + made / SERVICES % MOST_REPLICAS);
+        DesiredState desired = DesiredState.replicas(1 + made / SERVICES % MOST_REPLICAS);
         last.put(
-            service, Calls.await(store.facts().put(Keys.desired(service), wish)).modRevision());
+            service, Calls.await(store.facts().put(Keys.desired(service), desired)).modRevision());
         long now = System.nanoTime();
         longestGapNanos = Math.max(longestGapNanos, now - before);
         before = now;

@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>The methods run on an event loop, one at a time, and must not block.
  */
-public interface Pieces {
+public interface ChunkedResponse {
   /** The recommended size of a piece. */
   int USUAL_BYTES = 256 << 10;
 
@@ -41,5 +41,5 @@ public interface Pieces {
   void close();
 
   /** The answer of a unary handler whose response is sent in pieces. */
-  record Answer<R>(Pieces pieces) implements CallResult.Streamed<R> {}
+  record Answer<R>(ChunkedResponse pieces) implements CallResult.Streamed<R> {}
 }
