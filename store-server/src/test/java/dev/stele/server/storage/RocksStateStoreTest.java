@@ -55,18 +55,18 @@ final class RocksStateStoreTest extends StateStoreContract {
   @Test
   void aNewerFormatIsRefused() {
     store.close();
-    writeMeta(new byte[] {9, 1, 1, 1, 1});
+    writeMeta(new byte[] {10, 1, 1, 1, 1});
 
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
         .hasMessageContaining(directory.toString())
         .hasMessageContaining(
-            "it has format 9, but this version supports formats 4 to 8. Run the version that"
+            "it has format 10, but this version supports formats 4 to 9. Run the version that"
                 + " wrote it: a newer version");
     // The failed opening released the directory and changed nothing.
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("has format 9");
+        .hasMessageContaining("has format 10");
   }
 
   @Test
@@ -75,7 +75,7 @@ final class RocksStateStoreTest extends StateStoreContract {
     writeMeta(new byte[] {3, 1, 1, 1, 1});
     assertThatThrownBy(this::open)
         .isInstanceOf(StoreFault.class)
-        .hasMessageContaining("it has format 3, but this version supports formats 4 to 8")
+        .hasMessageContaining("it has format 3, but this version supports formats 4 to 9")
         .hasMessageContaining("a build from before");
   }
 
