@@ -647,14 +647,13 @@
           <version>${maven-antrun-plugin.version}</version>
           <executions>
             <execution>
-              <!-- Sets build.version to VERSION+COMMIT, or to VERSION outside a Git checkout. -->
+              <!-- Writes a manifest with VERSION+COMMIT, or with VERSION outside a Git checkout. -->
               <id>build-version</id>
               <phase>initialize</phase>
               <goals>
                 <goal>run</goal>
               </goals>
               <configuration>
-                <exportAntProperties>true</exportAntProperties>
                 <target>
                   <exec executable="git" failifexecutionfails="false" outputproperty="git.commit"
                         errorproperty="git.error" resultproperty="git.result">
@@ -664,6 +663,9 @@
                   <condition property="build.version" value="${project.version}+${git.commit}" else="${project.version}">
                     <equals arg1="${git.result}" arg2="0"/>
                   </condition>
+                  <manifest file="${project.build.directory}/version.mf">
+                    <attribute name="Implementation-Version" value="${build.version}"/>
+                  </manifest>
                 </target>
               </configuration>
             </execution>

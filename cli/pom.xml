@@ -222,9 +222,7 @@
                   <addClasspath>true</addClasspath>
                   <useUniqueVersions>false</useUniqueVersions>
                 </manifest>
-                <manifestEntries>
-                  <Implementation-Version>${build.version}</Implementation-Version>
-                </manifestEntries>
+                <manifestFile>${project.build.directory}/version.mf</manifestFile>
               </archive>
             </configuration>
           </execution>

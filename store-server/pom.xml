@@ -184,9 +184,7 @@
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
           <archive>
-            <manifestEntries>
-              <Implementation-Version>${build.version}</Implementation-Version>
-            </manifestEntries>
+            <manifestFile>${project.build.directory}/version.mf</manifestFile>
           </archive>
         </configuration>
       </plugin>
