@@ -7,7 +7,7 @@ import dev.stele.server.crash.Step.At;
 enum Mutant {
   PUBLISHES_WITHOUT_FLUSH(
       "and after the crash is",
-      Rules.rule("NO_FLUSH", At.entry("storage.RocksDatabase", "flush"), "RETURN")),
+      Rules.rule("NO_FLUSH", At.entry("storage.rocks.RocksDatabase", "flush"), "RETURN")),
   SETTLES_LESS_THAN_IT_SAYS(
       "the twin",
       Rules.rule(
@@ -18,7 +18,7 @@ enum Mutant {
       "the run failed",
       Rules.rule(
           "NOT_ATOMIC",
-          At.exit("storage.RocksDatabase$RocksOptions", "database"),
+          At.exit("storage.rocks.RocksDatabase$RocksOptions", "database"),
           "$!.setAtomicFlush(false)")),
   APPLIES_AGAIN(
       "took effect again",
