@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** RFC 9110 and RFC 9112, byte by byte. In the requests, ~ stands for CRLF. */
 final class Http1ConformanceTest {
@@ -181,10 +183,20 @@ final class Http1ConformanceTest {
         .endsWith("\r\n0\r\n\r\n");
   }
 
-  @Test
-  void halfClosedClientGetsMoreThanTheSocketBuffers() throws IOException {
-    Socket socket = open("GET /v1/openapi.json HTTP/1.1~Host: localhost~~".repeat(60));
-    socket.shutdownOutput();
-    assertThat(statuses(readAll(socket)).size()).isEqualTo(60);
+  /** The padding makes the requests longer than what the node reads at once. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 500})
+  void halfClosedClientGetsMoreThanTheSocketBuffers(int padding) throws IOException {
+    String request = "GET /v1/openapi.json HTTP/1.1~Host: localhost~Pad: " + "x".repeat(padding);
+    try (Socket socket = open((request + "~~").repeat(60))) {
+      socket.shutdownOutput();
+      // Small reads are slower than the node's writes, so its socket fills again and again.
+      ByteArrayOutputStream responses = new ByteArrayOutputStream();
+      byte[] part = new byte[64];
+      for (int read; (read = socket.getInputStream().read(part)) >= 0; ) {
+        responses.write(part, 0, read);
+      }
+      assertThat(statuses(responses.toString(UTF_8))).hasSize(60).containsOnly("200");
+    }
   }
 }

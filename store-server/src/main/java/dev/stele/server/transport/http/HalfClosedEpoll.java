@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport.http;
+
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.epoll.AbstractEpollStreamChannel;
+import io.grpc.netty.shaded.io.netty.channel.epoll.Native;
+import java.lang.reflect.Method;
+
+/**
+ * Works around a bug in Netty 4.2.17. A half-closed socket awaits no event, so Netty removes it
+ * from epoll, and never adds it again: the first write that fills the socket's buffer fails. Delete
+ * this class when {@code Http1ConformanceTest} passes without it.
+ */
+final class HalfClosedEpoll {
+  private HalfClosedEpoll() {}
+
+  /**
+   * Call on the event loop when the input has ended. The flag for edge triggering keeps the set of
+   * events from being empty, and does not make the loop spin after a reset.
+   */
+  static void keepRegistered(Channel channel) {
+    if (channel instanceof AbstractEpollStreamChannel && channel.isActive()) {
+      try {
+        Method setFlag =
+            AbstractEpollStreamChannel.class
+                .getSuperclass()
+                .getDeclaredMethod("setFlag", int.class);
+        setFlag.setAccessible(true);
+        setFlag.invoke(channel, Native.EPOLLET);
+      } catch (ReflectiveOperationException e) {
+        throw new IllegalStateException("cannot keep a half-closed connection in epoll", e);
+      }
+    }
+  }
+}
