@@ -411,7 +411,7 @@ public final class RatisNode implements EntryLog {
     }
   }
 
-  /** See {@link dev.stele.server.port.Candidacy#renounce}. */
+  /** See {@link dev.stele.server.port.Leadership.Candidacy#renounce}. */
   public void renounce() throws InterruptedException {
     renounced = true;
     if (started && !closing) {
