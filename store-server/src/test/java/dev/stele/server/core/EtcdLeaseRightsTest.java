@@ -116,6 +116,22 @@ final class EtcdLeaseRightsTest {
   }
 
   @Test
+  void aCallerCannotTakeOverALeaseWithoutKeys() {
+    start(5, "enforce");
+    String name = EtcdKeys.leaseName(ID + 1);
+    assertThat(as("alice", new AcquireLease(name, "etcd", 60_000, Bytes.EMPTY))).isEmpty();
+    LeaseRef lease = new LeaseRef(name, store.meta().revision());
+    EtcdTxn attach =
+        EtcdTxn.of(new EtcdStep.Put(Bytes.utf8("bob/b"), Bytes.EMPTY, ID + 1, false, false, false));
+
+    for (Command command :
+        List.of(new HandOverLease(lease, "bob"), new ReleaseLease(lease), attach)) {
+      assertThat(as("bob", command)).as("%s", command).contains(Reason.FORBIDDEN);
+    }
+    assertThat(as("alice", new ReleaseLease(lease))).isEmpty();
+  }
+
+  @Test
   void aCallerThatMayWriteEveryKeyCanRevoke() {
     LeaseRef lease = start(5, "enforce");
     assertThat(as("carol", new ReleaseLease(lease))).isEmpty();

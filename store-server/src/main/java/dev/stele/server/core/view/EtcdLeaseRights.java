@@ -48,14 +48,18 @@ public final class EtcdLeaseRights {
 
   /** Whether {@code caller} may renew, revoke or hand over the lease, or attach a key to it. */
   public static Verdict of(View view, Principal caller, Rights rights, String name) {
-    if (EtcdKeys.leaseId(name) == EtcdKeys.NO_LEASE
-        || ofAnyLease(view, rights) == Verdict.ALLOWED
-        || view.fact(Leases.key(name)).map(lease -> isOwner(caller, lease)).orElse(true)) {
+    Verdict ofAny = ofAnyLease(view, rights);
+    if (EtcdKeys.leaseId(name) == EtcdKeys.NO_LEASE || ofAny == Verdict.ALLOWED) {
       return Verdict.ALLOWED;
     }
-    if (view.meta().hasTenants()
-        && view.fact(Leases.key(name)).map(rights.tenants()::ownerOf).isPresent()) {
-      return ofAnyLease(view, rights);
+    Fact lease = view.fact(Leases.key(name)).orElse(null);
+    if (lease == null || isOwner(caller, lease)) {
+      return Verdict.ALLOWED;
+    }
+    boolean isOfTenant = view.meta().hasTenants() && rights.tenants().ownerOf(lease) != null;
+    // A caller that could take a new lease over could later delete the keys of its owner.
+    if (isOfTenant || (!lease.by().isEmpty() && view.leaseState(name).boundFacts() == 0)) {
+      return ofAny;
     }
     Verdict[] verdict = {Verdict.ALLOWED};
     view.scanBound(
@@ -70,6 +74,8 @@ public final class EtcdLeaseRights {
 
   /** Completes "CALLER may not". It names no key, because the caller may not know them. */
   public static String missing(String name) {
-    return "use lease " + name + ": another caller granted it, and it has keys of others";
+    return "use lease "
+        + name
+        + ": another caller granted it, and it has no keys or keys of others";
   }
 }
