@@ -2,6 +2,7 @@
 package dev.stele.server.core.auth;
 
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.MalformedException;
 import java.util.ArrayList;
@@ -28,11 +29,13 @@ sealed interface AuthRecord
   /**
    * {@code role/R}: what callers with the role {@code R} may do. Each line is a {@link Rule}.
    *
-   * @param rules 1 to {@link Limits#ROLE_MAX_RULES}
+   * @param rules up to {@link Limits#ROLE_MAX_RULES}; at least one below feature level 5
    */
   record Role(List<Rule> rules) implements AuthRecord {
-    static Role parse(Bytes body, boolean hasTenants) throws MalformedException {
-      return new Role(lines(body, Limits.ROLE_MAX_RULES, line -> Rule.parse(line, hasTenants)));
+    static Role parse(Bytes body, int featureLevel) throws MalformedException {
+      return body.length() == 0 && featureLevel >= FeatureLevels.ETCD_USERS
+          ? new Role(List.of())
+          : new Role(lines(body, Limits.ROLE_MAX_RULES, line -> Rule.parse(line, featureLevel)));
     }
   }
 

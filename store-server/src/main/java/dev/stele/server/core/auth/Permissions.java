@@ -112,7 +112,7 @@ public final class Permissions {
       Place its =
           place.orElseThrow(
               () -> new IllegalStateException(row.key() + " should have been refused"));
-      return with(its.name(), its.type().parse(fact.body(), true));
+      return with(its.name(), its.type().parse(fact.body(), Limits.FEATURE_LEVEL_MAX));
     } catch (MalformedException e) {
       throw new IllegalStateException(row.key() + " should have been refused", e);
     }
@@ -186,7 +186,7 @@ public final class Permissions {
               + " and mode of its kind");
     }
     try {
-      return placeViolation(place.get(), place.get().type().parse(body, hasTenants));
+      return placeViolation(place.get(), place.get().type().parse(body, featureLevel));
     } catch (MalformedException e) {
       return violation("body", e.getMessage());
     }
@@ -455,9 +455,9 @@ public final class Permissions {
         this.path = path;
       }
 
-      AuthRecord parse(Bytes body, boolean hasTenants) throws MalformedException {
+      AuthRecord parse(Bytes body, int featureLevel) throws MalformedException {
         return switch (this) {
-          case ROLE -> Role.parse(body, hasTenants);
+          case ROLE -> Role.parse(body, featureLevel);
           case TENANT -> Tenant.parse(body);
           case GRANT -> Grant.parse(body);
           case TOKEN -> Token.parse(body);

@@ -2,6 +2,7 @@
 package dev.stele.server.core.auth;
 
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
@@ -15,7 +16,7 @@ import java.util.Optional;
  * @param target {@code desired/prod/web} for one key; {@code desired/prod/} for all keys below;
  *     {@code /} for every key; {@code cluster} for the nodes and their administration; {@code
  *     watcher:NAME} for the reports of a named watcher, where a trailing {@code *} matches any
- *     suffix; {@code tenant:NAME} for the keys and etcd leases of a tenant
+ *     suffix; {@code tenant:NAME} for the keys and etcd leases of a tenant; or an {@link EtcdRange}
  */
 record Rule(Access access, String target) {
   private static final String EVERY_KEY = "/";
@@ -30,12 +31,11 @@ record Rule(Access access, String target) {
    * @throws MalformedException if {@code line} is not a rule; the message follows the text that
    *     identifies the line
    */
-  static Rule parse(String line, boolean hasTenants) throws MalformedException {
+  static Rule parse(String line, int featureLevel) throws MalformedException {
     for (Access access : Access.values()) {
       if (line.startsWith(access.verb())) {
         Rule rule = new Rule(access, line.substring(access.verb().length()));
-        Optional<String> violation =
-            hasTenants && rule.isTenant() ? Tenant.nameViolation(rule.tenant()) : rule.violation();
+        Optional<String> violation = rule.violation(featureLevel);
         if (violation.isPresent()) {
           throw new MalformedException(violation.get());
         }
@@ -45,7 +45,13 @@ record Rule(Access access, String target) {
     throw new MalformedException("is neither 'read TARGET' nor 'write TARGET'");
   }
 
-  private Optional<String> violation() {
+  private Optional<String> violation(int featureLevel) {
+    if (featureLevel >= FeatureLevels.TENANTS && isTenant()) {
+      return Tenant.nameViolation(tenant());
+    }
+    if (featureLevel >= FeatureLevels.ETCD_USERS && EtcdRange.parse(target).isPresent()) {
+      return Optional.empty();
+    }
     if (target.equals(EVERY_KEY) || isCluster()) {
       return Optional.empty();
     }
@@ -91,6 +97,10 @@ record Rule(Access access, String target) {
           : List.of(
               new KeyRange(Bytes.EMPTY, Optional.of(POLICIES.from())),
               new KeyRange(POLICIES.to().orElseThrow(), Optional.empty()));
+    }
+    Optional<EtcdRange> range = EtcdRange.parse(target);
+    if (range.isPresent()) {
+      return List.of(range.get().facts());
     }
     Bytes bytes = Bytes.utf8(target);
     return List.of(

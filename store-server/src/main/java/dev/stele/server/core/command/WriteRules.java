@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.auth.Access;
+import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.kind.BodyType;
 import dev.stele.server.core.kind.ClaimCodec;
 import dev.stele.server.core.kind.ClaimRecord;
@@ -15,6 +17,7 @@ import dev.stele.server.core.kind.PoolRecord;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Limits;
@@ -344,6 +347,12 @@ final class WriteRules {
     static Optional<Refusal> putRefusal(View view, Key key, String field) {
       // An export contains the marker, and must be importable.
       if (!view.meta().hasEtcd() || EtcdKeys.isCanonical(key) || key.equals(EtcdKeys.MARKER)) {
+        return Optional.empty();
+      }
+      // The leader adds the node that such a fact describes.
+      if (view.meta().featureLevel() >= FeatureLevels.ETCD_MEMBERS
+          && key.toString().startsWith(EtcdKeys.MEMBER_PREFIX)
+          && view.granted(view.caller()).cluster(Access.WRITE) != Rights.Verdict.REFUSED) {
         return Optional.empty();
       }
       return Optional.of(

@@ -22,6 +22,9 @@ public final class EtcdKeys {
   /** The fact that is put only to raise the revision. It lies outside {@link #ALL}. */
   public static final Key MARKER = Key.of(KindNames.ETCD + "/revision-marker");
 
+  /** With a node id, the key of the fact about that etcd member. It lies outside {@link #ALL}. */
+  public static final String MEMBER_PREFIX = KindNames.ETCD + "/member/";
+
   /** The names of all etcd leases start with this. */
   public static final String LEASE_PREFIX = KindNames.ETCD + "/";
 

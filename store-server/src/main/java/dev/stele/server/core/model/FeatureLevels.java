@@ -56,7 +56,9 @@ public final class FeatureLevels {
   /** Changes no rule of the state. Log entries may carry the trace contexts of their commands. */
   public static final int TRACES = 4;
 
-  /** A caller can use an etcd lease only if it granted it, or may write all keys on it. */
+  /**
+   * A caller can use an etcd lease only if it granted it, or it has keys and may write them all.
+   */
   public static final int ETCD_LEASE_OWNERS = 5;
 
   /** The log accepts etcd transactions up to {@link EtcdLimits#CEILING}. */
@@ -64,6 +66,12 @@ public final class FeatureLevels {
 
   /** The facts {@code stele-auth/tenant/NAME} define tenants, and rules can name them. */
   public static final int TENANTS = 5;
+
+  /** Facts under {@link EtcdKeys#MEMBER_PREFIX} complete etcd's member list. */
+  public static final int ETCD_MEMBERS = 5;
+
+  /** Roles may be empty, and rules may name ranges of etcd keys. */
+  public static final int ETCD_USERS = 5;
 
   private FeatureLevels() {}
 }
