@@ -148,7 +148,9 @@ public final class EtcdTls implements ServerTls {
 
   @Override
   public SSLEngine serverEngine(String... application) {
-    return TlsContext.serverEngine(loaded.keys(), (chain, handshake) -> check(chain), application);
+    boolean needsCertificate = node.isByHost() && clientCa.isPresent();
+    return TlsContext.serverEngine(
+        loaded.keys(), (chain, handshake) -> check(chain), needsCertificate, application);
   }
 
   private void check(X509Certificate[] chain) throws CertificateProblem {
@@ -186,7 +188,7 @@ public final class EtcdTls implements ServerTls {
         certificate.getNotAfter().toInstant());
   }
 
-  private static Optional<String> commonName(X509Certificate certificate) {
+  static Optional<String> commonName(X509Certificate certificate) {
     try {
       List<Object> names =
           new LdapName(certificate.getSubjectX500Principal().getName())

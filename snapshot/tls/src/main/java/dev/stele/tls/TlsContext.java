@@ -75,12 +75,12 @@ public final class TlsContext implements ServerTls {
 
   private volatile Optional<CertificateProblem> problem = Optional.empty();
 
-  /** The identity that this node's certificate must have. */
-  private record NodeName(String cluster, String id) {
-    CertificateName name() {
-      return CertificateName.node(cluster, id);
-    }
-  }
+  /**
+   * The identity that this node's certificate must have.
+   *
+   * @param isByHost whether certificates identify nodes by their hosts: see {@link HostNodeIds}
+   */
+  private record NodeName(String cluster, String id, boolean isByHost) {}
 
   /**
    * The contents of the files.
@@ -106,13 +106,30 @@ public final class TlsContext implements ServerTls {
    * @param fingerprint its certificate's fingerprint
    * @param keyFingerprint its public key's fingerprint
    * @param expires when its certificate expires
+   * @param nodeHosts the hosts whose nodes it may be, where certificates identify nodes by those
    */
   public record Peer(
       CertificateName name,
       Optional<String> node,
       String fingerprint,
       String keyFingerprint,
-      Instant expires) {}
+      Instant expires,
+      List<String> nodeHosts) {
+    /** A peer that is identified by its name alone. */
+    public Peer(
+        CertificateName name,
+        Optional<String> node,
+        String fingerprint,
+        String keyFingerprint,
+        Instant expires) {
+      this(name, node, fingerprint, keyFingerprint, expires, List.of());
+    }
+
+    /** Whether its certificate allows it to be the node {@code id}. */
+    public boolean mayBe(String id) {
+      return node.equals(Optional.of(id)) || HostNodeIds.matches(id, nodeHosts);
+    }
+  }
 
   private TlsContext(TlsFiles files, Optional<NodeName> self, Clock clock)
       throws CertificateProblem {
@@ -131,7 +148,22 @@ public final class TlsContext implements ServerTls {
    */
   public static TlsContext ofNode(TlsFiles files, String cluster, String id, Clock clock)
       throws CertificateProblem {
-    return new TlsContext(files, Optional.of(new NodeName(cluster, id)), clock);
+    return new TlsContext(files, Optional.of(new NodeName(cluster, id, false)), clock);
+  }
+
+  /**
+   * The same for certificates like etcd's. A node's certificate is valid for its host, a client is
+   * named by its common name, and every caller must present a certificate.
+   *
+   * @param id from {@link HostNodeIds}, like the ids of all other nodes
+   */
+  public static TlsContext ofHostNode(TlsFiles files, String cluster, String id, Clock clock)
+      throws CertificateProblem {
+    return new TlsContext(files, Optional.of(new NodeName(cluster, id, true)), clock);
+  }
+
+  boolean isByHost() {
+    return self.filter(NodeName::isByHost).isPresent();
   }
 
   /**
@@ -245,7 +277,7 @@ public final class TlsContext implements ServerTls {
         files.key().orElseThrow());
     Authorities.checkDates(own, clock.instant());
     if (self.isPresent()) {
-      requireName(own, self.get().name());
+      requireNode(own, self.get().id());
       requireUsage(own, KeyUsage.SERVER_AUTH, "a node needs to accept connections");
       requireUsage(own, KeyUsage.CLIENT_AUTH, "a node needs to call the other nodes");
       X509Certificate[] chain = read.chain().toArray(X509Certificate[]::new);
@@ -291,8 +323,17 @@ public final class TlsContext implements ServerTls {
     }
   }
 
-  private static void requireName(X509Certificate certificate, CertificateName needed)
-      throws CertificateProblem {
+  private void requireNode(X509Certificate certificate, String id) throws CertificateProblem {
+    if (isByHost()) {
+      List<String> hosts = CertificateName.hosts(certificate);
+      if (!HostNodeIds.matches(id, hosts)) {
+        throw new CertificateProblem(
+            "the certificate of %s is for the hosts %s, but must be for the host in the peer URL of node %s"
+                .formatted(CertificateName.display(certificate), hosts, id));
+      }
+      return;
+    }
+    CertificateName needed = CertificateName.node(self.orElseThrow().cluster(), id);
     if (!CertificateName.of(certificate).equals(Optional.of(needed))) {
       throw new CertificateProblem(
           "the certificate is for %s, but must be for %s"
@@ -372,22 +413,27 @@ public final class TlsContext implements ServerTls {
   }
 
   /**
-   * Creates the server-side engine for an incoming connection. A client certificate is optional.
-   * Each engine has its own SSL context, which prevents session resumption: that would skip
-   * certificate validation.
+   * Creates the server-side engine for an incoming connection. A client certificate is optional,
+   * except after {@link #ofHostNode}. Each engine has its own SSL context, which prevents session
+   * resumption: that would skip certificate validation.
    *
    * @param application the allowed application protocols (ALPN); empty: any
    */
   @Override
   public SSLEngine serverEngine(String... application) {
-    return serverEngine(keys(), (chain, handshake) -> checkCaller(chain), application);
+    return serverEngine(keys(), (chain, handshake) -> checkCaller(chain), isByHost(), application);
   }
 
-  static SSLEngine serverEngine(KeyManager keys, Check clients, String... application) {
+  static SSLEngine serverEngine(
+      KeyManager keys, Check clients, boolean needsCertificate, String... application) {
     SSLEngine engine = context(keys, new Trust(clients, NOBODY)).createSSLEngine();
     engine.setUseClientMode(false);
     SSLParameters parameters = parameters(engine.getSupportedCipherSuites(), CLIENTS_PROTOCOLS);
-    parameters.setWantClientAuth(true);
+    if (needsCertificate) {
+      parameters.setNeedClientAuth(true);
+    } else {
+      parameters.setWantClientAuth(true);
+    }
     parameters.setApplicationProtocols(application);
     engine.setSSLParameters(parameters);
     return engine;
@@ -456,7 +502,7 @@ public final class TlsContext implements ServerTls {
   public Optional<Peer> peer(SSLSession session) {
     try {
       Certificate[] shown = session.getPeerCertificates();
-      return peer((X509Certificate) shown[0]);
+      return peer(Arrays.copyOf(shown, shown.length, X509Certificate[].class));
     } catch (SSLPeerUnverifiedException none) {
       return Optional.empty();
     }
@@ -464,11 +510,13 @@ public final class TlsContext implements ServerTls {
 
   /** This side's identity as peers see it; empty if it has no certificate. */
   public Optional<Peer> own() {
-    return loaded.chain().stream().findFirst().flatMap(this::peer);
+    List<X509Certificate> chain = loaded.chain();
+    return chain.isEmpty() ? Optional.empty() : peer(chain.toArray(X509Certificate[]::new));
   }
 
-  private Optional<Peer> peer(X509Certificate certificate) {
-    return CertificateName.of(certificate)
+  private Optional<Peer> peer(X509Certificate[] chain) {
+    X509Certificate certificate = chain[0];
+    return name(certificate)
         .map(
             name ->
                 new Peer(
@@ -476,7 +524,30 @@ public final class TlsContext implements ServerTls {
                     nodeId(name),
                     CertificateName.fingerprint(certificate),
                     CertificateName.keyFingerprint(certificate),
-                    certificate.getNotAfter().toInstant()));
+                    certificate.getNotAfter().toInstant(),
+                    nodeHosts(chain)));
+  }
+
+  private Optional<CertificateName> name(X509Certificate certificate) {
+    return CertificateName.of(certificate)
+        .or(
+            () ->
+                EtcdTls.commonName(certificate)
+                    .filter(any -> isByHost())
+                    .map(name -> new CertificateName(EtcdTls.SCHEME + name)));
+  }
+
+  /** Clients often share the nodes' CA, but their certificates are not valid for a server. */
+  private List<String> nodeHosts(X509Certificate[] chain) {
+    List<String> hosts = isByHost() ? CertificateName.hosts(chain[0]) : List.of();
+    try {
+      if (!hosts.isEmpty()) {
+        loaded.nodes().checkServer(chain, clock.instant());
+      }
+      return hosts;
+    } catch (CertificateProblem notANode) {
+      return List.of();
+    }
   }
 
   /** The cluster name, which prefixes the names of its nodes and clients; empty on a client. */
@@ -513,22 +584,23 @@ public final class TlsContext implements ServerTls {
 
   /** A trust manager for the node {@code id} of this node's cluster, regardless of its address. */
   public X509ExtendedTrustManager node(String id) {
-    CertificateName needed = CertificateName.node(self.orElseThrow().cluster(), id);
     return new Trust(
         NOBODY,
         (chain, handshake) -> {
           loaded.nodes().checkServer(chain, clock.instant());
-          requireName(chain[0], needed);
+          requireNode(chain[0], id);
         });
   }
 
   void checkCaller(X509Certificate[] chain) throws CertificateProblem {
     Loaded now = loaded;
-    Optional<CertificateName> name = CertificateName.of(chain[0]);
+    Optional<CertificateName> name = name(chain[0]);
     if (name.isEmpty()) {
       throw new CertificateProblem(
-          "the certificate of %s names no caller: it needs exactly one URI, like spiffe://CLUSTER/client/NAME"
-              .formatted(CertificateName.display(chain[0])));
+          "the certificate of %s names no caller: it needs exactly one %s"
+              .formatted(
+                  CertificateName.display(chain[0]),
+                  isByHost() ? "common name" : "URI, like spiffe://CLUSTER/client/NAME"));
     }
     boolean node = name.get().isNode();
     (node ? now.nodes() : now.clients()).checkClient(chain, clock.instant());

@@ -23,6 +23,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** One connection to the listener. Thread-safe. */
@@ -38,7 +39,7 @@ public final class Connection {
   private final RefusalThrottle refusals = new RefusalThrottle();
   private final ClientStats stats = new ClientStats(Ticker.SYSTEM.nanos());
   private volatile Source client;
-  private volatile Optional<String> node = Optional.empty();
+  private volatile Predicate<String> certifiesNode = id -> false;
   private volatile long expiresAtMillis = Long.MAX_VALUE;
   private volatile boolean plaintext;
   private volatile boolean lacksTls;
@@ -105,10 +106,15 @@ public final class Connection {
    * present.
    */
   public void identified(Caller caller, Optional<String> id, Instant expires) {
+    identified(caller, other -> id.equals(Optional.of(other)), expires);
+  }
+
+  /** The same for a certificate that is valid for the node ids that {@code mayBe} accepts. */
+  void identified(Caller caller, Predicate<String> mayBe, Instant expires) {
     client = new Source(Optional.empty(), false, client.origin(), caller);
-    node = id;
+    certifiesNode = mayBe;
     // Nodes keep their streams: without them the cluster would stop at that moment.
-    expiresAtMillis = id.isEmpty() ? expires.toEpochMilli() : Long.MAX_VALUE;
+    expiresAtMillis = caller.kind() == Kind.NODE ? Long.MAX_VALUE : expires.toEpochMilli();
   }
 
   /**
@@ -153,7 +159,7 @@ public final class Connection {
    */
   public boolean mayBe(String id) {
     boolean told = all.tls.required() || client.caller().kind() != Kind.ANONYMOUS;
-    return !told || node.equals(Optional.of(id));
+    return !told || certifiesNode.test(id);
   }
 
   /** The caller uses no TLS. */

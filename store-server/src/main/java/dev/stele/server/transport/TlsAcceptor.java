@@ -181,7 +181,7 @@ public final class TlsAcceptor implements AutoCloseable {
     }
 
     private void identified(Channel channel, Peer peer) {
-      connection.identified(caller(peer), peer.node(), peer.expires());
+      connection.identified(caller(peer), peer::mayBe, peer.expires());
       if (peer.node().isEmpty()) {
         closeAt(channel, peer.expires());
       }

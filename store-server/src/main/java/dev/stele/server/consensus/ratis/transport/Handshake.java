@@ -482,7 +482,7 @@ record Handshake(PeerIdentity identity, String group) {
       }
       Optional<Peer> shown =
           settings.tls().context().flatMap(context -> context.peer(own.getSession()));
-      if (!shown.flatMap(Peer::node).equals(Optional.of(node))) {
+      if (shown.filter(peer -> peer.mayBe(node)).isEmpty()) {
         throw new IOException(
             "the certificate is for %s, not for node %s"
                 .formatted(shown.map(peer -> peer.name().uri()).orElse("nobody"), node));
