@@ -139,6 +139,16 @@ etcd:
   # STELE_ETCD_LISTEN: host:port to listen on, with a port from 1 to 65535, or empty
   listen: ""
 
+  # More addresses that serve the same as etcd.listen.
+  # STELE_ETCD_ALSO_LISTEN: comma-separated addresses such as 127.0.0.1:7403, or empty
+  also-listen: ""
+
+  # The member name, which `stele etcd serve` sets. With it, the node uses etcd's peer certificates
+  # and member RPCs, and any accepted etcd client can manage users in mode open. Leave it empty for
+  # `stele server`.
+  # STELE_ETCD_NAME: up to 253 printable ASCII characters without spaces, or empty
+  name: ""
+
   # This node's client URLs in etcd's member list, which clients such as Patroni connect to. Empty:
   # etcd.listen, with the host from cluster.nodes in place of 0.0.0.0, and with https if tls.mode is
   # require or etcd.cert is set.

@@ -220,7 +220,8 @@ final class Catalog {
       String outcome = call.outcome.getNow(Call.OK);
       boolean isValid = outcome.equals(Call.OK) && !IN_BAND_ERROR.matcher(call.detail()).find();
       boolean failsAsIntended =
-          sample.has("fails") && !MALFORMED.matcher(outcome + call.detail()).find();
+          sample.has("refused")
+              || (sample.has("fails") && !MALFORMED.matcher(outcome + call.detail()).find());
       if (!isValid && !failsAsIntended && name.equals(sample.shape())) {
         rejected.add("%s %s: %s %s".formatted(endpoint, name, outcome, call.detail()));
       }

@@ -12,6 +12,7 @@ import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.ConnectionLimiter;
+import dev.stele.server.transport.EtcdSettings;
 import dev.stele.server.transport.EventLoops;
 import dev.stele.server.transport.call.AuthInterceptor;
 import dev.stele.server.transport.call.CallTimes;
@@ -244,7 +245,13 @@ public final class ApiServer implements AutoCloseable {
    * @throws IOException when the address cannot be bound
    */
   public int listenForEtcd() throws IOException {
-    return sites.etcd(settings.etcd().orElseThrow(), etcdServices);
+    EtcdSettings etcd = settings.etcd().orElseThrow();
+    return listenForEtcd(etcd.host(), etcd.port());
+  }
+
+  /** The same at another address. */
+  public int listenForEtcd(String host, int etcdPort) throws IOException {
+    return sites.etcd(host, etcdPort, etcdServices);
   }
 
   /** Opens the JSON listener in the same way as the etcd listener. */

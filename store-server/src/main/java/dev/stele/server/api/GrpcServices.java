@@ -10,6 +10,7 @@ import static dev.stele.server.transport.call.UnaryCall.Access.READ;
 import static dev.stele.server.transport.call.UnaryCall.Access.WRITE;
 
 import dev.stele.proto.peer.v1.EtcdPeerGrpc;
+import dev.stele.proto.peer.v1.EtcdRosterGrpc;
 import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.proto.v1.ClaimsGrpc;
 import dev.stele.proto.v1.ClusterGrpc;
@@ -141,6 +142,7 @@ final class GrpcServices implements AutoCloseable {
         cluster(new ClusterService(requests, headers, statuses)),
         peer(new PeerService(context, statuses, watchers)),
         etcdPeer(),
+        etcdRoster(),
         diagnostics(),
         watch(new WatchService(context, headers), applied),
         leases(new LeasesService(requests, headers)),
@@ -284,6 +286,12 @@ final class GrpcServices implements AutoCloseable {
         .add(PeerGrpc.getBelongingMethod(), PEER, READ, peer::belonging)
         .add(PeerGrpc.getOpenCheckpointMethod(), PEER, READ, checkpoints::open)
         .addStream(PeerGrpc.getReadCheckpointMethod(), PEER, checkpoints)
+        .build();
+  }
+
+  private ServerServiceDefinition etcdRoster() {
+    return service(EtcdRosterGrpc.getServiceDescriptor())
+        .add(EtcdRosterGrpc.getListMethod(), Role.ANYBODY, READ, etcd.members()::roster)
         .build();
   }
 

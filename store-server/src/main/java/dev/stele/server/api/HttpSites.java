@@ -9,7 +9,6 @@ import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.transport.ApiSettings;
 import dev.stele.server.transport.ConnectionLimiter;
-import dev.stele.server.transport.EtcdSettings;
 import dev.stele.server.transport.EventLoops;
 import dev.stele.server.transport.WebSettings;
 import dev.stele.server.transport.http.HttpRuntime;
@@ -25,6 +24,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,6 +40,7 @@ final class HttpSites {
   private final List<ServerInterceptor> interceptors;
   private final HttpRuntime runtime;
   private final List<SiteListener> listeners = new CopyOnWriteArrayList<>();
+  private @Nullable Site etcdSite;
 
   HttpSites(
       RequestLayer requests,
@@ -65,11 +66,14 @@ final class HttpSites {
   }
 
   /** Opens the etcd listener, and returns its port. */
-  int etcd(EtcdSettings settings, List<ServerServiceDefinition> services) throws IOException {
-    Site site = EtcdGateway.site(services, context, readiness::obstacle, requests.readers());
+  int etcd(String host, int port, List<ServerServiceDefinition> services) throws IOException {
+    // All its addresses share one site, which has the call metrics.
+    if (etcdSite == null) {
+      etcdSite = EtcdGateway.site(services, context, readiness::obstacle, requests.readers());
+    }
     Optional<? extends ServerTls> tls =
         context.tls().etcd().isPresent() ? context.tls().etcd() : context.tls().context();
-    return listen("etcd", settings.host(), settings.port(), site, tls);
+    return listen("etcd", host, port, etcdSite, tls);
   }
 
   /** Opens the JSON listener, and returns its port. */

@@ -125,7 +125,11 @@ final class CredentialRefresh implements AutoCloseable {
     String id = config.node().id();
     try {
       TlsContext context =
-          TlsContext.ofNode(config.tls().files(), config.cluster().name(), id, Clock.systemUTC());
+          config.etcd().name().isEmpty()
+              ? TlsContext.ofNode(
+                  config.tls().files(), config.cluster().name(), id, Clock.systemUTC())
+              : TlsContext.ofHostNode(
+                  config.tls().files(), config.cluster().name(), id, Clock.systemUTC());
       context.warning().ifPresent(why -> log.atWarn().addKeyValue("node", id).log(why));
       return NodeTls.of(config.tls().mode(), context, etcd(config.etcd(), context));
     } catch (CertificateProblem e) {

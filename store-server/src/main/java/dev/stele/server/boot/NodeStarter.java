@@ -234,6 +234,9 @@ final class NodeStarter {
     if (config.etcd().listen().isPresent()) {
       listening("etcd.listen", config.etcd().listen().get(), api::listenForEtcd);
     }
+    for (Endpoint at : config.etcd().otherListeners()) {
+      listening("etcd.also-listen", at, () -> api.listenForEtcd(at.host(), at.port()));
+    }
     if (config.web().listen().isPresent()) {
       listening("web.listen", config.web().listen().get(), api::listenForJson);
     }

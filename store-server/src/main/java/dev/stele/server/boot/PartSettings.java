@@ -111,7 +111,8 @@ final class PartSettings {
         etcd.advertise().isEmpty() ? List.of(etcdUrl(config, at)) : etcd.advertise(),
         etcd.progressInterval(),
         new EtcdLimits(etcd.maxTxnOps(), (int) etcd.maxRequestBytes()),
-        config.node().dataDir());
+        config.node().dataDir(),
+        etcd.name());
   }
 
   private static String etcdUrl(StoreConfig config, Endpoint at) {

@@ -48,7 +48,8 @@ public final class ServerProcess {
   }
 
   private static void sayWhenReady(StoreServer server) {
-    if (server.membership().isNewcomer()) {
+    // The leader adds a new etcd member by itself.
+    if (server.membership().isNewcomer() && server.config().etcd().name().isEmpty()) {
       NodeAddress self = server.config().address();
       LOG.atInfo()
           .addKeyValue("node", server.nodeId())

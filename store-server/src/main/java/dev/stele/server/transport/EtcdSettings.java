@@ -14,6 +14,7 @@ import java.util.List;
  * @param progressInterval between the progress notifications of an idle watch
  * @param limits of the requests that this node receives
  * @param scratch the directory for temporary files
+ * @param name the member name under {@code stele etcd serve}; otherwise empty
  */
 public record EtcdSettings(
     String host,
@@ -21,4 +22,5 @@ public record EtcdSettings(
     List<String> advertise,
     Duration progressInterval,
     EtcdLimits limits,
-    Path scratch) {}
+    Path scratch,
+    String name) {}

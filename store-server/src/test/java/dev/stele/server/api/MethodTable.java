@@ -13,6 +13,8 @@ import dev.stele.proto.peer.v1.ConfirmedIndexRequest;
 import dev.stele.proto.peer.v1.EtcdForwardRequest;
 import dev.stele.proto.peer.v1.EtcdMemberRequest;
 import dev.stele.proto.peer.v1.EtcdPeerGrpc;
+import dev.stele.proto.peer.v1.EtcdRosterGrpc;
+import dev.stele.proto.peer.v1.EtcdRosterRequest;
 import dev.stele.proto.peer.v1.NodeRequest;
 import dev.stele.proto.peer.v1.OpenCheckpointRequest;
 import dev.stele.proto.peer.v1.PeerGrpc;
@@ -491,6 +493,7 @@ final class MethodTable {
   }
 
   private void anybody() {
+    row(EtcdRosterGrpc.getListMethod(), Needs.NOTHING, List.of(), EtcdRosterRequest::newBuilder);
     row(HealthGrpc.getCheckMethod(), Needs.NOTHING, List.of(), HealthCheckRequest::newBuilder);
     row(HealthGrpc.getWatchMethod(), Needs.NOTHING, List.of(), HealthCheckRequest::newBuilder);
     for (MethodDescriptor<?, ?> reflection :

@@ -94,6 +94,7 @@ final class RolesTest {
             "stele.v1.Diagnostics",
             "stele.peer.v1.Peer",
             "stele.peer.v1.EtcdPeer",
+            "stele.peer.v1.EtcdRoster",
             "grpc.health.v1.Health",
             "grpc.reflection.v1.ServerReflection",
             "grpc.reflection.v1alpha.ServerReflection");

@@ -4,8 +4,10 @@ package dev.stele.server.api.etcd;
 import dev.stele.server.core.command.EtcdRefusal;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.Caller;
 import dev.stele.server.request.Failure;
+import dev.stele.server.request.RefusedException;
 import dev.stele.server.transport.Connection;
 import dev.stele.server.transport.call.StatusMapping;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
@@ -37,6 +39,22 @@ public final class EtcdErrors implements ServerInterceptor {
   /** A failure that reaches the client with exactly this code and text. */
   public static Failure verbatim(Reason reason, Code code, String text) {
     return Failure.of(reason, text).with(CODE, code.name());
+  }
+
+  /** Refuses a request that etcd would accept, and says why. */
+  public static RefusedException invalid(String why) {
+    return new RefusedException(verbatim(Reason.INVALID_FIELD, Code.INVALID_ARGUMENT, OWN + why));
+  }
+
+  /** Refuses a call that older nodes in the cluster could not apply. */
+  public static void requireLevel(StoreMeta meta, int level) {
+    if (meta.featureLevel() < level) {
+      throw new RefusedException(
+          verbatim(
+              Reason.INVALID_FIELD,
+              Code.FAILED_PRECONDITION,
+              OWN + "this call needs feature level " + level + ": see 'stele cluster level'"));
+    }
   }
 
   /** The failure for a refusal by the core. */
@@ -99,14 +117,8 @@ public final class EtcdErrors implements ServerInterceptor {
   }
 
   private static String alternative(String name) {
-    if (name.startsWith("User") || name.startsWith("Role") || name.startsWith("Auth")) {
-      return ": manage callers and roles with 'stele auth'";
-    }
     return switch (name) {
-      case "MemberAdd" -> ": use 'stele cluster add'";
-      case "MemberRemove" -> ": use 'stele cluster remove'";
-      case "MemberPromote" -> ": use 'stele cluster promote'";
-      case "MemberUpdate" -> ": use 'stele cluster replace'";
+      case "MemberUpdate" -> ": remove the member and add it again";
       case "Hash" -> ": use 'stele hash'";
       case "Downgrade" -> ": the feature level cannot be lowered, see 'stele cluster level'";
       default -> "";

@@ -54,6 +54,7 @@ public final class EtcdGateway {
       Executor readers) {
     EtcdGateway gateway = new EtcdGateway(context, obstacle);
     gateway.addCalls();
+    gateway.addUserCalls();
     gateway.addPages();
     if (context.meters() instanceof PrometheusMeterRegistry registry) {
       EtcdMetricsPage metrics = new EtcdMetricsPage(registry, context.ticker());
@@ -88,6 +89,9 @@ public final class EtcdGateway {
       add(lease + "leases", LeaseGrpc.getLeaseLeasesMethod());
     }
     add("cluster/member/list", ClusterGrpc.getMemberListMethod());
+    add("cluster/member/add", ClusterGrpc.getMemberAddMethod());
+    add("cluster/member/promote", ClusterGrpc.getMemberPromoteMethod());
+    add("cluster/member/remove", ClusterGrpc.getMemberRemoveMethod());
     add("maintenance/status", MaintenanceGrpc.getStatusMethod());
     add("maintenance/alarm", MaintenanceGrpc.getAlarmMethod());
     add("maintenance/defragment", MaintenanceGrpc.getDefragmentMethod());
@@ -103,6 +107,24 @@ public final class EtcdGateway {
     add("election/leader", ElectionGrpc.getLeaderMethod());
     add("election/observe", ElectionGrpc.getObserveMethod());
     add("election/resign", ElectionGrpc.getResignMethod());
+  }
+
+  private void addUserCalls() {
+    add("auth/enable", AuthGrpc.getAuthEnableMethod());
+    add("auth/disable", AuthGrpc.getAuthDisableMethod());
+    add("auth/user/add", AuthGrpc.getUserAddMethod());
+    add("auth/user/get", AuthGrpc.getUserGetMethod());
+    add("auth/user/list", AuthGrpc.getUserListMethod());
+    add("auth/user/delete", AuthGrpc.getUserDeleteMethod());
+    add("auth/user/changepw", AuthGrpc.getUserChangePasswordMethod());
+    add("auth/user/grant", AuthGrpc.getUserGrantRoleMethod());
+    add("auth/user/revoke", AuthGrpc.getUserRevokeRoleMethod());
+    add("auth/role/add", AuthGrpc.getRoleAddMethod());
+    add("auth/role/get", AuthGrpc.getRoleGetMethod());
+    add("auth/role/list", AuthGrpc.getRoleListMethod());
+    add("auth/role/delete", AuthGrpc.getRoleDeleteMethod());
+    add("auth/role/grant", AuthGrpc.getRoleGrantPermissionMethod());
+    add("auth/role/revoke", AuthGrpc.getRoleRevokePermissionMethod());
   }
 
   private void add(String path, MethodDescriptor<? extends Message, ? extends Message> method) {

@@ -19,7 +19,13 @@ import dev.stele.proto.etcd.MaintenanceGrpc;
 import dev.stele.proto.etcd.WatchGrpc;
 import dev.stele.server.api.etcd.election.EtcdElections;
 import dev.stele.server.api.etcd.election.WaitingCalls;
+import dev.stele.server.api.etcd.member.EtcdMembers;
+import dev.stele.server.api.etcd.member.MemberChanges;
+import dev.stele.server.api.etcd.member.MemberReconciler;
 import dev.stele.server.api.etcd.snapshot.EtcdSnapshots;
+import dev.stele.server.api.etcd.user.EtcdAuth;
+import dev.stele.server.api.etcd.user.EtcdUsers;
+import dev.stele.server.api.etcd.user.Passwords;
 import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.peer.NodeStatusReader;
 import dev.stele.server.request.RequestLayer;
@@ -53,6 +59,10 @@ public final class EtcdServices {
   private final EtcdHeaders headers;
   private final EtcdLeader leader;
   private final EtcdMembers members;
+  private final MemberChanges memberChanges;
+  private final Optional<MemberReconciler> reconciler;
+  private final Passwords passwords;
+  private final EtcdUsers users;
   private final EtcdWrites writes;
   private final LargeResponses large;
   private final EtcdKv kv;
@@ -76,7 +86,15 @@ public final class EtcdServices {
     this.runtime = runtime;
     headers = new EtcdHeaders(context);
     leader = new EtcdLeader(context, runtime.peers());
-    members = new EtcdMembers(context, runtime.peers(), headers);
+    String name = settings.etcd().map(EtcdSettings::name).orElse("");
+    members = new EtcdMembers(context, runtime.peers(), headers, name);
+    memberChanges = new MemberChanges(requests, leader, headers, members);
+    reconciler =
+        name.isEmpty()
+            ? Optional.empty()
+            : Optional.of(new MemberReconciler(context, runtime.peers(), members, timer));
+    passwords = new Passwords(context);
+    users = new EtcdUsers(requests, leader, headers, passwords, !name.isEmpty());
     writes =
         new EtcdWrites(
             requests, leader, settings.etcd().map(EtcdSettings::limits).orElse(EtcdLimits.DEFAULT));
@@ -139,6 +157,8 @@ public final class EtcdServices {
     keepAlives.close();
     waiting.close();
     snapshots.close();
+    reconciler.ifPresent(MemberReconciler::close);
+    passwords.close();
     metrics.ifPresent(EtcdMetrics::close);
   }
 
@@ -199,8 +219,9 @@ public final class EtcdServices {
   }
 
   private ServerServiceDefinition auth() {
-    EtcdAuth auth = new EtcdAuth(requests, runtime, headers);
-    return service(AuthGrpc.getServiceDescriptor())
+    EtcdAuth auth = new EtcdAuth(requests, runtime, headers, passwords);
+    return users
+        .addTo(service(AuthGrpc.getServiceDescriptor()))
         .addStream(AuthGrpc.getAuthenticateMethod(), ANYBODY, auth::authenticate)
         .add(AuthGrpc.getAuthStatusMethod(), KNOWN, READ, auth::status)
         .build();
@@ -221,6 +242,9 @@ public final class EtcdServices {
   private ServerServiceDefinition cluster() {
     return service(ClusterGrpc.getServiceDescriptor())
         .add(ClusterGrpc.getMemberListMethod(), ANYBODY, READ, members::list)
+        .add(ClusterGrpc.getMemberAddMethod(), CLUSTER_WRITER, WRITE, memberChanges::add)
+        .add(ClusterGrpc.getMemberPromoteMethod(), CLUSTER_WRITER, WRITE, memberChanges::promote)
+        .add(ClusterGrpc.getMemberRemoveMethod(), CLUSTER_WRITER, WRITE, memberChanges::remove)
         .build();
   }
 }

@@ -33,7 +33,7 @@ public final class EtcdStreams {
   }
 
   /** A call for one step of a stream, which has no deadline of its own. */
-  static Call step(Source source, Ticker ticker) {
+  public static Call step(Source source, Ticker ticker) {
     return new Call(
         source, EtcdLeader.UNFORWARDED, ticker.nanos() + EtcdLeader.TIMEOUT.toNanos(), ticker);
   }

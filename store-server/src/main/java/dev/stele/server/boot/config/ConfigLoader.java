@@ -271,7 +271,9 @@ public final class ConfigLoader {
           beside(file, get(Settings.ETCD_KEY)),
           beside(file, get(Settings.ETCD_CLIENT_CA)),
           get(Settings.ETCD_MAX_TXN_OPS),
-          get(Settings.ETCD_MAX_REQUEST_BYTES));
+          get(Settings.ETCD_MAX_REQUEST_BYTES),
+          get(Settings.ETCD_ALSO_LISTEN),
+          get(Settings.ETCD_NAME));
     }
 
     private StoreConfig.Storage storage() {

@@ -54,6 +54,10 @@ final class ConfigRules {
         .etcd()
         .listen()
         .ifPresent(at -> warnOfOpenApi(Settings.ETCD_LISTEN, at, config, warnings));
+    config
+        .etcd()
+        .otherListeners()
+        .forEach(at -> warnOfOpenApi(Settings.ETCD_ALSO_LISTEN, at, config, warnings));
     config.web().listen().ifPresent(at -> warnOfOpenApi(Settings.WEB_LISTEN, at, config, warnings));
     if (!config.raft().listen().isLoopback() && config.tls().mode() != Mode.REQUIRE) {
       warnings.add(
@@ -82,7 +86,11 @@ final class ConfigRules {
               + "an attacker on the network can read and change client traffic without tls.mode:"
               + " require. Create certificates with `stele cert`");
     }
-    if (!config.cluster().auth().equals(ENFORCE)) {
+    // That is how etcd is usually run, and its operators know it.
+    boolean isLikeEtcd =
+        !config.etcd().name().isEmpty()
+            && config.auth().anonymous() == StoreConfig.Anonymous.REFUSE;
+    if (!config.cluster().auth().equals(ENFORCE) && !isLikeEtcd) {
       warnings.add(
           listen
               + (config.auth().anonymous() == StoreConfig.Anonymous.REFUSE
@@ -149,6 +157,10 @@ final class ConfigRules {
     addListener(listeners, Settings.RAFT_LISTEN, raft.listen());
     addListener(listeners, Settings.HTTP_LISTEN, http.listen());
     etcd.listen().ifPresent(at -> addListener(listeners, Settings.ETCD_LISTEN, at));
+    if (etcd.listen().isEmpty() && !etcd.alsoListen().isEmpty()) {
+      report("requires etcd.listen", Settings.ETCD_ALSO_LISTEN, Settings.ETCD_LISTEN);
+    }
+    etcd.otherListeners().forEach(at -> addListener(listeners, Settings.ETCD_ALSO_LISTEN, at));
     web.listen().ifPresent(at -> addListener(listeners, Settings.WEB_LISTEN, at));
   }
 

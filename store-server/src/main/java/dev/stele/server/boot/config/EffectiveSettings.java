@@ -46,6 +46,8 @@ public final class EffectiveSettings {
     put(Settings.HTTP_LISTEN, config.http().listen());
     put(Settings.HTTP_TLS, config.http().tls());
     put(Settings.ETCD_LISTEN, config.etcd().listen());
+    put(Settings.ETCD_ALSO_LISTEN, config.etcd().alsoListen());
+    put(Settings.ETCD_NAME, config.etcd().name());
     put(Settings.ETCD_ADVERTISE, config.etcd().advertise());
     put(Settings.ETCD_PROGRESS_INTERVAL, config.etcd().progressInterval());
     put(Settings.ETCD_MAX_TXN_OPS, config.etcd().maxTxnOps());

@@ -249,6 +249,22 @@ public final class Settings {
           "The address for etcd v3 clients, with gRPC and JSON, such as 127.0.0.1:7403. Empty:"
               + " off. Needs feature level 4. tls.mode and authorization apply as on api.listen.");
 
+  static final Setting<List<String>> ETCD_ALSO_LISTEN =
+      new Setting<>(
+          "etcd.also-listen",
+          list(HOST + ":[1-9][0-9]{0,4}", "addresses such as 127.0.0.1:7403"),
+          List.of(),
+          "More addresses that serve the same as etcd.listen.");
+
+  static final Setting<String> ETCD_NAME =
+      new Setting<>(
+          "etcd.name",
+          text("[!-~]{0,253}", "up to 253 printable ASCII characters without spaces, or empty"),
+          "",
+          "The member name, which `stele etcd serve` sets. With it, the node uses etcd's peer"
+              + " certificates and member RPCs, and any accepted etcd client can manage users in"
+              + " mode open. Leave it empty for `stele server`.");
+
   static final Setting<List<String>> ETCD_ADVERTISE =
       new Setting<>(
           "etcd.advertise",
@@ -579,6 +595,8 @@ public final class Settings {
           HTTP_LISTEN,
           HTTP_TLS,
           ETCD_LISTEN,
+          ETCD_ALSO_LISTEN,
+          ETCD_NAME,
           ETCD_ADVERTISE,
           ETCD_PROGRESS_INTERVAL,
           ETCD_MAX_TXN_OPS,

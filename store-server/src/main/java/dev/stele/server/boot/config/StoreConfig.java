@@ -10,6 +10,7 @@ import dev.stele.server.storage.StorageSettings.Compression;
 import dev.stele.tls.TlsFiles;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -265,6 +266,8 @@ public record StoreConfig(
    * @param clientCa the CA certificates for clients that are named by their common name
    * @param maxTxnOps the most compares or operations in one branch of a transaction
    * @param maxRequestBytes the largest size of the keys and values in one request
+   * @param alsoListen more addresses like {@code listen}, each {@code host:port}
+   * @param name the member name under {@code stele etcd serve}; otherwise empty
    */
   public record Etcd(
       Optional<Endpoint> listen,
@@ -274,7 +277,9 @@ public record StoreConfig(
       String key,
       String clientCa,
       int maxTxnOps,
-      long maxRequestBytes) {
+      long maxRequestBytes,
+      List<String> alsoListen,
+      String name) {
     /** The listener is off. */
     public static final Etcd OFF =
         new Etcd(
@@ -294,6 +299,26 @@ public record StoreConfig(
       clientCa = Settings.ETCD_CLIENT_CA.require(clientCa);
       maxTxnOps = Settings.ETCD_MAX_TXN_OPS.require(maxTxnOps);
       maxRequestBytes = Settings.ETCD_MAX_REQUEST_BYTES.require(maxRequestBytes);
+      alsoListen = Settings.ETCD_ALSO_LISTEN.require(List.copyOf(alsoListen));
+      name = Settings.ETCD_NAME.require(name);
+      List<Endpoint> unused = endpoints(alsoListen);
+    }
+
+    /** The addresses of {@link #alsoListen}. */
+    public List<Endpoint> otherListeners() {
+      return endpoints(alsoListen);
+    }
+
+    private static List<Endpoint> endpoints(List<String> addresses) {
+      List<Endpoint> endpoints = new ArrayList<>();
+      for (String address : addresses) {
+        try {
+          endpoints.add(Endpoint.parse(address));
+        } catch (BadValue bad) {
+          throw new ConfigException(List.of(Settings.ETCD_ALSO_LISTEN.wrong(address, bad)));
+        }
+      }
+      return endpoints;
     }
 
     /** With etcd's default limits. */
@@ -312,7 +337,9 @@ public record StoreConfig(
           key,
           clientCa,
           Settings.ETCD_MAX_TXN_OPS.defaultValue(),
-          Settings.ETCD_MAX_REQUEST_BYTES.defaultValue());
+          Settings.ETCD_MAX_REQUEST_BYTES.defaultValue(),
+          List.of(),
+          "");
     }
   }
 

@@ -68,6 +68,9 @@ final class SettingsTest {
         row("tls.ca", List.of("", "a/ca.crt"), List.of("a\0b")),
         row("tls.client-ca", List.of("", "a/ca.crt"), List.of("a\0b")),
         row("etcd.listen", List.of("", "[::1]:7403"), List.of("7403", "127.0.0.1:0")),
+        // Other values need etcd.listen.
+        row("etcd.also-listen", List.of(""), List.of("7403", "127.0.0.1:0", "a:65536", "a:1,")),
+        row("etcd.name", List.of("", "cp1.example"), List.of("a b", "a".repeat(254))),
         row(
             "etcd.advertise",
             List.of("", "http://a:1", "https://a.example:7403, https://[::1]:7403"),

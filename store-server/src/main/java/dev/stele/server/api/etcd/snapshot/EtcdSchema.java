@@ -18,6 +18,14 @@ final class EtcdSchema {
   static final ByteString META = ByteString.copyFromUtf8("meta");
   static final ByteString USERS = ByteString.copyFromUtf8("authUsers");
 
+  /** Has {@link #AUTH_ENABLED}, as one byte. */
+  static final ByteString AUTH = ByteString.copyFromUtf8("auth");
+
+  static final ByteString AUTH_ENABLED = ByteString.copyFromUtf8("authEnabled");
+
+  /** In {@link #META}: the index of the last applied log entry. */
+  static final ByteString CONSISTENT_INDEX = ByteString.copyFromUtf8("consistent_index");
+
   /** In {@link #META}. etcd's revision after a restore is at least the compaction revision. */
   static final List<ByteString> COMPACTION_KEYS =
       List.of(

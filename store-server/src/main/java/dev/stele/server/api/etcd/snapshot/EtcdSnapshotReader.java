@@ -15,7 +15,6 @@ import dev.stele.snapshot.SnapshotException.Problem;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
@@ -49,6 +48,8 @@ public final class EtcdSnapshotReader implements Closeable {
   private long changeCount;
   private long leaseCount;
   private long users;
+  private boolean isAuthEnabled;
+  private long consistentIndex;
 
   /** Receives progress updates from the reader. */
   public interface Progress {
@@ -65,7 +66,17 @@ public final class EtcdSnapshotReader implements Closeable {
    */
   public static EtcdSnapshotReader open(FileChannel file, Path scratch, Progress progress)
       throws IOException {
-    byte[] checksum = verify(file, progress);
+    return open(file, scratch, progress, verify(file, progress));
+  }
+
+  /** The same for the database in a data directory, whose {@link #checksum} is empty. */
+  public static EtcdSnapshotReader openDatabase(FileChannel file, Path scratch, Progress progress)
+      throws IOException {
+    return open(file, scratch, progress, new byte[0]);
+  }
+
+  private static EtcdSnapshotReader open(
+      FileChannel file, Path scratch, Progress progress, byte[] checksum) throws IOException {
     KeySorter changes =
         new KeySorter(
             scratch,
@@ -90,8 +101,13 @@ public final class EtcdSnapshotReader implements Closeable {
     bolt =
         new BoltReader(
             file,
-            file.size() - EtcdSchema.CHECKSUM_BYTES,
-            Set.of(EtcdSchema.KEYS, EtcdSchema.LEASES, EtcdSchema.META, EtcdSchema.USERS));
+            file.size() - checksum.length,
+            Set.of(
+                EtcdSchema.KEYS,
+                EtcdSchema.LEASES,
+                EtcdSchema.META,
+                EtcdSchema.USERS,
+                EtcdSchema.AUTH));
   }
 
   private static byte[] verify(FileChannel file, Progress progress) throws IOException {
@@ -145,10 +161,22 @@ public final class EtcdSnapshotReader implements Closeable {
         EtcdSchema.META,
         (key, value) -> {
           if (EtcdSchema.COMPACTION_KEYS.contains(key)) {
-            ByteBuffer compacted = bolt.read(BoltReader.within(value, 0, Long.BYTES));
-            revision = Math.max(revision, compacted.order(ByteOrder.BIG_ENDIAN).getLong());
+            revision = Math.max(revision, number(value));
+          } else if (key.equals(EtcdSchema.CONSISTENT_INDEX)) {
+            consistentIndex = number(value);
           }
         });
+    bolt.forEach(
+        EtcdSchema.AUTH,
+        (key, value) -> {
+          if (key.equals(EtcdSchema.AUTH_ENABLED)) {
+            isAuthEnabled = bolt.read(BoltReader.within(value, 0, 1)).get() != 0;
+          }
+        });
+  }
+
+  private long number(Span value) throws IOException {
+    return bolt.read(BoltReader.within(value, 0, Long.BYTES)).order(ByteOrder.BIG_ENDIAN).getLong();
   }
 
   private KeyEntry change(ByteString revisionKey, Span value) throws IOException {
@@ -268,6 +296,15 @@ public final class EtcdSnapshotReader implements Closeable {
 
   public long leaseCount() {
     return leaseCount;
+  }
+
+  public boolean isAuthEnabled() {
+    return isAuthEnabled;
+  }
+
+  /** The index of the last log entry that etcd applied. */
+  public long consistentIndex() {
+    return consistentIndex;
   }
 
   public long users() {

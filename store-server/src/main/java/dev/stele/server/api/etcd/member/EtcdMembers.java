@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.api.etcd;
+package dev.stele.server.api.etcd.member;
 
 import dev.stele.proto.etcd.Member;
 import dev.stele.proto.etcd.MemberListRequest;
@@ -7,6 +7,10 @@ import dev.stele.proto.etcd.MemberListResponse;
 import dev.stele.proto.peer.v1.EtcdMemberRequest;
 import dev.stele.proto.peer.v1.EtcdMemberResponse;
 import dev.stele.proto.peer.v1.EtcdPeerGrpc;
+import dev.stele.proto.peer.v1.EtcdRosterEntry;
+import dev.stele.proto.peer.v1.EtcdRosterRequest;
+import dev.stele.proto.peer.v1.EtcdRosterResponse;
+import dev.stele.server.api.etcd.EtcdHeaders;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.request.Call;
@@ -20,12 +24,15 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves MemberList. Each node knows only its own client URLs, so it asks the others for theirs.
+ * Serves MemberList: the Raft configuration, and the pending members of {@link MemberFacts}. Each
+ * node knows only its own client URLs, so it asks the others for theirs.
  */
 public final class EtcdMembers {
   /** MemberList needs no credentials, so callers must not determine how often peers are asked. */
@@ -34,6 +41,8 @@ public final class EtcdMembers {
   private final ServerContext context;
   private final PeerClient peers;
   private final EtcdHeaders headers;
+  private final MemberFacts facts;
+  private final String ownName;
 
   /** The last response of each peer: one that is down stays listed with its URLs, as in etcd. */
   private final Map<String, List<String>> peerUrls = new ConcurrentHashMap<>();
@@ -41,14 +50,24 @@ public final class EtcdMembers {
   private volatile List<String> ownUrls = List.of();
   private @Nullable CompletableFuture<Void> refresh;
   private long refreshNanos;
+  private List<NodeAddress> refreshedNodes = List.of();
 
-  EtcdMembers(ServerContext context, PeerClient peers, EtcdHeaders headers) {
+  /**
+   * @param ownName empty unless the node runs under {@code stele etcd serve}
+   */
+  public EtcdMembers(ServerContext context, PeerClient peers, EtcdHeaders headers, String ownName) {
+    this.facts = new MemberFacts(context);
+    this.ownName = ownName;
     this.context = context;
     this.peers = peers;
     this.headers = headers;
   }
 
-  void advertise(List<String> urls) {
+  String ownName() {
+    return ownName;
+  }
+
+  public void advertise(List<String> urls) {
     ownUrls = List.copyOf(urls);
   }
 
@@ -62,28 +81,52 @@ public final class EtcdMembers {
           "group_id",
           "group_id is " + request.getGroupId() + ", this is " + group);
     }
-    return CallResult.now(EtcdMemberResponse.newBuilder().addAllClientUrls(ownUrls).build());
+    return CallResult.now(
+        EtcdMemberResponse.newBuilder().addAllClientUrls(ownUrls).setName(ownName).build());
+  }
+
+  /** Serves {@code EtcdRoster.List}. */
+  public CompletableFuture<CallResult<EtcdRosterResponse>> roster(
+      Call call, EtcdRosterRequest request) {
+    EtcdRosterResponse.Builder roster = EtcdRosterResponse.newBuilder();
+    if (!ownName.isEmpty()) {
+      Map<String, Member> recorded = facts.read();
+      for (NodeAddress node : context.nodes()) {
+        Member member = recorded.getOrDefault(node.id(), Member.getDefaultInstance());
+        roster.addMembers(entry(node).setStarted(!member.getName().isEmpty()));
+      }
+      facts.pending(recorded).forEach(node -> roster.addMembers(entry(node).setPending(true)));
+    }
+    return CallResult.now(roster.build());
+  }
+
+  private static EtcdRosterEntry.Builder entry(NodeAddress node) {
+    return EtcdRosterEntry.newBuilder().setId(node.id()).setApi(node.api()).setRaft(node.raft());
   }
 
   /**
    * Lists the nodes as this one knows them, even if the request is linearizable: clients ask for
    * the members to find a node that works, which must not depend on a quorum.
    */
-  CompletableFuture<CallResult<MemberListResponse>> list(Call call, MemberListRequest request) {
+  public CompletableFuture<CallResult<MemberListResponse>> list(
+      Call call, MemberListRequest request) {
     return refreshed().thenApply(done -> new CallResult.Given<>(response()));
   }
 
   /** Completes once each peer whose URLs are unknown has responded or timed out. */
   private synchronized CompletableFuture<Void> refreshed() {
     long now = context.ticker().nanos();
-    if (refresh == null || now - refreshNanos >= REFRESH_EVERY.toNanos()) {
+    if (refresh == null
+        || now - refreshNanos >= REFRESH_EVERY.toNanos()
+        || !refreshedNodes.equals(context.nodes())) {
+      refreshedNodes = context.nodes();
       List<NodeAddress> others =
           context.nodes().stream().filter(node -> !node.id().equals(context.selfId())).toList();
       peerUrls.keySet().retainAll(others.stream().map(NodeAddress::id).toList());
       List<CompletableFuture<Void>> awaited = new ArrayList<>();
       for (NodeAddress node : others) {
         boolean isKnown = !peerUrls.getOrDefault(node.id(), List.of()).isEmpty();
-        CompletableFuture<Void> asked = ask(node);
+        CompletableFuture<Void> asked = nameOf(node).thenAccept(name -> {});
         if (!isKnown) {
           awaited.add(asked);
         }
@@ -94,7 +137,11 @@ public final class EtcdMembers {
     return refresh;
   }
 
-  private CompletableFuture<Void> ask(NodeAddress node) {
+  /** Asks {@code node}, and remembers its client URLs. Empty if it does not respond. */
+  CompletableFuture<Optional<String>> nameOf(NodeAddress node) {
+    if (node.id().equals(context.selfId())) {
+      return CompletableFuture.completedFuture(Optional.of(ownName));
+    }
     EtcdMemberRequest request =
         EtcdMemberRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
     return peers
@@ -106,28 +153,37 @@ public final class EtcdMembers {
                         .newCall(EtcdPeerGrpc.getMemberMethod(), stub.getCallOptions()),
                     request,
                     observer))
-        .thenAccept(
-            answer ->
-                answer.response().ifPresent(it -> peerUrls.put(node.id(), it.getClientUrlsList())));
+        .thenApply(
+            answer -> {
+              answer.response().ifPresent(it -> peerUrls.put(node.id(), it.getClientUrlsList()));
+              return answer.response().map(it -> it.getName().isEmpty() ? node.id() : it.getName());
+            });
   }
 
   private MemberListResponse response() {
-    List<NodeAddress> learners = context.membership().members().learners();
     // etcd reports no revision here, and this caller may have no permissions.
-    MemberListResponse.Builder response = MemberListResponse.newBuilder().setHeader(headers.at(0));
-    context.nodes().stream()
-        .map(node -> member(node, learners.contains(node)))
-        .sorted(Comparator.comparingLong(Member::getID))
-        .forEach(response::addMembers);
-    return response.build();
+    return MemberListResponse.newBuilder().setHeader(headers.at(0)).addAllMembers(known()).build();
   }
 
-  private Member member(NodeAddress node, boolean isLearner) {
+  /** The members, without asking any peer. */
+  List<Member> known() {
+    Map<String, Member> recorded = ownName.isEmpty() ? Map.of() : facts.read();
+    List<NodeAddress> learners = context.membership().members().learners();
+    return Stream.concat(
+            context.nodes().stream()
+                .map(node -> member(node, recorded.get(node.id()), learners.contains(node))),
+            facts.pending(recorded).stream().map(node -> recorded.get(node.id())))
+        .sorted(Comparator.comparingLong(Member::getID))
+        .toList();
+  }
+
+  private Member member(NodeAddress node, @Nullable Member recorded, boolean isLearner) {
     boolean isSelf = node.id().equals(context.selfId());
     boolean encrypted = context.tls().to(node.api()).isPresent();
+    String name = recorded == null ? "" : recorded.getName();
     return Member.newBuilder()
         .setID(EtcdHeaders.memberId(node.id()))
-        .setName(node.id())
+        .setName(ownName.isEmpty() ? node.id() : (isSelf ? ownName : name))
         .addPeerURLs((encrypted ? "https://" : "http://") + node.raft())
         .addAllClientURLs(isSelf ? ownUrls : peerUrls.getOrDefault(node.id(), List.of()))
         .setIsLearner(isLearner)

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.api.etcd;
+package dev.stele.server.api.etcd.user;
 
 import dev.stele.proto.etcd.AuthStatusRequest;
 import dev.stele.proto.etcd.AuthStatusResponse;
 import dev.stele.proto.etcd.AuthenticateRequest;
 import dev.stele.proto.etcd.AuthenticateResponse;
+import dev.stele.server.api.etcd.EtcdError;
+import dev.stele.server.api.etcd.EtcdHeaders;
+import dev.stele.server.api.etcd.EtcdLeader;
+import dev.stele.server.api.etcd.OneRequestCall;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Caller;
@@ -22,22 +26,24 @@ import dev.stele.server.transport.call.ResponseStream;
 import dev.stele.server.transport.call.StreamCall.RequestListener;
 import dev.stele.server.transport.call.TokenCallers;
 import dev.stele.tls.AccessToken;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Serves Authenticate and AuthStatus. The password of the user NAME is the access token of the
- * caller {@code token:NAME}, and Authenticate returns that same token. So there is no state of its
- * own: every node accepts the token, and revoking it works at once.
+ * Serves Authenticate and AuthStatus. Authenticate returns the access token of the caller {@code
+ * token:NAME}, which {@link Passwords} derives from the password. So there is no state of its own:
+ * every node accepts the token, and a new password revokes it at once.
  */
-final class EtcdAuth {
+public final class EtcdAuth {
   private final ServerContext context;
   private final ReadExecutor reads;
   private final CallRuntime runtime;
   private final EtcdHeaders headers;
   private final TokenCallers tokens;
+  private final Passwords passwords;
 
-  EtcdAuth(RequestLayer requests, CallRuntime runtime, EtcdHeaders headers) {
+  public EtcdAuth(
+      RequestLayer requests, CallRuntime runtime, EtcdHeaders headers, Passwords passwords) {
+    this.passwords = passwords;
     this.context = requests.context();
     this.reads = requests.reads();
     this.runtime = runtime;
@@ -45,7 +51,8 @@ final class EtcdAuth {
     this.tokens = TokenCallers.of(context, requests.readers());
   }
 
-  CompletableFuture<CallResult<AuthStatusResponse>> status(Call call, AuthStatusRequest request) {
+  public CompletableFuture<CallResult<AuthStatusResponse>> status(
+      Call call, AuthStatusRequest request) {
     return reads.read(
         call,
         new ReadConsistency.Linearizable(),
@@ -58,7 +65,7 @@ final class EtcdAuth {
                 .build());
   }
 
-  RequestListener<AuthenticateRequest> authenticate(ResponseStream responses) {
+  public RequestListener<AuthenticateRequest> authenticate(ResponseStream responses) {
     return new OneRequestCall<>(responses, runtime) {
       @Override
       protected void begin(AuthenticateRequest request) {
@@ -98,25 +105,33 @@ final class EtcdAuth {
     if (!connection.isEncrypted()) {
       return CallResult.now(tokens.inClear(connection.remoteAddress()));
     }
-    Optional<AccessToken> token = AccessToken.of(request.getPassword()).filter(it -> !it.isJwt());
-    if (token.isEmpty()) {
-      return CallResult.now(
-          wrong(connection, "the password of an etcd user is not an access token"));
+    return EtcdLeader.then(
+        token(call, request),
+        token ->
+            tokens
+                .caller(token.headerValue(), connection.remoteAddress(), call.deadlineNanos())
+                .thenApply(shown -> result(shown, request.getName(), token, connection)));
+  }
+
+  /** An operator can store the hash of any token, whose text then is the password. */
+  private CompletableFuture<CallResult<AccessToken>> token(Call call, AuthenticateRequest request) {
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      return AccessToken.of(request.getPassword())
+          .filter(token -> snapshot.permissions().holder(token.sha256()).isPresent())
+          .map(CallResult::<AccessToken>now)
+          .orElseGet(() -> passwords.token(call, request.getName(), request.getPassword()));
     }
-    return tokens
-        .caller(token.get().headerValue(), connection.remoteAddress(), call.deadlineNanos())
-        .thenApply(shown -> result(shown, request, connection));
   }
 
   private CallResult<AuthenticateResponse> result(
-      TokenCallers.Check shown, AuthenticateRequest request, Connection connection) {
+      TokenCallers.Check shown, String user, AccessToken token, Connection connection) {
     if (shown instanceof TokenCallers.Known known) {
       String owner = known.caller().name();
-      return owner.equals(Principal.TOKEN + request.getName())
+      return owner.equals(Principal.TOKEN + user)
           ? new CallResult.Given<>(
               AuthenticateResponse.newBuilder()
                   .setHeader(headers.current())
-                  .setToken(request.getPassword())
+                  .setToken(token.text())
                   .build())
           : new CallResult.Failed<>(
               wrong(connection, "the token of " + owner + " was sent with another etcd user name"));

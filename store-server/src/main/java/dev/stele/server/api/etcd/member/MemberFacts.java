@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.api.etcd.member;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import dev.stele.proto.etcd.Member;
+import dev.stele.server.api.etcd.EtcdError;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.command.CallerCommand;
+import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.command.Txn;
+import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.EtcdKeys;
+import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.port.CommandLog.Proposal;
+import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.StateStore;
+import dev.stele.server.request.CallResult;
+import dev.stele.server.request.Failure;
+import dev.stele.server.request.ServerContext;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * What etcd's member list has beyond the Raft configuration, as one fact for each node id. Its body
+ * is a {@link Member}. The name is empty until the node has started.
+ */
+final class MemberFacts {
+  private static final KeyRange ALL = KeyRange.prefix(Bytes.utf8(EtcdKeys.MEMBER_PREFIX));
+
+  private final ServerContext context;
+
+  MemberFacts(ServerContext context) {
+    this.context = context;
+  }
+
+  /** The facts that this node has applied, by node id. */
+  SortedMap<String, Member> read() {
+    SortedMap<String, Member> members = new TreeMap<>();
+    try (StateStore.Snapshot snapshot = context.store().snapshot()) {
+      snapshot.scan(
+          ALL,
+          row -> {
+            if (row instanceof Fact fact) {
+              String id = fact.key().toString().substring(EtcdKeys.MEMBER_PREFIX.length());
+              members.put(id, parse(fact.body()));
+            }
+            return true;
+          });
+    }
+    return members;
+  }
+
+  /** An admin can write any body with a native client. The leader replaces or deletes that. */
+  private static Member parse(Bytes body) {
+    try {
+      return Member.parseFrom(body.unsafeArray());
+    } catch (InvalidProtocolBufferException e) {
+      return Member.getDefaultInstance();
+    }
+  }
+
+  /** The members that were added, and are not in the Raft configuration yet. */
+  List<NodeAddress> pending(Map<String, Member> facts) {
+    List<NodeAddress> pending = new ArrayList<>();
+    facts.forEach(
+        (id, member) -> {
+          if (member.getName().isEmpty()
+              && member.getPeerURLsCount() == 1
+              && context.node(id).isEmpty()) {
+            PeerUrl.parse(member.getPeerURLs(0)).ifPresent(url -> pending.add(url.node(id)));
+          }
+        });
+    return pending;
+  }
+
+  /** Only at the leader. */
+  CompletableFuture<CallResult<Boolean>> put(String id, Member member, long deadlineNanos) {
+    Bytes body = Bytes.wrap(member.toByteArray());
+    return propose(new Txn.Operation.PutFact(key(id), body, Optional.empty()), deadlineNanos);
+  }
+
+  /** Only at the leader. */
+  CompletableFuture<CallResult<Boolean>> delete(String id, long deadlineNanos) {
+    return propose(new Txn.Operation.DeleteFacts(KeyRange.single(key(id))), deadlineNanos);
+  }
+
+  private static Key key(String id) {
+    return Key.of(EtcdKeys.MEMBER_PREFIX + id);
+  }
+
+  private CompletableFuture<CallResult<Boolean>> propose(Txn.Operation write, long deadlineNanos) {
+    Txn txn = new Txn(List.of(), List.of(write), List.of(), List.of());
+    return context
+        .log()
+        .propose(CallerCommand.of(Principal.STORE, txn, context.store().meta()), deadlineNanos)
+        .thenCompose(
+            proposal -> {
+              if (proposal instanceof Proposal.NotProposed no) {
+                return CallResult.now(Failure.of(no.reason(), no.message()));
+              }
+              if (!(proposal instanceof Proposal.Decided decided)) {
+                return CallResult.now(EtcdError.TIMEOUT.failure());
+              }
+              return decided.result() instanceof Refusal refusal
+                  ? CallResult.now(Failure.of(refusal))
+                  : CallResult.now(true);
+            });
+  }
+}
