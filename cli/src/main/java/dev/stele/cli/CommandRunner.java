@@ -66,8 +66,9 @@ public final class CommandRunner {
    * @param commands supplies all commands, each below {@link #root}
    */
   public static void main(String[] args, Function<Terminal, CommandLine> commands) {
+    boolean runsNode = String.join(" ", args).matches("(?s)(server|etcd serve)( .*)?");
     // gRPC logs here; the server bridges it to its own log.
-    ROOT_LOG.setLevel(args.length > 0 && args[0].equals("server") ? Level.WARNING : Level.OFF);
+    ROOT_LOG.setLevel(runsNode ? Level.WARNING : Level.OFF);
     Terminal terminal = Terminal.system();
     int code;
     try {
@@ -111,6 +112,11 @@ public final class CommandRunner {
   private static void attach(Terminal terminal, CommandLine command) {
     if (command.getCommand() instanceof CliCommand own) {
       own.attach(terminal);
+    }
+    // picocli does this only for commands that the root's annotation lists.
+    CommandSpec spec = command.getCommandSpec();
+    if (spec.modelTransformer() != null) {
+      spec.modelTransformer().transform(spec);
     }
     for (CommandLine below : command.getSubcommands().values()) {
       if (!(below.getCommand() instanceof HelpCommand)) {

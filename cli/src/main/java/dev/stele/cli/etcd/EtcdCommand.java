@@ -4,5 +4,8 @@ package dev.stele.cli.etcd;
 import picocli.CommandLine.Command;
 
 /** {@code stele etcd}. */
-@Command(name = "etcd", header = "Migrate from etcd.", subcommands = EtcdImportCommand.class)
+@Command(
+    name = "etcd",
+    header = "Migrate from etcd, or run in its place.",
+    subcommands = {EtcdImportCommand.class, EtcdServeCommand.class})
 public final class EtcdCommand {}

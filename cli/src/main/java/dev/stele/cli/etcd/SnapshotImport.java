@@ -37,38 +37,51 @@ final class SnapshotImport {
         FactProgress progress = new FactProgress(terminal);
         EtcdSnapshotReader snapshot =
             EtcdSnapshotReader.open(file, target.getParent(), shown(progress))) {
-      long keys =
-          ImportLimits.require(
-              entries(snapshot, progress, "checked %,d keys"), snapshot.leaseCount());
-      // The file contains every secret that etcd does.
-      Imported imported =
-          WholeFile.write(
-              target,
-              Optional.of(FileAccess.OWNER_ONLY),
-              out ->
-                  write(
-                      snapshot,
-                      entries(
-                          snapshot,
-                          progress,
-                          "converted %,d of " + String.format(Locale.ROOT, "%,d keys", keys)),
-                      out));
-      if (snapshot.users() > 0) {
-        terminal.note(
-            "warning: the snapshot has "
-                + snapshot.users()
-                + " etcd users, which are not imported; create tokens and roles with 'stele auth'");
-      }
-      return imported;
+      return convert(
+          terminal, snapshot, UUID.nameUUIDFromBytes(snapshot.checksum()), progress, target);
     } catch (SnapshotException e) {
       throw CliException.badInput("--from-snapshot", String.valueOf(e.getMessage()))
           .withAdvice("No file was created. Use a complete file from 'etcdctl snapshot save'.");
     }
   }
 
-  private static Imported write(EtcdSnapshotReader snapshot, Loaded entries, OutputStream out)
+  /** Writes the keys and leases of {@code snapshot} to {@code target}. */
+  static Imported convert(
+      Terminal terminal,
+      EtcdSnapshotReader snapshot,
+      UUID cluster,
+      FactProgress progress,
+      Path target)
+      throws IOException, InterruptedException {
+    long keys =
+        ImportLimits.require(
+            entries(snapshot, progress, "checked %,d keys"), snapshot.leaseCount());
+    // The file contains every secret that etcd does.
+    Imported imported =
+        WholeFile.write(
+            target,
+            Optional.of(FileAccess.OWNER_ONLY),
+            out ->
+                write(
+                    snapshot,
+                    cluster,
+                    entries(
+                        snapshot,
+                        progress,
+                        "converted %,d of " + String.format(Locale.ROOT, "%,d keys", keys)),
+                    out));
+    if (snapshot.users() > 0) {
+      terminal.note(
+          "warning: the snapshot has "
+              + snapshot.users()
+              + " etcd users, which are not imported; add them again with 'etcdctl user' or 'stele auth'");
+    }
+    return imported;
+  }
+
+  private static Imported write(
+      EtcdSnapshotReader snapshot, UUID cluster, Loaded entries, OutputStream out)
       throws IOException {
-    UUID cluster = UUID.nameUUIDFromBytes(snapshot.checksum());
     // etcd's file does not say when it was taken.
     try (ImportFile file =
         new ImportFile(out, cluster, Instant.EPOCH, snapshot.revision(), snapshot.leases())) {
@@ -104,7 +117,7 @@ final class SnapshotImport {
     };
   }
 
-  private static EtcdSnapshotReader.Progress shown(FactProgress progress) {
+  static EtcdSnapshotReader.Progress shown(FactProgress progress) {
     return new EtcdSnapshotReader.Progress() {
       @Override
       public void checked(long bytes, long totalBytes) {

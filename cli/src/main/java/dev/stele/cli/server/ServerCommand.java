@@ -41,12 +41,17 @@ public final class ServerCommand extends CliCommand {
           "--config", "is required; config/server.yaml is a commented template");
     }
     LoadedConfig loaded = config.load(terminal());
-    ServerLog.open(loaded.config().log(), loaded.config().node().id());
     if (untilStdinEnds) {
       Thread watcher = new Thread(() -> exitWhenClosed(terminal().in()), "stdin-watch");
       watcher.setDaemon(true);
       watcher.start();
     }
+    return run(loaded);
+  }
+
+  /** Opens the log, and runs a node until it stops. */
+  public static int run(LoadedConfig loaded) throws InterruptedException {
+    ServerLog.open(loaded.config().log(), loaded.config().node().id());
     StoreServer.Options options =
         StoreServer.Options.embedded().withLogLines(ServerLog::recentLines);
     if (!loaded.config().trace().endpoint().isEmpty()) {

@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import dev.stele.cli.Terminal;
+import dev.stele.server.api.etcd.member.PeerUrl;
+import dev.stele.server.boot.config.ConfigLoader;
+import dev.stele.server.boot.config.ConfigSources;
+import dev.stele.server.boot.config.Endpoint;
+import dev.stele.server.boot.config.LoadedConfig;
+import dev.stele.server.core.model.EtcdLimits;
+import dev.stele.server.maintenance.CompactionPolicy;
+import dev.stele.tls.TlsFiles;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Translates etcd's flags into Stele's settings, except for the membership. */
+final class EtcdFlagSettings {
+  static final String DEFAULT_PEER_URL = "http://localhost:2380";
+  private static final String DEFAULT_CLIENT_URL = "http://localhost:2379";
+  private static final String SECRET = "STELE_CLUSTER_SECRET";
+  private static final long HOUR_MILLIS = 3_600_000;
+
+  private final EtcdFlags flags;
+  private final Path directory;
+  private final Map<String, String> environment;
+  private final List<String> overrides = new ArrayList<>();
+  private final List<String> notes = new ArrayList<>();
+  private final PeerUrl peerUrl;
+
+  /**
+   * @throws CliException if the flags are inconsistent
+   */
+  EtcdFlagSettings(EtcdFlags flags, Terminal terminal) {
+    this.flags = flags;
+    this.directory = terminal.directory();
+    this.environment = new HashMap<>(terminal.environment());
+    this.peerUrl = flags.oneUrl("initial-advertise-peer-urls", DEFAULT_PEER_URL);
+    if (!flags.ignored().isEmpty()) {
+      notes.add("ignored, because Stele has no equivalent: " + String.join(", ", flags.ignored()));
+    }
+    // STELE_* variables override these, and set what etcd has no flag for.
+    environment.putIfAbsent("STELE_CLUSTER_NAME", "etcd");
+    environment.putIfAbsent("STELE_COMPACTION_FOLLOW_ETCD", "true");
+    environment.putIfAbsent("STELE_HTTP_LISTEN", "127.0.0.1:0");
+    set("etcd.name", name());
+    listeners();
+    if (peerUrl.isEncrypted()) {
+      certificates();
+    } else {
+      plaintext();
+    }
+    tuning();
+    compaction();
+  }
+
+  String name() {
+    return flags.get("name", "default");
+  }
+
+  PeerUrl peerUrl() {
+    return peerUrl;
+  }
+
+  /** The directory in which etcd keeps its files. Runbooks move or delete it. */
+  Path memberDirectory() {
+    return directory.resolve(flags.get("data-dir", name() + ".etcd")).resolve("member");
+  }
+
+  /** The files with which this node calls its peers; empty without TLS. */
+  Optional<TlsFiles> peerFiles() {
+    return peerUrl.isEncrypted()
+        ? Optional.of(
+            new TlsFiles(
+                file("peer-trusted-ca-file"),
+                Optional.of(file("peer-cert-file")),
+                Optional.of(file("peer-key-file")),
+                Optional.empty()))
+        : Optional.empty();
+  }
+
+  /** The configuration of {@code member}, whose warnings include what was ignored or changed. */
+  LoadedConfig load(EtcdMember member) {
+    boolean isExposed = !new Endpoint(listenPeer().host(), 0).isLoopback();
+    if (!peerUrl.isEncrypted()
+        && !hasSecret()
+        && (isExposed || member.joins() || member.nodes().size() > 1)) {
+      throw EtcdFlags.invalid(
+          "listen-peer-urls",
+          "has no TLS, so the members need a shared secret: set "
+              + SECRET
+              + " to the same 16 or more characters on each");
+    }
+    List<String> all = new ArrayList<>(overrides);
+    all.addAll(member.settings());
+    all.add("node.data-dir=" + EtcdMember.dataDirectory(memberDirectory()));
+    LoadedConfig loaded =
+        ConfigLoader.load(ConfigSources.none().withEnvironment(environment).withOverrides(all));
+    return new LoadedConfig(
+        loaded.config(),
+        loaded.values(),
+        Stream.concat(notes.stream(), loaded.warnings().stream()).toList());
+  }
+
+  private boolean hasSecret() {
+    return !(environment.getOrDefault(SECRET, "") + environment.getOrDefault(SECRET + "_FILE", ""))
+        .isEmpty();
+  }
+
+  private PeerUrl listenPeer() {
+    return flags.oneUrl("listen-peer-urls", DEFAULT_PEER_URL);
+  }
+
+  private void listeners() {
+    List<PeerUrl> clients = flags.urls("listen-client-urls", DEFAULT_CLIENT_URL);
+    requireScheme("listen-client-urls", clients);
+    requireScheme("listen-peer-urls", List.of(listenPeer()));
+    set("raft.listen", listenPeer().address());
+    set("api.listen", listenPeer().apiAddress());
+    set("etcd.listen", clients.get(0).address());
+    set("etcd.also-listen", join(clients.stream().skip(1).map(PeerUrl::address)));
+    if (flags.get("advertise-client-urls").isPresent()) {
+      set(
+          "etcd.advertise",
+          join(flags.urls("advertise-client-urls", "").stream().map(PeerUrl::toString)));
+    }
+    if (flags.get("listen-metrics-urls").isPresent()) {
+      PeerUrl metrics = flags.oneUrl("listen-metrics-urls", "");
+      set("http.listen", metrics.address());
+      set("http.tls", metrics.isEncrypted());
+    }
+  }
+
+  private void requireScheme(String flag, List<PeerUrl> urls) {
+    if (urls.stream().anyMatch(url -> url.isEncrypted() != peerUrl.isEncrypted())) {
+      throw EtcdFlags.invalid(
+          flag,
+          "must have the scheme of the peer URL "
+              + peerUrl
+              + ": Stele uses TLS for all clients and peers, or for none");
+    }
+  }
+
+  private void certificates() {
+    set("tls.mode", "require");
+    set("tls.ca", file("peer-trusted-ca-file"));
+    set("tls.cert", file("peer-cert-file"));
+    set("tls.key", file("peer-key-file"));
+    set("etcd.cert", file("cert-file"));
+    set("etcd.key", file("key-file"));
+    // Either flag makes etcd require client certificates.
+    if (flags.isOn("client-cert-auth") || flags.get("trusted-ca-file").isPresent()) {
+      set("etcd.client-ca", file("trusted-ca-file"));
+      set("tls.client-ca", file("trusted-ca-file"));
+      set("auth.anonymous", "refuse");
+    }
+    if (!hasSecret()) {
+      // With tls.mode require, only a peer certificate lets a caller use it.
+      set("cluster.secret", "peer-certificates-authenticate-the-nodes");
+    }
+  }
+
+  private void plaintext() {
+    for (String side : List.of("", "peer-")) {
+      for (String flag : List.of("cert-file", "key-file", "trusted-ca-file", "client-cert-auth")) {
+        if (flag.endsWith("file") ? flags.get(side + flag).isPresent() : flags.isOn(side + flag)) {
+          throw EtcdFlags.invalid(
+              side + flag, "would have no effect: use https in all client and peer URLs");
+        }
+      }
+    }
+    set("tls.mode", "off");
+    set("raft.allow-unauthenticated-network", true);
+  }
+
+  private Path file(String flag) {
+    return directory.resolve(
+        flags
+            .get(flag)
+            .orElseThrow(
+                () -> EtcdFlags.invalid(flag, "is required with these TLS flags and URLs")));
+  }
+
+  private void tuning() {
+    within("max-txn-ops", flags::number, 1, EtcdLimits.CEILING.operations())
+        .ifPresent(operations -> set("etcd.max-txn-ops", operations));
+    within("max-request-bytes", flags::number, 1 << 10, EtcdLimits.CEILING.requestBytes())
+        .ifPresent(bytes -> set("etcd.max-request-bytes", bytes + "B"));
+    within("watch-progress-notify-interval", flags::millis, 100, HOUR_MILLIS)
+        .ifPresent(millis -> set("etcd.progress-interval", millis + "ms"));
+    within("election-timeout", flags::number, 50, 30_000)
+        .ifPresent(
+            millis -> {
+              set("raft.election-timeout-min", millis + "ms");
+              set("raft.election-timeout-max", 2 * millis + "ms");
+            });
+    if (flags.get("log-level").isPresent()) {
+      String level = flags.choice("log-level", "info", "debug", "warn", "error", "panic", "fatal");
+      set("log.level", level.matches("panic|fatal") ? "error" : level);
+    }
+    if (flags.get("log-format").isPresent()) {
+      set("log.format", flags.choice("log-format", "json", "console").replace("console", "text"));
+    }
+  }
+
+  /** Without a retention etcd keeps all history, and Stele keeps its default limits. */
+  private void compaction() {
+    String flag = "auto-compaction-retention";
+    boolean isPeriodic =
+        flags.choice("auto-compaction-mode", "periodic", "revision").equals("periodic");
+    if (flags.get(flag, "0").matches("0+[a-z]*")) {
+      flags
+          .get(flag)
+          .ifPresent(
+              zero -> notes.add("--" + flag + " is 0, but Stele's default history limits apply"));
+    } else if (isPeriodic) {
+      Function<String, Optional<Long>> millis =
+          flags.get(flag, "").matches("[0-9]{1,9}")
+              ? hours -> flags.number(hours).map(number -> number * HOUR_MILLIS)
+              : flags::millis;
+      set(
+          "compaction.keep-age",
+          within(flag, millis, 1_000, CompactionPolicy.AGE_MAX.toMillis()).orElseThrow() + "ms");
+      set("compaction.keep-revisions", 0);
+    } else {
+      set("compaction.keep-age", "0s");
+      set("compaction.keep-revisions", within(flag, flags::number, 1, 999_999_999).orElseThrow());
+    }
+  }
+
+  /** The flag's value, moved into Stele's range. Empty for 0, which selects etcd's default. */
+  private Optional<Long> within(
+      String flag, Function<String, Optional<Long>> read, long min, long max) {
+    return read.apply(flag)
+        .filter(value -> value != 0)
+        .map(
+            value -> {
+              long allowed = Math.max(min, Math.min(max, value));
+              if (allowed != value) {
+                notes.add(
+                    "--"
+                        + flag
+                        + " is beyond Stele's limit: using "
+                        + allowed
+                        + " instead of "
+                        + value);
+              }
+              return allowed;
+            });
+  }
+
+  private static String join(Stream<String> values) {
+    return values.collect(Collectors.joining(","));
+  }
+
+  private void set(String key, Object value) {
+    overrides.add(key + "=" + value);
+  }
+}

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import dev.stele.cli.CliException;
+import dev.stele.server.api.etcd.member.PeerUrl;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * etcd's flags, from the command line and from {@code ETCD_*} variables. Each is mapped, ignored or
+ * refused. Only flags that cannot weaken security are ignored.
+ */
+final class EtcdFlags {
+  private static final String VARIABLE_PREFIX = "ETCD_";
+
+  /** etcd gives a flag this prefix until it is stable, and accepts both names for a release. */
+  private static final String EXPERIMENTAL = "experimental-";
+
+  private static final Pattern DURATION = Pattern.compile("([0-9]{1,9}(?:\\.[0-9]+)?)(ms|s|m|h)");
+
+  private static final Set<String> MAPPED =
+      words(
+          """
+          name data-dir listen-client-urls advertise-client-urls listen-peer-urls
+          initial-advertise-peer-urls listen-metrics-urls initial-cluster initial-cluster-state
+          initial-cluster-token cert-file key-file trusted-ca-file client-cert-auth peer-cert-file
+          peer-key-file peer-trusted-ca-file peer-client-cert-auth max-txn-ops max-request-bytes
+          auto-compaction-mode auto-compaction-retention election-timeout
+          watch-progress-notify-interval log-level log-format""");
+
+  private static final Set<String> IGNORED =
+      words(
+          """
+          snapshot-count snapshot-catchup-entries max-snapshots max-wals wal-dir heartbeat-interval
+          quota-backend-bytes backend-batch-interval backend-batch-limit backend-bbolt-freelist-type
+          feature-gates max-concurrent-streams max-learners grpc-keepalive-min-time
+          grpc-keepalive-interval grpc-keepalive-timeout raft-read-timeout raft-write-timeout metrics
+          logger log-outputs log-output log-package-levels log-rotation-config-json v2-deprecation
+          corrupt-check-time compact-hash-check-time compaction-batch-limit compaction-sleep-interval
+          warning-apply-duration warning-unary-request-duration downgrade-check-time
+          bootstrap-defrag-threshold-megabytes""");
+
+  /** Like all switches, these take a value only after {@code =}. */
+  private static final Set<String> IGNORED_SWITCHES =
+      words(
+          """
+          debug enable-pprof enable-log-rotation pre-vote strict-reconfig-check unsafe-no-fsync
+          initial-election-tick-advance initial-corrupt-check compact-hash-check-enabled memory-mlock
+          enable-lease-checkpoint enable-lease-checkpoint-persist socket-reuse-port
+          socket-reuse-address txn-mode-write-with-shared-buffer stop-grpc-service-on-defrag""");
+
+  private static final String NO_EQUIVALENT = "Stele has no equivalent of this security setting";
+
+  private static final Map<String, Refused> REFUSED =
+      Stream.of(
+              refused("auto-tls peer-auto-tls", "false", "give certificate files instead"),
+              refused("force-new-cluster", "false", "restore a snapshot instead"),
+              refused("enable-v2", "false", "Stele has no v2 API"),
+              refused("proxy", "off", "Stele has no proxy mode"),
+              refused("config-file", "", "give the settings as flags or ETCD_* variables"),
+              refused(
+                  "discovery discovery-srv discovery-srv-name discovery-token discovery-endpoints",
+                  "",
+                  "list the members in --initial-cluster instead"),
+              refused("cipher-suites", "", "Stele always uses ECDHE with GCM or ChaCha20"),
+              refused("tls-min-version", "TLS1.2", "Stele accepts TLS 1.2 and 1.3"),
+              refused("tls-max-version", "TLS1.3", "Stele accepts TLS 1.2 and 1.3"),
+              refused("client-crl-file peer-crl-file", "", "use 'stele auth deny' instead"),
+              refused("auth-token", "simple", NO_EQUIVALENT),
+              refused("cors host-whitelist", "*", NO_EQUIVALENT),
+              refused("enable-grpc-gateway", "true", "the JSON gateway is always served"),
+              refused("peer-skip-client-san-verification", "false", NO_EQUIVALENT),
+              refused(
+                  """
+                  auth-token-ttl bcrypt-cost client-cert-file client-key-file peer-client-cert-file
+                  peer-client-key-file client-cert-allowed-hostname peer-cert-allowed-cn
+                  peer-cert-allowed-hostname listen-client-http-urls self-signed-cert-validity""",
+                  "",
+                  NO_EQUIVALENT))
+          .flatMap(Function.identity())
+          .collect(Collectors.toUnmodifiableMap(Map.Entry::getKey, Map.Entry::getValue));
+
+  private final Map<String, String> values = new LinkedHashMap<>();
+  private final List<String> ignored = new ArrayList<>();
+
+  /**
+   * @param harmless the value with which the flag asks for what Stele does anyway
+   */
+  private record Refused(String harmless, String why) {}
+
+  /**
+   * @throws CliException for a flag that is unknown, refused or incomplete
+   */
+  EtcdFlags(List<String> arguments, Map<String, String> environment) {
+    Iterator<String> rest = arguments.iterator();
+    while (rest.hasNext()) {
+      String argument = rest.next();
+      String[] parts = argument.replaceFirst("^--?", "").split("=", 2);
+      String flag = stable(parts[0]);
+      if (!argument.startsWith("-") || !isKnown(flag)) {
+        throw invalid(parts[0], "is not a flag that Stele knows: remove it");
+      }
+      if (parts.length == 1 && !isSwitch(flag) && !rest.hasNext()) {
+        throw invalid(flag, "needs a value");
+      }
+      values.put(flag, parts.length == 2 ? parts[1] : (isSwitch(flag) ? "true" : rest.next()));
+    }
+    new TreeMap<>(environment).forEach(this::takeVariable);
+    values.keySet().forEach(this::check);
+  }
+
+  private static Set<String> words(String text) {
+    return Set.of(text.split("\\s+", -1));
+  }
+
+  private static Stream<Map.Entry<String, Refused>> refused(
+      String flags, String harmless, String why) {
+    return words(flags).stream().map(flag -> Map.entry(flag, new Refused(harmless, why)));
+  }
+
+  private static String stable(String flag) {
+    return flag.startsWith(EXPERIMENTAL) ? flag.substring(EXPERIMENTAL.length()) : flag;
+  }
+
+  private static boolean isKnown(String flag) {
+    return MAPPED.contains(flag) || isIgnored(flag) || REFUSED.containsKey(flag);
+  }
+
+  private static boolean isIgnored(String flag) {
+    return IGNORED.contains(flag) || IGNORED_SWITCHES.contains(flag);
+  }
+
+  private static boolean isSwitch(String flag) {
+    return IGNORED_SWITCHES.contains(flag)
+        || flag.endsWith("client-cert-auth")
+        || (REFUSED.containsKey(flag) && REFUSED.get(flag).harmless().matches("true|false"));
+  }
+
+  /** Like etcd, tolerates unknown variables: Kubernetes sets some for a service named etcd. */
+  private void takeVariable(String variable, String value) {
+    if (!variable.startsWith(VARIABLE_PREFIX) || value.isEmpty()) {
+      return;
+    }
+    String flag =
+        stable(
+            variable
+                .substring(VARIABLE_PREFIX.length())
+                .toLowerCase(Locale.ROOT)
+                .replace('_', '-'));
+    if (!isKnown(flag)) {
+      ignored.add(variable);
+    } else if (!values.computeIfAbsent(flag, absent -> value).equals(value)) {
+      throw invalid(flag, "conflicts with the variable " + variable + ": remove one of them");
+    }
+  }
+
+  private void check(String flag) {
+    Refused refused = REFUSED.get(flag);
+    String value = isSwitch(flag) ? Boolean.toString(isOn(flag)) : get(flag, "");
+    if (isIgnored(flag)) {
+      ignored.add("--" + flag);
+    } else if (refused != null && !value.isEmpty() && !value.equals(refused.harmless())) {
+      throw invalid(flag, "is not supported: " + refused.why());
+    }
+  }
+
+  static CliException invalid(String flag, String problem) {
+    return CliException.badInput("--" + flag, "--" + flag + " " + problem)
+        .withAdvice("The node was not started. See docs/operations/replace-etcd.md.");
+  }
+
+  /** The flags and variables that have no effect. */
+  List<String> ignored() {
+    return ignored;
+  }
+
+  /** Empty if the flag is absent or its value is empty. */
+  Optional<String> get(String flag) {
+    return Optional.ofNullable(values.get(flag)).filter(value -> !value.isEmpty());
+  }
+
+  String get(String flag, String byDefault) {
+    return get(flag).orElse(byDefault);
+  }
+
+  boolean isOn(String flag) {
+    return switch (values.getOrDefault(flag, "false").toLowerCase(Locale.ROOT)) {
+      case "true", "t", "1" -> true;
+      case "false", "f", "0" -> false;
+      default -> throw invalid(flag, "must be true or false, but is '" + values.get(flag) + "'");
+    };
+  }
+
+  /** The first of {@code allowed} is the default. */
+  String choice(String flag, String... allowed) {
+    String value = get(flag, allowed[0]);
+    if (!List.of(allowed).contains(value)) {
+      throw invalid(flag, "must be one of " + String.join(", ", allowed) + ", but is " + value);
+    }
+    return value;
+  }
+
+  Optional<Long> number(String flag) {
+    if (!get(flag, "0").matches("[0-9]{1,18}")) {
+      throw invalid(flag, "must be a whole number, but is " + get(flag, ""));
+    }
+    return get(flag).map(Long::parseLong);
+  }
+
+  /** A duration in Go's notation, such as {@code 1h30m}. */
+  Optional<Long> millis(String flag) {
+    if (!DURATION.matcher(get(flag, "")).replaceAll("").matches("0?")) {
+      throw invalid(flag, "must be a duration such as 5s or 1h30m, but is " + get(flag, ""));
+    }
+    Map<String, Long> units = Map.of("ms", 1L, "s", 1_000L, "m", 60_000L, "h", 3_600_000L);
+    return get(flag)
+        .map(
+            text ->
+                DURATION
+                    .matcher(text)
+                    .results()
+                    .mapToLong(
+                        it -> (long) (Double.parseDouble(it.group(1)) * units.get(it.group(2))))
+                    .sum());
+  }
+
+  /** A comma-separated list of URLs. */
+  List<PeerUrl> urls(String flag, String byDefault) {
+    return Stream.of(get(flag, byDefault).split(",", -1))
+        .map(text -> url(flag, text))
+        .distinct()
+        .toList();
+  }
+
+  /** A flag that takes a list in etcd, and one URL in Stele. */
+  PeerUrl oneUrl(String flag, String byDefault) {
+    List<PeerUrl> urls = urls(flag, byDefault);
+    if (urls.size() > 1) {
+      throw invalid(flag, "takes only one URL in Stele; 0.0.0.0 listens on all addresses");
+    }
+    return urls.get(0);
+  }
+
+  static PeerUrl url(String flag, String text) {
+    return PeerUrl.parse(text.strip())
+        .orElseThrow(
+            () ->
+                invalid(flag, "needs URLs such as https://10.0.0.1:2379, but has '" + text + "'"));
+  }
+}

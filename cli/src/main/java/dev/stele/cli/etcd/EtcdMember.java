@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import dev.stele.server.api.etcd.member.PeerUrl;
+import dev.stele.server.common.DurableFiles;
+import dev.stele.server.port.NodeAddress;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * A member's node id, and the cluster that it first started in. It is saved beside the data,
+ * because etcd's {@code --initial-*} flags count only at the first start.
+ *
+ * @param nodes including this one
+ * @param joins whether it was added to a running cluster
+ */
+record EtcdMember(String id, List<NodeAddress> nodes, boolean joins) {
+  /** Has the id, then {@code join} or {@code found}, then one line for each node. */
+  private static final String FILE = "stele-member";
+
+  private static final Pattern CONTENT = Pattern.compile("\\S+\n(join|found)\n(\\S+ \\S+ \\S+\n)+");
+
+  /** One of the members that form a cluster. All of them compute the same ids. */
+  static EtcdMember founder(PeerUrl own, List<PeerUrl> all, String seed) {
+    return new EtcdMember(
+        own.newNode(seed).id(), all.stream().map(url -> url.newNode(seed)).toList(), false);
+  }
+
+  /** The node's {@code node.data-dir}. */
+  static Path dataDirectory(Path memberDirectory) {
+    return memberDirectory.resolve("stele");
+  }
+
+  static boolean hasData(Path memberDirectory) {
+    return Files.exists(dataDirectory(memberDirectory).resolve("node.json"));
+  }
+
+  static EtcdMember read(Path memberDirectory) throws IOException {
+    Path file = memberDirectory.resolve(FILE);
+    String text = Files.exists(file) ? Files.readString(file) : "";
+    if (!CONTENT.matcher(text).matches()) {
+      throw EtcdFlags.invalid(
+          "data-dir",
+          "has data, but "
+              + file
+              + " is missing or damaged: remove this member, delete "
+              + memberDirectory
+              + " and add it again");
+    }
+    List<String> lines = text.lines().toList();
+    List<NodeAddress> nodes =
+        lines.stream()
+            .skip(2)
+            .map(line -> line.split(" ", -1))
+            .map(parts -> new NodeAddress(parts[0], parts[1], parts[2]))
+            .toList();
+    return new EtcdMember(lines.get(0), nodes, lines.get(1).equals("join"));
+  }
+
+  void write(Path memberDirectory) throws IOException {
+    StringBuilder text = new StringBuilder(id + "\n" + (joins ? "join" : "found") + "\n");
+    nodes.forEach(
+        node -> text.append(String.join(" ", node.id(), node.api(), node.raft())).append('\n'));
+    Deque<Path> created = new ArrayDeque<>();
+    for (Path at = memberDirectory; Files.notExists(at); at = at.getParent()) {
+      created.push(at);
+    }
+    for (Path directory : created) {
+      Files.createDirectories(
+          directory,
+          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+      // A member that loses its directory in a power failure could vote twice.
+      DurableFiles.REAL.sync(directory.getParent());
+    }
+    DurableFiles.REAL.replace(
+        memberDirectory.resolve(FILE), text.toString().getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** As {@code key=value}. */
+  List<String> settings() {
+    return List.of(
+        "node.id=" + id,
+        "cluster.join=" + joins,
+        nodes.stream()
+            .map(node -> node.id() + "=" + node.api() + "/" + node.raft())
+            .collect(Collectors.joining(",", "cluster.nodes=", "")));
+  }
+}

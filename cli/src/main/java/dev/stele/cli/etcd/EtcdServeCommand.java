@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import dev.stele.cli.CliCommand;
+import dev.stele.cli.Terminal;
+import dev.stele.cli.server.ServerCommand;
+import dev.stele.server.boot.config.LoadedConfig;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code stele etcd serve}. */
+@Command(
+    name = "serve",
+    header = "Run one node with etcd's flags.",
+    description = {
+      "Takes the flags and ETCD_* variables of etcd, so that a kubeadm manifest or a systemd unit"
+          + " starts Stele in its place. Tuning flags without an equivalent are ignored with a log"
+          + " line. Unknown flags, and security flags without an equivalent, exit with code 2.",
+      "",
+      "Nodes also listen on their peer port plus two, normally 2382. A data directory from"
+          + " 'etcdutl snapshot restore' is imported at startup. See docs/operations/replace-etcd.md."
+    },
+    modelTransformer = EtcdServeCommand.PassFlagsOn.class,
+    footer = {
+      "  stele etcd serve --data-dir /var/lib/etcd",
+      "  stele etcd serve --name a --listen-client-urls http://127.0.0.1:12379"
+    })
+public final class EtcdServeCommand extends CliCommand {
+  @Parameters(paramLabel = "FLAG", description = "etcd's flags, such as --name=a or --name a.")
+  private List<String> arguments = new ArrayList<>();
+
+  /** Makes picocli leave etcd's flags to {@link EtcdFlags}. */
+  static final class PassFlagsOn implements CommandLine.IModelTransformer {
+    @Override
+    public CommandLine.Model.CommandSpec transform(CommandLine.Model.CommandSpec command) {
+      command
+          .parser()
+          .unmatchedOptionsArePositionalParams(true)
+          .stopAtPositional(true)
+          .posixClusteredShortOptionsAllowed(false);
+      return command;
+    }
+  }
+
+  @Override
+  public Integer call() throws IOException, InterruptedException {
+    return ServerCommand.run(prepare(terminal(), arguments));
+  }
+
+  /** Prepares the data directory, and returns the node's configuration. */
+  static LoadedConfig prepare(Terminal terminal, List<String> arguments)
+      throws IOException, InterruptedException {
+    EtcdFlags flags = new EtcdFlags(arguments, terminal.environment());
+    EtcdFlagSettings settings = new EtcdFlagSettings(flags, terminal);
+    RestoredDirectory restored = new RestoredDirectory(terminal, settings);
+    if (restored.exists()) {
+      restored.importData();
+    }
+    Path directory = settings.memberDirectory();
+    if (EtcdMember.hasData(directory)) {
+      return settings.load(EtcdMember.read(directory));
+    }
+    EtcdMember member = new FirstStart(flags, settings).member();
+    LoadedConfig loaded = settings.load(member);
+    member.write(directory);
+    return loaded;
+  }
+}

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import dev.stele.cli.Terminal;
+import dev.stele.cli.command.fact.FactProgress;
+import dev.stele.cli.command.snapshot.RestoreWithProgress;
+import dev.stele.server.api.etcd.member.PeerUrl;
+import dev.stele.server.api.etcd.snapshot.EtcdSnapshotReader;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.common.DurableFiles;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.OptionalLong;
+import java.util.UUID;
+import java.util.regex.Pattern;
+
+/**
+ * Imports the data directory that {@code etcdutl snapshot restore} has created, so that restore
+ * runbooks work unchanged. Any other directory of etcd is refused: its database may lag its WAL.
+ */
+final class RestoredDirectory {
+  /** In the JSON of etcd's Raft snapshot, which has the members in every version since 3.0. */
+  private static final Pattern PEER_URL =
+      Pattern.compile("\\\\\"peerURLs\\\\\":\\[\\\\\"([^\\\\]+)");
+
+  private static final int RAFT_SNAPSHOT_MAX_BYTES = 1 << 20;
+
+  private final Terminal terminal;
+  private final EtcdFlagSettings settings;
+  private final Path member;
+  private final Path snap;
+
+  RestoredDirectory(Terminal terminal, EtcdFlagSettings settings) {
+    this.terminal = terminal;
+    this.settings = settings;
+    this.member = settings.memberDirectory();
+    this.snap = member.resolve("snap");
+  }
+
+  boolean exists() {
+    return Files.exists(snap);
+  }
+
+  /**
+   * Creates the node's data, and moves etcd's files aside. A crash leaves them for the next start.
+   */
+  void importData() throws IOException, InterruptedException {
+    if (EtcdMember.hasData(member)) {
+      throw EtcdFlags.invalid(
+          "data-dir",
+          "has the data of both etcd and Stele: move away %s to keep Stele's, or %s to import etcd's"
+              .formatted(snap, EtcdMember.dataDirectory(member)));
+    }
+    Path converted = member.resolve("import.snapshot");
+    Files.deleteIfExists(converted);
+    try {
+      EtcdMember self = convert(converted);
+      StoreConfig config = settings.load(self).config();
+      self.write(member);
+      new RestoreWithProgress(terminal).run(converted, OptionalLong.empty(), config);
+    } finally {
+      Files.deleteIfExists(converted);
+    }
+    Path aside = member.resolve("imported");
+    DurableFiles.REAL.delete(aside);
+    Files.move(snap, aside);
+    DurableFiles.REAL.delete(member.resolve("wal"));
+    DurableFiles.REAL.sync(member);
+    terminal.note(
+        "imported the restored snapshot. It brings no users or roles, and authentication is disabled. "
+            + aside
+            + " can be deleted");
+  }
+
+  private EtcdMember convert(Path target) throws IOException, InterruptedException {
+    try (FileChannel file = FileChannel.open(snap.resolve("db"));
+        FactProgress progress = new FactProgress(terminal);
+        EtcdSnapshotReader database =
+            EtcdSnapshotReader.openDatabase(file, member, SnapshotImport.shown(progress))) {
+      List<PeerUrl> members = members(database.consistentIndex());
+      if (database.isAuthEnabled()) {
+        throw EtcdFlags.invalid(
+            "data-dir",
+            "has authentication enabled, but Stele cannot import etcd's passwords: start etcd on it,"
+                + " run 'etcdctl auth disable', and restore a new snapshot");
+      }
+      // Every member must derive the same ids from its own copy.
+      String seed = "restored at " + database.revision() + " with " + members;
+      UUID cluster = UUID.nameUUIDFromBytes(seed.getBytes(StandardCharsets.UTF_8));
+      SnapshotImport.convert(terminal, database, cluster, progress, target);
+      PeerUrl own = settings.peerUrl();
+      return EtcdMember.founder(own, members.size() == 1 ? List.of(own) : members, seed);
+    }
+  }
+
+  /** A restore writes one log entry for each member in term 1, and a Raft snapshot after them. */
+  private List<PeerUrl> members(long consistentIndex) throws IOException {
+    Path raft = snap.resolve(String.format(Locale.ROOT, "%016x-%016x.snap", 1, consistentIndex));
+    String text =
+        Files.exists(raft) && Files.size(raft) <= RAFT_SNAPSHOT_MAX_BYTES
+            ? Files.readString(raft, StandardCharsets.ISO_8859_1)
+            : "";
+    List<PeerUrl> members =
+        PEER_URL
+            .matcher(text)
+            .results()
+            .map(it -> it.group(1))
+            .distinct()
+            .sorted()
+            .map(url -> EtcdFlags.url("data-dir", url))
+            .toList();
+    if (members.isEmpty() || members.size() != consistentIndex) {
+      throw EtcdFlags.invalid(
+          "data-dir",
+          "has data on which etcd has run, and Stele cannot read its log: run 'etcdctl snapshot"
+              + " save', then 'etcdutl snapshot restore' into a new directory");
+    }
+    // Runbooks for one member restore it with the default URL.
+    if (members.size() > 1 && !members.contains(settings.peerUrl())) {
+      throw EtcdFlags.invalid(
+          "initial-advertise-peer-urls", "must be one of the restored members " + members);
+    }
+    return members;
+  }
+}

@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.cli.etcd;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.stele.proto.peer.v1.EtcdMemberRequest;
+import dev.stele.proto.peer.v1.EtcdPeerGrpc;
+import dev.stele.server.api.etcd.member.PeerUrl;
+import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.port.PeerIdentity;
+import dev.stele.server.transport.call.Credentials;
+import io.grpc.ChannelCredentials;
+import io.grpc.Grpc;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.StatusRuntimeException;
+import io.grpc.TlsChannelCredentials;
+import io.grpc.stub.MetadataUtils;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** etcd's runbooks, with the real etcdctl, on nodes of {@code stele etcd serve}. */
+@Tag("ci")
+final class EtcdServeTest {
+  /** Each line is a certificate and the arguments of etcdctl. */
+  private static final String PROVISIONING =
+      """
+      app auth enable
+      app user add root:secret
+      app user add root:other
+      app user add web:first
+      app user add app --no-password
+      app role add admin
+      app role add admin
+      app role get admin
+      app role grant-permission admin readwrite /web --prefix
+      app role grant-permission admin read /a /c
+      app role grant-permission admin write /one
+      app role grant-permission missing read /a
+      app role get admin
+      app user grant-role web admin
+      app user grant-role web missing
+      app user grant-role missing admin
+      app auth enable
+      root user list
+      root role list
+      root user get web
+      root put /b 1
+      app get /b
+      app user list
+      app --user=web:wrong get /b
+      app --user=web:first put /website 2
+      app --user=web:first get /web --prefix
+      app --user=web:first get /b
+      app --user=web:first get /c
+      app --user=web:first put /b 3
+      app --user=web:first user get web
+      app --user=web:first user add evil:evil
+      app --user=web:first auth disable
+      root user grant-role app admin
+      app get /b
+      root role revoke-permission admin /a /c
+      root role revoke-permission admin /a /c
+      app get /b
+      root user revoke-role app admin
+      root user revoke-role app admin
+      root user delete root
+      root user revoke-role root root
+      root role delete admin
+      root role add admin
+      root user get web
+      root user delete web
+      app --user=root:secret auth disable
+      app get /b
+      """;
+
+  @TempDir Path directory;
+
+  @BeforeEach
+  void createCertificates() throws Exception {
+    ServedMember.createCertificates(directory);
+  }
+
+  private ChannelCredentials credentials(String certificate) throws IOException {
+    return TlsChannelCredentials.newBuilder()
+        .trustManager(directory.resolve("ca.crt").toFile())
+        .keyManager(
+            directory.resolve(certificate + ".crt").toFile(),
+            directory.resolve(certificate + ".key").toFile())
+        .build();
+  }
+
+  @Test
+  void usersAndRolesBehaveAsInEtcd() throws Exception {
+    try (ServedMember stele = new ServedMember(directory, "a").start().ready();
+        RealEtcd etcd =
+            RealEtcd.start(
+                directory,
+                "https",
+                credentials("root"),
+                "--bcrypt-cost=4",
+                "--client-cert-auth",
+                "--trusted-ca-file=" + directory.resolve("ca.crt"),
+                "--cert-file=" + directory.resolve("node.crt"),
+                "--key-file=" + directory.resolve("node.key"))) {
+      String expected = provision(etcd.url);
+
+      assertThat(expected).contains("Authentication Enabled", "permission denied", "/website");
+      assertThat(provision(stele.clientUrl)).isEqualTo(expected);
+      assertThat(stele.etcdctl("user add w*:password")).contains("no space, comma, slash or *");
+    }
+  }
+
+  private String provision(String url) throws Exception {
+    StringBuilder transcript = new StringBuilder();
+    for (String line : PROVISIONING.lines().toList()) {
+      String[] parts = line.split(" ", 2);
+      transcript.append("\n$ ").append(line).append('\n');
+      transcript.append(ServedMember.etcdctl(directory, url, parts[0], parts[1]));
+    }
+    return transcript.toString();
+  }
+
+  @Test
+  void membersJoinLeaveAndRejoinUnderTheSameName() throws Exception {
+    try (ServedMember a = new ServedMember(directory, "a").start().ready();
+        ServedMember b = new ServedMember(directory, "b")) {
+      String[] existing = {
+        "--initial-cluster=a=" + a.peerUrl + ",b=" + b.peerUrl, "--initial-cluster-state=existing"
+      };
+      assertThat(a.etcdctl("put key value")).isEqualTo("OK");
+      assertThat(a.etcdctl("member add b --learner --peer-urls=" + b.peerUrl))
+          .contains("ETCD_NAME=\"b\"");
+      assertThat(a.etcdctl("member add c --peer-urls=" + b.peerUrl))
+          .contains("Peer URLs already exists");
+      String first = id(a, b);
+      assertThat(row(a, b)).contains("unstarted");
+      assertThat(a.etcdctl("member promote " + first)).contains("in sync with leader");
+
+      b.start(existing).ready();
+      await().atMost(ServedMember.TIMEOUT).until(() -> row(a, b).contains("started, b,"));
+      assertThat(row(a, b)).contains(b.clientUrl).endsWith("true");
+      assertThat(b.etcdctl("member promote " + first)).contains("promoted");
+      assertThat(row(a, b)).endsWith("false");
+
+      assertThat(a.etcdctl("member remove " + first)).contains("removed");
+      assertThat(a.etcdctl("member remove " + first)).contains("member not found");
+      b.wipe();
+      assertThat(a.etcdctl("member add b --peer-urls=" + b.peerUrl)).contains("added");
+      b.start(existing).ready();
+      await().atMost(ServedMember.TIMEOUT).until(() -> row(a, b).matches(".*started, b,.*false"));
+      assertThat(id(a, b)).isNotEqualTo(first);
+
+      // The first member is usually the leader, and the other one forwards the user's password.
+      assertThat(b.etcdctl("user add root:secret")).contains("created");
+      assertThat(b.etcdctl("member remove " + id(b, a))).contains("removed");
+      b.close();
+      assertThat(b.start(existing).ready().etcdctl("get key --print-value-only"))
+          .isEqualTo("value");
+    }
+  }
+
+  private static String row(ServedMember asked, ServedMember member) throws Exception {
+    return asked
+        .etcdctl("member list")
+        .lines()
+        .filter(it -> it.contains(member.peerUrl))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  private static String id(ServedMember asked, ServedMember member) throws Exception {
+    return row(asked, member).split(",", -1)[0];
+  }
+
+  @Test
+  void aRestoredClusterStartsAndRefusesAMemberThatLostItsData() throws Exception {
+    Path backup = directory.resolve("backup.db");
+    try (RealEtcd etcd = RealEtcd.start(directory)) {
+      ServedMember.run(directory, "etcdctl --endpoints=" + etcd.url + " put key value");
+      RealEtcd.snapshot("save", backup.toString(), "--endpoints=" + etcd.url);
+    }
+    try (ServedMember a = new ServedMember(directory, "a");
+        ServedMember b = new ServedMember(directory, "b")) {
+      assertThatThrownBy(() -> a.start("--data-dir=etcd")).hasMessageContaining("etcd has run");
+      String cluster = "--initial-cluster=a=" + a.peerUrl + ",b=" + b.peerUrl;
+      for (ServedMember member : List.of(a, b)) {
+        RealEtcd.snapshot(
+            "restore",
+            backup.toString(),
+            cluster,
+            "--name=" + member.name,
+            "--data-dir=" + member.data,
+            "--initial-advertise-peer-urls=" + member.peerUrl);
+        // As in kubeadm's manifests, the flags do not list the restored members.
+        member.start();
+      }
+      assertThat(b.ready().etcdctl("get key -w fields"))
+          .contains("\"ModRevision\" : 2\n", "\"value\"");
+      await().atMost(ServedMember.TIMEOUT).until(() -> row(a, b).contains("started, b,"));
+
+      b.wipe();
+      assertThatThrownBy(() -> b.start(cluster)).hasMessageContaining("has already run");
+    }
+  }
+
+  @Test
+  void onlyAPeerCertificateForItsHostIdentifiesANode() throws Exception {
+    try (ServedMember a = new ServedMember(directory, "a").start().ready()) {
+      String other = PeerUrl.parse("https://127.0.0.1:1").orElseThrow().newNode("").id();
+      String elsewhere = PeerUrl.parse("https://127.0.0.2:1").orElseThrow().newNode("").id();
+
+      assertThat(callAsNode(a, "node", other)).contains("group_id");
+      assertThat(callAsNode(a, "node", elsewhere)).contains("claims to be node");
+      assertThat(callAsNode(a, "app", other)).contains("claims to be node");
+      assertThat(
+              ServedMember.run(
+                  directory, "curl -sS --noproxy * --cacert ca.crt " + a.clientUrl + "/version"))
+          .doesNotContain("etcdserver");
+    }
+  }
+
+  /** Returns the error of a peer call without a group id, which only its handler checks. */
+  private String callAsNode(ServedMember member, String certificate, String id) throws IOException {
+    StoreConfig config = member.server().config();
+    ManagedChannel channel =
+        Grpc.newChannelBuilder(config.address().api(), credentials(certificate)).build();
+    Metadata headers =
+        Credentials.of(new PeerIdentity(id, config.cluster().secret()), config.node().id());
+    try {
+      return EtcdPeerGrpc.newBlockingStub(channel)
+          .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
+          .withDeadlineAfter(ServedMember.TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+          .member(EtcdMemberRequest.getDefaultInstance())
+          .toString();
+    } catch (StatusRuntimeException e) {
+      return String.valueOf(e.getMessage());
+    } finally {
+      channel.shutdownNow();
+    }
+  }
+}
