@@ -33,7 +33,7 @@ final class EtcdUsersIT {
     builder.environment().put("STELE_NO_BUILD", "1");
     Process run = builder.start();
     try {
-      assertThat(run.waitFor(15, TimeUnit.MINUTES)).as("finished: %s", read(log)).isTrue();
+      assertThat(run.waitFor(25, TimeUnit.MINUTES)).as("finished: %s", read(log)).isTrue();
     } finally {
       // The scripts stop what they started when they get SIGTERM.
       run.descendants().forEach(ProcessHandle::destroy);
@@ -56,6 +56,9 @@ final class EtcdUsersIT {
         "kubernetes-tls",
         "kubernetes-kills",
         "kubernetes-migrate",
+        "kubernetes-storage",
+        "kubeadm",
+        "round-trip",
         "patroni",
         "patroni-tls"
       })
