@@ -267,10 +267,12 @@ final class ArchitectureTest {
   @ArchTest static final ArchRule ratisOnlyInConsensus = onlyIn("org.apache.ratis..", CONSENSUS);
 
   @ArchTest
-  static final ArchRule onlyOneClassUsesPrivateMembers =
+  static final ArchRule onlyTwoClassesUsePrivateMembers =
       noClasses()
           .that()
           .doNotBelongToAnyOf(RatisInternals.class)
+          .and()
+          .doNotHaveSimpleName("HalfClosedEpoll")
           .should()
           .accessTargetWhere(
               describe(
@@ -280,7 +282,7 @@ final class ArchitectureTest {
                           && access
                               .getName()
                               .matches("getDeclared.*|(set|trySet)Accessible|privateLookupIn")))
-          .because("RatisInternals verifies every such member at startup");
+          .because("these two verify every such member at startup");
 
   @ArchTest
   static final ArchRule grpcOnlyAtTheEdges =

@@ -21,15 +21,27 @@ final class HalfClosedEpoll {
   static void keepRegistered(Channel channel) {
     if (channel instanceof AbstractEpollStreamChannel && channel.isActive()) {
       try {
-        Method setFlag =
-            AbstractEpollStreamChannel.class
-                .getSuperclass()
-                .getDeclaredMethod("setFlag", int.class);
-        setFlag.setAccessible(true);
-        setFlag.invoke(channel, Native.EPOLLET);
+        setFlag().invoke(channel, Native.EPOLLET);
       } catch (ReflectiveOperationException e) {
         throw new IllegalStateException("cannot keep a half-closed connection in epoll", e);
       }
+    }
+  }
+
+  /** Fails at startup, rather than on a client's connection, if Netty lacks the method. */
+  static void verify() {
+    Method unused = setFlag();
+  }
+
+  private static Method setFlag() {
+    try {
+      Method method =
+          AbstractEpollStreamChannel.class.getSuperclass().getDeclaredMethod("setFlag", int.class);
+      method.setAccessible(true);
+      return method;
+    } catch (NoSuchMethodException e) {
+      throw new IllegalStateException(
+          "unsupported grpc-netty-shaded: use the version that stele-server depends on", e);
     }
   }
 }
