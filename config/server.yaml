@@ -233,7 +233,7 @@ storage:
 
   # Heap memory for caching frequently written facts.
   # STELE_STORAGE_ROW_CACHE: a size from 0B to 1GiB
-  row-cache: 8MiB
+  row-cache: 256KiB
 
   # The maximum off-heap memory for unflushed data. When it is full, writes wait for the disk.
   # STELE_STORAGE_WRITE_BUFFER: a size from 6MiB to 4GiB

@@ -66,6 +66,7 @@ public final class ConsensusNode implements AutoCloseable {
   private final DeadlineSweeper sweeper;
   private final ConfirmationChannels channels;
   private final RatisNode raft;
+  private final List<ChangeListener> listeners;
   private final Proposer proposer;
   private final ClusterBootstrap bootstrap;
   private final NoOpProposer noOps;
@@ -114,6 +115,8 @@ public final class ConsensusNode implements AutoCloseable {
             this::leadershipChanged,
             this::copyNeeded,
             hooks);
+    this.listeners = listeners;
+    applied.onWait(raft::wantCommits);
     identity.goBy(() -> raft.meta().featureLevel());
     String groupId = RaftDirectory.of(settings);
     this.channels = new ConfirmationChannels(identity, groupId, ticker, settings.tls());
@@ -429,6 +432,9 @@ public final class ConsensusNode implements AutoCloseable {
     try {
       membership.ownMembership().tend();
       raft.tend();
+      if (listeners.stream().anyMatch(ChangeListener::isAwaited)) {
+        raft.wantCommits();
+      }
       bootstrap.tend();
       noOps.tend();
       metrics.refresh();

@@ -18,6 +18,11 @@ public interface ChangeListener {
    */
   void committed(List<Change> changes, StoreMeta meta);
 
+  /** Whether clients wait for the next changes, so that every millisecond counts. Any thread. */
+  default boolean isAwaited() {
+    return false;
+  }
+
   /** Precedes the {@link #committed} that has this revision, on the same thread. */
   default void traced(TracedRevision traced) {}
 }

@@ -15,6 +15,11 @@ public interface Leadership {
     return standing().role();
   }
 
+  /** Only the term of {@link #standing}, which every response has in its header. */
+  default long term() {
+    return standing().term();
+  }
+
   /** This node's role in the cluster. */
   enum Role {
     LEADER,

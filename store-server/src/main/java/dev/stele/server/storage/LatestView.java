@@ -40,6 +40,9 @@ final class LatestView implements View {
   /** The maximum number of callers whose rights are cached. */
   private static final int RIGHTS_MAX = 10_000;
 
+  /** Each write replaces its session, so a larger cache does not keep sessions longer. */
+  private static final long SESSION_BYTES = 8L << 20;
+
   private final RowCache<Key, Row> rows;
   private final RowCache<SessionId, Session> sessions;
 
@@ -61,12 +64,14 @@ final class LatestView implements View {
   private final MemTables memTables;
 
   /**
-   * @param cacheBytes for rows that are often read and written, and the same again for sessions
+   * @param cacheBytes for rows that are often read and written
    * @param uses of the store
    */
   LatestView(long cacheBytes, RefCount uses, MemTables memTables) {
     rows = new RowCache<>(cacheBytes, LatestView::rowBytes);
-    sessions = new RowCache<>(cacheBytes, LatestView::sessionBytes);
+    sessions =
+        new RowCache<>(
+            cacheBytes == 0 ? 0 : Math.max(cacheBytes, SESSION_BYTES), LatestView::sessionBytes);
     this.uses = uses;
     this.memTables = memTables;
   }

@@ -58,6 +58,9 @@ public final class RocksStateStore implements StateStore {
    */
   private static final int MEM_TABLES_MAX = 8;
 
+  /** A larger memtable would outlive the young generation. */
+  private static final long WRITE_BACK_BYTES = 1 << 20;
+
   private final RocksDatabase database;
   private final Checkpoints checkpoints;
   private final Receiver intake;
@@ -89,11 +92,12 @@ public final class RocksStateStore implements StateStore {
     database = live.database();
     checkpoints = new CheckpointWriter(this, layout, FileHash.resting(Ticker.SYSTEM));
     intake = new CheckpointReceiver(this, layout, live.number() + 1, FileHash.quick());
-    memTableBytes =
+    long shareBytes =
         Math.min(
             settings.writeBufferBytes() / BUFFERS_SHARE,
             Runtime.getRuntime().maxMemory() / HEAP_SHARE);
-    memTables = new MemTables(database, standing, reclaimed, MEM_TABLES_MAX * memTableBytes);
+    memTableBytes = Math.min(shareBytes, WRITE_BACK_BYTES);
+    memTables = new MemTables(database, standing, reclaimed, MEM_TABLES_MAX * shareBytes);
     merger = new FileMerger(database);
     pruner = new RowPruner(database, memTables);
     durable = standing.applied();

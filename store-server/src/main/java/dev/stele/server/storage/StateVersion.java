@@ -2,6 +2,8 @@
 package dev.stele.server.storage;
 
 import dev.stele.server.core.auth.Permissions;
+import dev.stele.server.core.auth.Principal;
+import dev.stele.server.core.auth.Rights;
 import dev.stele.server.core.kind.LeaseState;
 import dev.stele.server.core.kind.Session;
 import dev.stele.server.core.kind.SessionId;
@@ -23,6 +25,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.Snapshot;
 
@@ -260,6 +263,21 @@ final class StateVersion {
 
     private volatile Known newest = new Known(0, Permissions.NONE);
 
+    private record Resolved(Permissions permissions, Principal caller, Rights rights) {}
+
+    private volatile @Nullable Resolved last;
+
+    /** What {@code caller} may do. Consecutive reads often have the same caller. */
+    @SuppressWarnings("ReferenceEquality") // Each state of the permissions is one object.
+    Rights granted(Permissions permissions, Principal caller) {
+      Resolved known = last;
+      if (known == null || known.permissions() != permissions || !known.caller().equals(caller)) {
+        known = new Resolved(permissions, caller, permissions.of(caller));
+        last = known;
+      }
+      return known.rights();
+    }
+
     /** The permissions in effect since {@code revision}; {@code read} loads them from the store. */
     Permissions at(long revision, Supplier<Permissions> read) {
       Known known = newest;
@@ -313,6 +331,11 @@ final class StateVersion {
     @Override
     public Permissions permissions() {
       return known.at(meta().authRevision(), StateStore.Snapshot.super::permissions);
+    }
+
+    @Override
+    public Rights rights(Principal caller) {
+      return known.granted(permissions(), caller).at(meta().featureLevel());
     }
 
     @Override

@@ -57,9 +57,17 @@ public final class WriteBatches {
   /** A batch with an overflow ends at this size. Only a delete of many facts reaches it. */
   private static final int OVERFLOW_BYTES = 6 << 20;
 
-  private final BinaryWriter batch = new BinaryWriter(64 << 10);
+  private final BinaryWriter batch;
   private @Nullable Consumer<byte[]> overflow;
   private int count;
+
+  WriteBatches() {
+    this(64 << 10);
+  }
+
+  private WriteBatches(int capacityBytes) {
+    batch = new BinaryWriter(capacityBytes);
+  }
 
   /** Starts an empty batch. */
   void begin() {
@@ -133,7 +141,7 @@ public final class WriteBatches {
     private static final Logger LOG = LoggerFactory.getLogger(MemTableBatch.class);
 
     /** The size at which a batch of history ends. */
-    private static final int HISTORY_BYTES = 1 << 20;
+    private static final int HISTORY_BYTES = 512 << 10;
 
     private final int factsId;
     private final int historyId;
@@ -145,7 +153,7 @@ public final class WriteBatches {
     private final int metaId;
     private final BinaryWriter key = new BinaryWriter(16);
     private final BinaryWriter value = new BinaryWriter(1024);
-    private final WriteBatches batch = new WriteBatches();
+    private final WriteBatches batch = new WriteBatches(2 * HISTORY_BYTES);
 
     /** The format of the store, including what was encoded. */
     private int format;

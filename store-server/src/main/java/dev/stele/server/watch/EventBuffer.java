@@ -27,6 +27,9 @@ public final class EventBuffer {
    */
   private static final int EVENT_BYTES = 300;
 
+  /** Delivered revisions beyond this size are evicted, unless watches lag. */
+  static final int DELIVERED_BYTES = 256 << 10;
+
   private final AtomicReferenceArray<@Nullable RingRevision> slots;
   private final int mask;
   private final long maxBytes;
@@ -36,6 +39,11 @@ public final class EventBuffer {
   private long oldest = 1;
 
   private long next = 1;
+
+  /** Delivered revisions stay until this many more bytes were added. Only the writer uses it. */
+  private long keepForBytes;
+
+  private volatile boolean missed;
 
   EventBuffer(int revisions, long maxBytes) {
     this.slots = new AtomicReferenceArray<>(revisions);
@@ -55,6 +63,7 @@ public final class EventBuffer {
     for (int i = 0; i < changes.size(); i++) {
       needed += EVENT_BYTES + sizeBytes(changes.get(i).row());
     }
+    keepForBytes = Math.max(0, keepForBytes - needed);
     while (oldest < revision && bytes.get() + needed > maxBytes) {
       dropThrough(oldest);
     }
@@ -63,6 +72,28 @@ public final class EventBuffer {
       slots.set(
           (int) (revision & mask), new RingRevision(revision, events(changes, weight), weight));
     }
+  }
+
+  /**
+   * Evicts revisions up to {@code delivered} before the garbage collector promotes them. After a
+   * watch has had to read the store, the buffer grows to its limit for a while instead.
+   */
+  void trim(long delivered) {
+    if (missed) {
+      missed = false;
+      keepForBytes = 2 * maxBytes;
+    }
+    while (keepForBytes == 0
+        && oldest <= delivered
+        && oldest < next
+        && bytes.get() > DELIVERED_BYTES) {
+      dropThrough(oldest);
+    }
+  }
+
+  /** Records that a watch needed a revision that is not in the buffer. Any thread. */
+  void missed() {
+    missed = true;
   }
 
   /**

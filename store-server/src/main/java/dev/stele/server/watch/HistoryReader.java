@@ -50,6 +50,7 @@ final class HistoryReader implements AutoCloseable {
    */
   void scan(Position from, History.ChangeVisitor visitor) {
     requireKept(from.revision());
+    buffer.missed();
     snapshot().scanChanges(from, visitor);
   }
 

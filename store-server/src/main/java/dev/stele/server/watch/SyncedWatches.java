@@ -176,6 +176,7 @@ final class SyncedWatches {
       each.state(Watcher.State.LIVE);
       each.ranges().forEach(range -> index.add(range, each));
     }
+    context.feed().watched(true);
     return true;
   }
 
@@ -208,6 +209,7 @@ final class SyncedWatches {
     for (KeyRange range : watcher.ranges()) {
       index.remove(range, watcher);
     }
+    context.feed().watched(!index.isEmpty());
   }
 
   /** The number of different ranges that these watches have. */

@@ -21,6 +21,7 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
   private final Holds holds;
   private volatile long applied;
   private volatile long delivered;
+  private volatile boolean watched;
   private volatile Runnable news = () -> {};
 
   /**
@@ -46,6 +47,7 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
         from = i;
       }
     }
+    buffer.trim(delivered);
     applied = meta.revision();
     news.run();
   }
@@ -59,6 +61,16 @@ public final class WatchFeed implements ChangeListener, ReclaimHolds {
   @Override
   public long limit() {
     return Math.min(delivered, holds.least());
+  }
+
+  @Override
+  public boolean isAwaited() {
+    return watched;
+  }
+
+  /** Records whether any watch is up to date. */
+  void watched(boolean any) {
+    watched = any;
   }
 
   /** Sets the action that runs after each entry, on the thread that applies it. */

@@ -295,7 +295,9 @@ final class Watcher {
    */
   boolean endIfForbidden() {
     Optional<WatchError> refusal = rights.refusal();
-    refusal.ifPresent(why -> stream.end(this, why));
+    if (refusal.isPresent()) {
+      stream.end(this, refusal.get());
+    }
     return refusal.isPresent();
   }
 
@@ -418,7 +420,7 @@ final class Watcher {
     static final int ENOUGH_BYTES = 64 << 10;
 
     private final Exit exit;
-    private List<Bytes> events = new ArrayList<>();
+    private List<Bytes> events = new ArrayList<>(1);
     private long bytes;
     private Position first = Position.NONE;
 
@@ -511,7 +513,7 @@ final class Watcher {
 
     /** Drops the events that were not sent. */
     void clear() {
-      events = new ArrayList<>();
+      events = new ArrayList<>(1);
       bytes = 0;
     }
 

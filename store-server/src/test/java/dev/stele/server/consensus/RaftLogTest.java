@@ -93,6 +93,30 @@ final class RaftLogTest {
   }
 
   @Test
+  void laggingFollowerCatchesUpFromTheOpenSegmentWithoutFillingTheCache() throws Exception {
+    try (TestCluster cluster = new TestCluster.Plan(directory).nodes(3).start()) {
+      cluster.write("config/first", "1");
+      cluster.awaitEqualStates();
+      TestNode stopped =
+          cluster.up().stream().filter(node -> !node.leads()).findFirst().orElseThrow();
+      stopped.kill();
+      for (int i = 0; i < 100; i++) {
+        cluster.write("config/fill", BODY);
+      }
+      List<TestNode> others = cluster.up();
+
+      stopped.start();
+      cluster.awaitEqualStates();
+      cluster.write("config/last", "1");
+
+      assertThat(stopped.body("config/fill")).contains(BODY);
+      for (TestNode node : others) {
+        assertThat(node.consensus.cachedLogBytes()).isLessThan(30L * BODY.length());
+      }
+    }
+  }
+
+  @Test
   void aLogThatCannotBeWrittenStopsTheNode() throws Exception {
     try (TestCluster cluster = smallFiles(1).start()) {
       cluster.write("config/first", "1");

@@ -59,6 +59,35 @@ final class EventBufferTest {
   }
 
   @Test
+  void deliveredRevisionsAreEvictedEarly() {
+    EventBuffer buffer = new EventBuffer(1 << 12, 4 << 20);
+    for (long revision = 1; revision <= 1_000; revision++) {
+      buffer.add(revision, revision(revision, 1, 1_000));
+      buffer.trim(Math.min(revision, 500));
+    }
+    assertThat(buffer.get(500)).isNull();
+    assertThat(buffer.get(501)).isNotNull();
+
+    buffer.trim(1_000);
+    assertThat(buffer.bytes()).isLessThanOrEqualTo(EventBuffer.DELIVERED_BYTES);
+    assertThat(buffer.get(1_000)).isNotNull();
+  }
+
+  @Test
+  void deliveredRevisionsStayForAWhileAfterAWatchHasLagged() {
+    EventBuffer buffer = new EventBuffer(1 << 12, 1 << 20);
+    buffer.missed();
+    for (long revision = 1; revision <= 2_000; revision++) {
+      buffer.add(revision, revision(revision, 1, 1_000));
+      buffer.trim(revision);
+      if (revision == 700) {
+        assertThat(buffer.get(1)).isNotNull();
+      }
+    }
+    assertThat(buffer.bytes()).isLessThanOrEqualTo(EventBuffer.DELIVERED_BYTES);
+  }
+
+  @Test
   void oversizedRevisionIsSkippedAndNextIsBuffered() {
     EventBuffer buffer = new EventBuffer(64, 10_000);
     buffer.add(1, revision(1, 20, 700));

@@ -13,6 +13,7 @@ import dev.stele.server.core.command.EtcdStep;
 import dev.stele.server.core.command.EtcdTxn;
 import dev.stele.server.core.model.Limits;
 import java.util.List;
+import java.util.function.Function;
 
 /** Translates an {@link EtcdTxn} to its log message, and back. */
 final class EtcdTxnCodec {
@@ -25,9 +26,18 @@ final class EtcdTxnCodec {
   static EtcdTxn read(dev.stele.proto.log.v1.EtcdTxn message) {
     known(message, "a field of an etcd transaction");
     return new EtcdTxn(
-        message.getComparesList().stream().map(EtcdTxnCodec::read).toList(),
-        message.getThenList().stream().map(EtcdTxnCodec::read).toList(),
-        message.getOrElseList().stream().map(EtcdTxnCodec::read).toList());
+        readAll(message.getComparesList(), EtcdTxnCodec::read),
+        readAll(message.getThenList(), EtcdTxnCodec::read),
+        readAll(message.getOrElseList(), EtcdTxnCodec::read));
+  }
+
+  /** Nearly every list has at most one element, and a stream would take more memory than a put. */
+  private static <M, T> List<T> readAll(List<M> messages, Function<M, T> read) {
+    return switch (messages.size()) {
+      case 0 -> List.of();
+      case 1 -> List.of(read.apply(messages.get(0)));
+      default -> messages.stream().map(read).toList();
+    };
   }
 
   private static EtcdCompare read(Compare message) {

@@ -6,8 +6,8 @@ import dev.stele.server.memory.HeapShares;
 /**
  * The limits that keep the Raft log within a node's heap, whatever the configuration allows.
  *
- * <p>Ratis caches whole segments: the open one, and each one that the state machine or a follower
- * is reading. It also keeps an index record for every entry that has not been purged.
+ * <p>Ratis loads whole segments when it starts and replays them. It also keeps an index record for
+ * every entry that has not been purged.
  */
 record LogMemory(long heapBytes) {
   /** The default size, which the smallest supported heap holds. */

@@ -9,7 +9,9 @@ import dev.stele.server.consensus.ratis.RaftDirectory.Installed;
 import dev.stele.server.consensus.ratis.RaftStatus.LeaderLog;
 import dev.stele.server.consensus.ratis.RaftStatus.StateAge;
 import dev.stele.server.consensus.ratis.StoreStateMachine.BatchMessage;
+import dev.stele.server.consensus.ratis.patch.AppliedEntryEvictor;
 import dev.stele.server.consensus.ratis.patch.CommitSignal;
+import dev.stele.server.consensus.ratis.patch.NoClientCache;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.RaftRoles;
 import dev.stele.server.consensus.ratis.transport.TransportSettings;
@@ -226,6 +228,8 @@ public final class RatisNode implements EntryLog {
     try {
       String group = groupId.getUuid().toString();
       new RaftLogChecker(settings.selfId(), settings.raftDirectory(), group, store.durable()).run();
+      NoClientCache.installAt(division);
+      stateMachine.afterApply(new AppliedEntryEvictor(division));
       server.start();
       CommitSignal.replaceAt(division);
       TransportType.finishAppendsOnLoop(server);
@@ -252,6 +256,11 @@ public final class RatisNode implements EntryLog {
    */
   public CompletableFuture<Long> askTerm(String member) {
     return TransportType.askTerm(server, member);
+  }
+
+  /** Asks the leader to report each commit at once for the next second. Any thread. */
+  public void wantCommits() {
+    TransportType.wantCommits(server);
   }
 
   /** Whether requests to {@code member} have lately had to wait behind a large entry. */

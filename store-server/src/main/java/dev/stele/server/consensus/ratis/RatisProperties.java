@@ -119,9 +119,6 @@ final class RatisProperties {
     Log.setWriteBufferSize(properties, SizeInBytes.valueOf(LARGEST_APPEND.getSize() + 8));
     // The proposer's own queue is bounded below this, so that Ratis never has to refuse.
     RaftServerConfigKeys.Write.setByteLimit(properties, SizeInBytes.valueOf("32MB"));
-    // No request is retried under its Ratis id, so caching replies only wastes heap.
-    RaftServerConfigKeys.RetryCache.setExpiryTime(
-        properties, TimeDuration.valueOf(10, TimeUnit.SECONDS));
   }
 
   private static void snapshots(RaftProperties properties) {

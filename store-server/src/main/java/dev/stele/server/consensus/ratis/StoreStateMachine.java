@@ -81,6 +81,7 @@ final class StoreStateMachine extends BaseStateMachine {
   private volatile StoreMeta meta;
   private volatile Optional<SnapshotInfo> snapshot = Optional.empty();
   private volatile boolean broken;
+  private volatile Consumer<LogEntryProto> afterApply = entry -> {};
 
   /**
    * @param division this node's division; available before the first entry is appended
@@ -114,6 +115,11 @@ final class StoreStateMachine extends BaseStateMachine {
   /** The store's metadata after the last applied entry. Any thread. */
   StoreMeta meta() {
     return meta;
+  }
+
+  /** Passes each applied entry that has commands to {@code listener}, on the apply thread. */
+  void afterApply(Consumer<LogEntryProto> listener) {
+    afterApply = listener;
   }
 
   @Override
@@ -188,6 +194,7 @@ final class StoreStateMachine extends BaseStateMachine {
       apply(position, () -> applyCommands(position, context));
     }
     updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
+    afterApply.accept(entry);
     return APPLIED;
   }
 

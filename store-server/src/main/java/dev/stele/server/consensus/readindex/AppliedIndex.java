@@ -40,6 +40,7 @@ public final class AppliedIndex {
   private volatile LogPosition position = LogPosition.NONE;
   private volatile long revision;
   private volatile boolean ended;
+  private volatile Runnable onWait = () -> {};
 
   /**
    * @param releases continues reads after their wait, off the apply thread
@@ -63,6 +64,11 @@ public final class AppliedIndex {
     byRevision.reached(newRevision);
   }
 
+  /** Runs {@code listener} whenever clients start to wait. It must not block. */
+  public void onWait(Runnable listener) {
+    onWait = listener;
+  }
+
   /** The last applied entry. */
   public LogPosition position() {
     return position;
@@ -73,22 +79,30 @@ public final class AppliedIndex {
     return revision;
   }
 
-  /** Admits once the entry at {@code index} is applied. */
+  /** Admits once the entry at {@code index} is applied. Not reported to {@link #onWait}. */
   public CompletableFuture<Admission> awaitIndex(long index, long deadlineNanos) {
     Waiting<Admission> one = new Waiting<>(deadlineNanos);
-    awaitIndex(index, List.of(one));
+    admitOrEnlist(index, List.of(one));
     return one;
   }
 
   /** Admits all of {@code reads} once the entry at {@code index} is applied. */
   void awaitIndex(long index, List<Waiting<Admission>> reads) {
+    if (admitOrEnlist(index, reads)) {
+      onWait.run();
+    }
+  }
+
+  /** Returns whether the reads must wait. */
+  private boolean admitOrEnlist(long index, List<Waiting<Admission>> reads) {
     if (position.index() >= index) {
       Thresholds.admit(reads);
-      return;
+      return false;
     }
     enlist(byIndex, index, reads);
     // The entry may have been applied just before these reads were added.
     byIndex.reached(position.index());
+    return true;
   }
 
   /** Admits once the store has reached revision {@code wanted}. */
@@ -100,6 +114,7 @@ public final class AppliedIndex {
     }
     enlist(byRevision, wanted, List.of(one));
     byRevision.reached(revision);
+    onWait.run();
     return one;
   }
 

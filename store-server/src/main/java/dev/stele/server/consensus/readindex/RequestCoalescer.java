@@ -91,7 +91,9 @@ final class RequestCoalescer<T> {
   boolean sweep(long nowNanos) {
     // Expired callers stay queued until the next batch collects them, because only collecting
     // counts them.
-    tellLate(queue.stream().filter(one -> one.isLate(nowNanos) && !one.isDone()).toList());
+    if (!queue.isEmpty()) {
+      tellLate(queue.stream().filter(one -> one.isLate(nowNanos) && !one.isDone()).toList());
+    }
     Batch batch = current.get();
     if (batch != null && batch.started) {
       batch.tellLate(nowNanos);
@@ -197,12 +199,22 @@ final class RequestCoalescer<T> {
     List<Waiting<T>> answered() {
       if (!current.compareAndSet(this, null)) {
         // The callers are in a later batch by now, which counts them.
-        return timedOut ? requests.stream().filter(one -> !one.isDone()).toList() : List.of();
+        return timedOut ? notDone() : List.of();
       }
       waiting.addAndGet(-requests.size());
       // Send the next request before processing the responses to this one.
       askIfIdle();
-      return requests.stream().filter(one -> !one.isDone()).toList();
+      return notDone();
+    }
+
+    private List<Waiting<T>> notDone() {
+      List<Waiting<T>> left = new ArrayList<>(requests.size());
+      for (Waiting<T> one : requests) {
+        if (!one.isDone()) {
+          left.add(one);
+        }
+      }
+      return left;
     }
 
     /**

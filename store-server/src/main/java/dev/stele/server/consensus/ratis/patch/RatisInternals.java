@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.patch;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -17,6 +18,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftConfiguration;
@@ -25,8 +27,10 @@ import org.apache.ratis.server.RaftServer.Division;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.raftlog.segmented.LogSegment;
 import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog;
+import org.apache.ratis.thirdparty.com.google.common.cache.Cache;
 import org.apache.ratis.util.AwaitForSignal;
 import org.apache.ratis.util.Timestamp;
 import org.jspecify.annotations.Nullable;
@@ -70,12 +74,11 @@ public final class RatisInternals {
   private final Field stagingState;
   private final Method failStaging;
   private final Field noProgress;
-  private final Field logCache;
-  private final Field openSegment;
-  private final Method getTotalCacheSize;
-  private final Field closedSegments;
-  private final Method getCacheInfo;
-  private final Method getSize;
+  private final LogMembers log;
+  private final Field retryCache;
+  private final Field retryCacheContent;
+  private final Field writeIndexCache;
+  private final Field writeIndexCacheContent;
 
   private RatisInternals(ClassLoader loader) throws ReflectiveOperationException {
     Class<?> division = type(loader, "RaftServerImpl");
@@ -123,16 +126,60 @@ public final class RatisInternals {
     failStaging = method(staging, void.class, "fail", progress);
     noProgress = field(progress, progress, "NOPROGRESS");
 
-    String cacheName = RATIS + ".server.raftlog.segmented.SegmentedRaftLogCache";
-    Class<?> cache = Class.forName(cacheName, false, loader);
-    Class<?> segments = Class.forName(cacheName + "$LogSegmentList", false, loader);
-    Class<?> info = Class.forName(cacheName + "$CacheInfo", false, loader);
-    logCache = field(SegmentedRaftLog.class, cache, "cache");
-    openSegment = field(cache, LogSegment.class, "openSegment");
-    getTotalCacheSize = method(LogSegment.class, long.class, "getTotalCacheSize");
-    closedSegments = field(cache, segments, "closedSegments");
-    getCacheInfo = method(segments, info, "getCacheInfo");
-    getSize = method(info, long.class, "getSize");
+    Class<?> retries = type(loader, "RetryCacheImpl");
+    Class<?> writeIndexes = type(loader, "WriteIndexCache");
+    retryCache = field(division, retries, "retryCache");
+    retryCacheContent = field(retries, Cache.class, "cache");
+    writeIndexCache = field(division, writeIndexes, "writeIndexCache");
+    writeIndexCacheContent = field(writeIndexes, Cache.class, "cache");
+    log = new LogMembers(loader);
+  }
+
+  /** The members of the log's cache. */
+  private static final class LogMembers {
+    final Field logCache;
+    final Field openSegment;
+    final Method getTotalCacheSize;
+    final Field closedSegments;
+    final Method getCacheInfo;
+    final Method getSize;
+    final Method getSegment;
+    final Method getLogRecord;
+    final Method getTermIndex;
+    final Method getOffset;
+    final Method getEntryFromCache;
+    final Method removeEntryCache;
+    final Field removeCache;
+    final Method getFile;
+    final Method getStartIndex;
+    final Method getEndIndex;
+
+    LogMembers(ClassLoader loader) throws ReflectiveOperationException {
+      String cacheName = RATIS + ".server.raftlog.segmented.SegmentedRaftLogCache";
+      Class<?> cache = Class.forName(cacheName, false, loader);
+      Class<?> segments = Class.forName(cacheName + "$LogSegmentList", false, loader);
+      Class<?> info = Class.forName(cacheName + "$CacheInfo", false, loader);
+      logCache = field(SegmentedRaftLog.class, cache, "cache");
+      openSegment = field(cache, LogSegment.class, "openSegment");
+      getTotalCacheSize = method(LogSegment.class, long.class, "getTotalCacheSize");
+      closedSegments = field(cache, segments, "closedSegments");
+      getCacheInfo = method(segments, info, "getCacheInfo");
+      getSize = method(info, long.class, "getSize");
+      Class<?> record = Class.forName(LogSegment.class.getName() + "$LogRecord", false, loader);
+      Class<?> op = Class.forName(LogSegment.class.getName() + "$Op", false, loader);
+      getSegment = method(cache, LogSegment.class, "getSegment", long.class);
+      getLogRecord = method(LogSegment.class, record, "getLogRecord", long.class);
+      getTermIndex = method(record, TermIndex.class, "getTermIndex");
+      getOffset = method(record, long.class, "getOffset");
+      getEntryFromCache =
+          method(LogSegment.class, LogEntryProto.class, "getEntryFromCache", TermIndex.class);
+      removeEntryCache =
+          method(LogSegment.class, void.class, "removeEntryCache", TermIndex.class, op);
+      removeCache = field(op, op, "REMOVE_CACHE");
+      getFile = method(LogSegment.class, File.class, "getFile");
+      getStartIndex = method(LogSegment.class, long.class, "getStartIndex");
+      getEndIndex = method(LogSegment.class, long.class, "getEndIndex");
+    }
   }
 
   /**
@@ -210,10 +257,55 @@ public final class RatisInternals {
 
   /** The encoded size of the log entries that are cached on the heap. */
   public long cachedLogBytes(Division division) throws IOException {
-    Object cache = read(logCache, division.getRaftLog());
-    Object open = read(openSegment, cache);
-    long closed = (long) call(getSize, call(getCacheInfo, read(closedSegments, cache)));
-    return closed + (open == null ? 0 : (long) call(getTotalCacheSize, open));
+    Object cache = read(log.logCache, division.getRaftLog());
+    Object open = read(log.openSegment, cache);
+    long closed = (long) call(log.getSize, call(log.getCacheInfo, read(log.closedSegments, cache)));
+    return closed + (open == null ? 0 : (long) call(log.getTotalCacheSize, open));
+  }
+
+  /** The entry at {@code index} if it is cached. Takes no lock, and never reads the disk. */
+  public @Nullable LogEntryProto cachedEntry(RaftLog raftLog, long index) throws IOException {
+    Object segment = call(log.getSegment, read(log.logCache, raftLog), index);
+    Object record = segment == null ? null : call(log.getLogRecord, segment, index);
+    return record == null
+        ? null
+        : (LogEntryProto) call(log.getEntryFromCache, segment, call(log.getTermIndex, record));
+  }
+
+  /** Removes a committed entry that is on the disk from the cache. */
+  void evict(RaftLog raftLog, long index) throws IOException {
+    Object segment = call(log.getSegment, read(log.logCache, raftLog), index);
+    Object record = segment == null ? null : call(log.getLogRecord, segment, index);
+    if (record != null) {
+      Object key = call(log.getTermIndex, record);
+      call(log.removeEntryCache, segment, key, read(log.removeCache, segment));
+    }
+  }
+
+  /** Where the entry at {@code index} is stored; null if the log does not have it. */
+  public @Nullable EntryLocation locate(RaftLog raftLog, long index) throws IOException {
+    Object segment = call(log.getSegment, read(log.logCache, raftLog), index);
+    Object record = segment == null ? null : call(log.getLogRecord, segment, index);
+    return record == null
+        ? null
+        : new EntryLocation(
+            (File) call(log.getFile, segment),
+            (long) call(log.getOffset, record),
+            (long) call(log.getStartIndex, segment),
+            (long) call(log.getEndIndex, segment));
+  }
+
+  /**
+   * The position of an entry in a segment that has the entries {@code first} to {@code last}.
+   *
+   * @param file Ratis renames a closed segment a moment after it reports the new name
+   */
+  public record EntryLocation(File file, long offset, long first, long last) {}
+
+  /** Replaces the caches of replies and of clients' last writes, before the division starts. */
+  void replaceClientCaches(Division division, Cache<?, ?> replacement) {
+    write(retryCacheContent, read(retryCache, division), replacement);
+    write(writeIndexCacheContent, read(writeIndexCache, division), replacement);
   }
 
   /** The vote in the current term. */

@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  * progress, so an append of any size gets through a link of any speed.
  *
  * <p>Heartbeats don't wait for appends. A heartbeat carries a new commit index to the follower if
- * no append does so within {@link #NOTICE_NANOS}.
+ * no append does so within {@link #NOTICE_NANOS}, or at once if the follower's clients wait for it.
+ * Always sending it at once would double the messages of a single writer.
  */
 final class AppendPipeline {
   /** The maximum number of non-empty appends in flight to one follower. */
@@ -29,7 +30,10 @@ final class AppendPipeline {
   static final long RESEND_NANOS = 3_000_000_000L;
 
   /** A new commit index is sent with the next append, or in a separate message after this delay. */
-  static final long NOTICE_NANOS = 1_000_000;
+  static final long NOTICE_NANOS = 10_000_000;
+
+  /** How long a follower's request for commits without delay lasts. */
+  static final long EAGER_NANOS = 2_000_000_000L;
 
   /** This many rejections without progress are retried immediately. Further retries are delayed. */
   static final int QUICK_RETRIES = 5;
@@ -50,7 +54,10 @@ final class AppendPipeline {
   private boolean holding;
   private long toldCommit = -1;
   private long noticed = -1;
-  private boolean noticeDue;
+  private boolean hasOldNews;
+  private long newsSinceNanos;
+  private boolean eager;
+  private long eagerUntilNanos;
   private boolean noticeScheduled;
   private long heartbeatsOpen;
   private long openSinceNanos;
@@ -183,14 +190,14 @@ final class AppendPipeline {
         wrote = true;
       }
     }
-    if (leading.heartbeatDue() || isNoticeDue()) {
+    if (leading.heartbeatDue() || isNoticeDue(now)) {
       send(leading.heartbeat(), now);
       wrote = true;
     }
     if (wrote) {
       wire.flush();
     }
-    scheduleNotice();
+    scheduleNotice(now);
   }
 
   private Sent send(AppendEntriesRequestProto request, long now) {
@@ -206,6 +213,7 @@ final class AppendPipeline {
       heartbeatsOpen++;
     }
     toldCommit = request.getLeaderCommit();
+    hasOldNews = false;
     leading.sending(request);
     wire.send(request, sent);
     return sent;
@@ -218,20 +226,35 @@ final class AppendPipeline {
     return holding;
   }
 
-  private boolean isNoticeDue() {
-    boolean due = noticeDue && hasNews();
+  private boolean isNoticeDue(long now) {
+    if (!hasNews()) {
+      hasOldNews = false;
+      return false;
+    }
+    if (!hasOldNews) {
+      hasOldNews = true;
+      newsSinceNanos = now;
+    }
+    eager &= now - eagerUntilNanos < 0;
+    boolean due = eager || now - newsSinceNanos >= NOTICE_NANOS;
     if (due) {
       noticed = tellable();
     }
-    noticeDue = false;
     return due;
   }
 
-  private void scheduleNotice() {
+  private void scheduleNotice(long now) {
     if (!noticeScheduled && hasNews()) {
       noticeScheduled = true;
-      wire.pumpLater(NOTICE_NANOS);
+      wire.pumpLater(NOTICE_NANOS - (hasOldNews ? now - newsSinceNanos : 0));
     }
+  }
+
+  /** The follower's clients wait for commits. */
+  void commitsWanted() {
+    eager = true;
+    eagerUntilNanos = wire.nowNanos() + EAGER_NANOS;
+    pump();
   }
 
   /**
@@ -250,7 +273,7 @@ final class AppendPipeline {
 
   /** The delay of {@link Wire#pumpLater} has elapsed. */
   void pumpedLater() {
-    noticeDue |= noticeScheduled;
+
     noticeScheduled = false;
     pump();
   }

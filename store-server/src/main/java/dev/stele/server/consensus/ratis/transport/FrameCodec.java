@@ -129,7 +129,9 @@ final class FrameCodec extends ByteToMessageDecoder {
     /** A leader asks for the term of another node, to know whether it still leads. */
     TERM(11),
     /** A request is still arriving. Sent only to a caller that has asked for it in its claim. */
-    PROGRESS(12);
+    PROGRESS(12),
+    /** Clients of the called node wait for commits. Sent to the same callers as the last. */
+    WANT_COMMITS(13);
 
     private static final FrameKind[] ALL = values();
 

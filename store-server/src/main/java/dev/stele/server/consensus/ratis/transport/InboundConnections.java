@@ -121,6 +121,7 @@ final class InboundConnections {
     private final Queue<Outgoing> outgoing = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean draining = new AtomicBoolean();
     private final boolean wantsProgress;
+    private volatile long wantCommitsAgainNanos;
 
     /** When a frame was first seen incomplete, or last reported as such. Belongs to the loop. */
     private OptionalLong partialSinceNanos = OptionalLong.empty();
@@ -128,6 +129,7 @@ final class InboundConnections {
     InboundConnection(
         TransportSettings settings, String node, Channel channel, boolean wantsProgress) {
       this.wantsProgress = wantsProgress;
+      this.wantCommitsAgainNanos = settings.ticker().nanos();
       this.node = node;
       this.selfId = settings.selfId();
       this.network = settings.network();
@@ -138,11 +140,9 @@ final class InboundConnections {
               : new Delivery(network, selfId, () -> Optional.of(node), () -> Io.close(channel));
     }
 
-    /**
-     * The response to {@code call}: a message or an error text. If it has neither, it is a progress
-     * report.
-     */
-    private record Outgoing(long call, @Nullable MessageLite message, @Nullable String failure) {}
+    /** A frame to send, with a message, an error text or neither. */
+    private record Outgoing(
+        FrameKind kind, long call, @Nullable MessageLite message, @Nullable String failure) {}
 
     String node() {
       return node;
@@ -166,19 +166,27 @@ final class InboundConnections {
 
     /** Answers; any thread. */
     void answer(long call, MessageLite message) {
-      send(new Outgoing(call, message, null));
+      send(new Outgoing(FrameKind.ANSWER, call, message, null));
     }
 
     /** Reports that a request is still arriving. */
     void progress() {
       if (wantsProgress) {
-        send(new Outgoing(0, null, null));
+        send(new Outgoing(FrameKind.PROGRESS, 0, null, null));
+      }
+    }
+
+    /** Asks the leader to report commits at once, unless it still does. Any thread. */
+    void wantCommits(long nowNanos) {
+      if (wantsProgress && nowNanos - wantCommitsAgainNanos >= 0) {
+        wantCommitsAgainNanos = nowNanos + AppendPipeline.EAGER_NANOS / 2;
+        send(new Outgoing(FrameKind.WANT_COMMITS, 0, null, null));
       }
     }
 
     /** Sends an error instead of a response; any thread. */
     void fail(long call, Throwable why) {
-      send(new Outgoing(call, null, why.toString()));
+      send(new Outgoing(FrameKind.FAILURE, call, null, why.toString()));
     }
 
     private void send(Outgoing answer) {
@@ -210,8 +218,8 @@ final class InboundConnections {
       if (next.message() != null) {
         return FrameCodec.of(channel.alloc(), FrameKind.ANSWER, next.call(), next.message());
       }
-      FrameKind kind = next.failure() == null ? FrameKind.PROGRESS : FrameKind.FAILURE;
-      return FrameCodec.of(channel.alloc(), kind, next.call(), Failures.write(next.failure()));
+      return FrameCodec.of(
+          channel.alloc(), next.kind(), next.call(), Failures.write(next.failure()));
     }
 
     private void onLoop(Runnable step) {
@@ -258,6 +266,9 @@ final class InboundConnections {
     private boolean blocked;
     private volatile boolean retired;
 
+    /** The connection of the last append that came from the leader. */
+    private volatile @Nullable InboundConnection leader;
+
     RaftRequestHandler(
         TransportSettings settings,
         RaftServer server,
@@ -287,6 +298,14 @@ final class InboundConnections {
     /** Makes Ratis complete appends on this loop. Ratis must have started. */
     void finishAppendsOnLoop() {
       AppendCompletions.moveTo(loop, division());
+    }
+
+    /** Any thread. */
+    void wantCommits() {
+      InboundConnection last = leader;
+      if (last != null) {
+        last.wantCommits(settings.ticker().nanos());
+      }
     }
 
     /** Handles the frames of {@code caller}, which has authenticated. */
@@ -515,6 +534,7 @@ final class InboundConnections {
       }
       long leaderTerm = append.request().getLeaderTerm();
       if (reply.getResult() != AppendResult.NOT_LEADER) {
+        leader = append.caller();
         settings.commits().heard(leaderTerm, committed(append.request()), append.atNanos());
       }
       boolean taken = reply.getResult() == AppendResult.SUCCESS;
@@ -531,7 +551,8 @@ final class InboundConnections {
       }
       long term = taken ? leaderTerm : 0;
       if (settings.votes().isDurable(term)) {
-        append.caller().answer(append.call(), reply);
+        // The addresses are most of a response, and the connection implies them.
+        append.caller().answer(append.call(), reply.toBuilder().clearServerReply().build());
       } else {
         block(
             append.caller(),

@@ -110,6 +110,9 @@ final class OutboundConnection {
 
     /** The peer is receiving a large request. */
     void progressed();
+
+    /** Clients of the peer wait for commits. */
+    void commitsWanted();
   }
 
   private record Pending<M extends MessageLite>(Parser<M> parser, Answer<M> answer) {
@@ -378,6 +381,10 @@ final class OutboundConnection {
     if (kind == FrameKind.PROGRESS) {
       congestedUntilNanos = heardNanos + settings.silenceNanos();
       List.copyOf(watchers).forEach(Watcher::progressed);
+      return;
+    }
+    if (kind == FrameKind.WANT_COMMITS) {
+      List.copyOf(watchers).forEach(Watcher::commitsWanted);
       return;
     }
     Pending<?> asked = pending.remove(frame.readLong());

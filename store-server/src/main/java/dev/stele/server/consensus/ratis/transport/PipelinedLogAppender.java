@@ -29,7 +29,6 @@ import org.apache.ratis.server.leader.LogAppenderBase;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.LogProtoUtils;
 import org.apache.ratis.server.raftlog.RaftLog;
-import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.util.LifeCycle;
 import org.apache.ratis.util.ProtoUtils;
 import org.apache.ratis.util.Timestamp;
@@ -48,6 +47,9 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   private static final long LONGEST_TICK_MILLIS = 50;
   private static final int TICKS_PER_ELECTION = 8;
 
+  /** How often a follower is told every node's commit index, at most. */
+  private static final long COMMIT_INFOS_NANOS = 100_000_000;
+
   private final RaftTransport transport;
   private final TransportSettings settings;
   private final long tickMillis;
@@ -56,8 +58,14 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   private final AtomicBoolean pumpScheduled = new AtomicBoolean();
   private final Semaphore work = new Semaphore(0);
   private final SnapshotNotifier notifier;
+  private final RaftLog log;
   private final AppendReader reader;
   private volatile @Nullable Conversation conversation;
+
+  /** The last request that Ratis built. Belongs to the loop, like the next field. */
+  private @Nullable AppendEntriesRequestProto template;
+
+  private long templateNanos;
   private volatile long laterTerm = -1;
   private volatile boolean installing;
   private volatile @Nullable IOException broken;
@@ -72,7 +80,8 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     this.settings = settings;
     this.transport = transport;
     this.notifier = new SnapshotNotifier(this, transport, settings);
-    this.reader = new AppendReader(division.getRaftLog());
+    this.log = division.getRaftLog();
+    this.reader = new AppendReader(log);
     this.heartbeatMillis = settings.electionTimeoutMin().toMillis() / 2;
     this.tickMillis =
         Math.max(
@@ -210,28 +219,32 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       notifier.send();
     } else {
       notifier.keepBacklog();
-      reader.readBack(next());
+      reader.readMissed();
     }
     getLeaderState().checkHealth(getFollower());
   }
 
   @Override
   public @Nullable AppendEntriesRequestProto entries(long maxBytes) {
-    RaftLog log = getRaftLog();
+
     long next = next();
-    if (next >= log.getNextIndex() || installing) {
+    long logEnd = log.getNextIndex();
+    if (next >= logEnd || installing) {
       return null;
     }
     TermIndex previous = getPrevious(next);
     boolean unknown = previous == null && next > 0 && next != notifier.installed() + 1;
-    if (unknown || next < log.getStartIndex() || !reader.isInMemory(next)) {
+    if (unknown) {
       work.release();
       return null;
     }
     try {
       RaftConfiguration nodes = getServer().getRaftConf();
       List<LogEntryProto> entries =
-          reader.from(next, end(nodes), maxBytes, nodes.getLogEntryIndex());
+          reader.from(next, end(nodes, logEnd), maxBytes, nodes.getLogEntryIndex());
+      if (reader.hasMissed()) {
+        work.release();
+      }
       return entries.isEmpty() ? null : request(entries, previous);
     } catch (IOException e) {
       broken = e;
@@ -246,15 +259,15 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
    * voter, it would refuse them all. So it gets an entry only after a majority of the (new) voters
    * has it.
    */
-  private long end(RaftConfiguration nodes) throws IOException {
+  private long end(RaftConfiguration nodes, long logEnd) throws IOException {
     if (RaftRoles.isVoter(nodes, getFollowerId())) {
-      return getRaftLog().getNextIndex();
+      return logEnd;
     }
     if (nodes.getPreviousPeers().isEmpty()) {
       return committed() + 1;
     }
     // The commit of a removal may need the voter that leaves.
-    List<Long> matches = new ArrayList<>(List.of(getRaftLog().getFlushIndex()));
+    List<Long> matches = new ArrayList<>(List.of(log.getFlushIndex()));
     for (FollowerInfo other : RatisInternals.get().followers(getServer())) {
       if (RaftRoles.isVoter(nodes, other.getId())) {
         matches.add(other.getMatchIndex());
@@ -270,10 +283,38 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
     return request(List.of(), getPrevious(next()));
   }
 
+  /**
+   * Ratis adds every node's address and commit index to each request, which costs more than a small
+   * entry. They are left out in between, unless the follower needs them to see that it lags.
+   */
   private AppendEntriesRequestProto request(
       List<LogEntryProto> entries, @Nullable TermIndex previous) {
-    return getLeaderState()
-        .newAppendEntriesRequestProto(getFollower(), entries, previous, callIds.getAndIncrement());
+
+    long now = settings.ticker().nanos();
+    long committed = committed();
+    AppendEntriesRequestProto last = template;
+    if (last == null
+        || now - templateNanos >= COMMIT_INFOS_NANOS
+        || previous == null
+        || committed > previous.getIndex() + entries.size()
+        || getLeaderState().isFollowerBootstrapping(getFollower())
+        // Last, so that everything above was read in this leader's term.
+        || getServer().getInfo().getCurrentTerm() != last.getLeaderTerm()) {
+      AppendEntriesRequestProto full =
+          getLeaderState()
+              .newAppendEntriesRequestProto(
+                  getFollower(), entries, previous, callIds.getAndIncrement());
+      template = full.toBuilder().clearEntries().build();
+      templateNanos = now;
+      return full;
+    }
+    return AppendEntriesRequestProto.newBuilder()
+        .setServerRequest(last.getServerRequest())
+        .setLeaderTerm(last.getLeaderTerm())
+        .setPreviousLog(previous.toProto())
+        .setLeaderCommit(committed)
+        .addAllEntries(entries)
+        .build();
   }
 
   @Override
@@ -304,7 +345,8 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
 
   @Override
   public void taken(AppendEntriesReplyProto reply, boolean heartbeat) {
-    getLeaderState().onFollowerCommitIndex(getFollower(), reply.getFollowerCommit());
+    // Ratis's own method would also serve its watch requests, which Stele never makes.
+    getFollower().updateCommitIndex(reply.getFollowerCommit());
     // A node that is added at the second attempt may need no entry. What it has committed matches.
     boolean joining = getLeaderState().isFollowerBootstrapping(getFollower());
     long match = heartbeat ? reply.getFollowerCommit() : reply.getMatchIndex();
@@ -316,7 +358,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
 
   @Override
   public void dealtWith(AppendEntriesReplyProto reply) {
-    getLeaderState().onAppendEntriesReply(this, reply);
+
     notifyLogAppender();
   }
 
@@ -347,7 +389,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
 
   @Override
   public long committed() {
-    return getRaftLog().getLastCommittedIndex();
+    return log.getLastCommittedIndex();
   }
 
   /** The pipeline and its connection. */
@@ -438,6 +480,11 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       doing(pipeline::progressed);
     }
 
+    @Override
+    public void commitsWanted() {
+      doing(pipeline::commitsWanted);
+    }
+
     private final class AppendAnswer implements OutboundConnection.Answer<AppendEntriesReplyProto> {
       private final AppendPipeline.Sent sent;
 
@@ -459,71 +506,6 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
       public boolean isWanted() {
         return true;
       }
-    }
-  }
-
-  /**
-   * Reads the entries for one append. Entries that may have been evicted from memory are first read
-   * by a thread that may block, which loads them into Ratis's cache.
-   */
-  static final class AppendReader {
-    /** This many entries at the end of the log are assumed to be in memory. */
-    private static final int RECENT_ENTRIES = 256;
-
-    /** Entries of one append; their bytes are bounded too. */
-    private static final int MAX_ENTRIES = 256;
-
-    /** The same as Ratis's own bound on an entry. */
-    private static final long MAX_BYTES = 4L << 20;
-
-    private final RaftLog log;
-    private volatile long readBackTo = -1;
-
-    AppendReader(RaftLog log) {
-      this.log = log;
-    }
-
-    /** Whether the entries from {@code next} on can be read without waiting for the disk. */
-    boolean isInMemory(long next) {
-      return log.getNextIndex() - next <= RECENT_ENTRIES || next < readBackTo;
-    }
-
-    /** Loads the next entries into the log's cache; blocks. */
-    void readBack(long next) throws RaftLogIOException {
-      if (isInMemory(next)) {
-        return;
-      }
-      long to = Math.min(log.getNextIndex(), next + RECENT_ENTRIES);
-      for (long index = next; index < to; index++) {
-        if (log.get(index) == null) {
-          return;
-        }
-      }
-      readBackTo = to;
-    }
-
-    /**
-     * The entries of one append; none when the first one is not in the log.
-     *
-     * @param configuration index of the configuration that {@code limit} was derived from. A later
-     *     one ends the append, because Ratis logs it a moment before it takes effect
-     */
-    List<LogEntryProto> from(long next, long limit, long maxBytes, long configuration)
-        throws RaftLogIOException {
-      List<LogEntryProto> entries = new ArrayList<>();
-      long end = Math.min(limit, next + MAX_ENTRIES);
-      long bytes = 0;
-      for (long index = next; index < end; index++) {
-        LogEntryProto entry = log.get(index);
-        bytes += entry == null ? 0 : entry.getSerializedSize();
-        if (entry == null
-            || (index > configuration && entry.hasConfigurationEntry())
-            || (bytes > Math.min(maxBytes, MAX_BYTES) && !entries.isEmpty())) {
-          break;
-        }
-        entries.add(entry);
-      }
-      return entries;
     }
   }
 }

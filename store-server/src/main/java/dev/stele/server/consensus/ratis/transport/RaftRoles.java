@@ -18,6 +18,7 @@ import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ServerImplUtils;
+import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
 import org.apache.ratis.server.raftlog.LogProtoUtils;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.LifeCycle;
@@ -86,7 +87,9 @@ public final class RaftRoles {
     boolean configures = hasConfiguration(request);
     AtomicInteger held = configures ? follow(division) : null;
     try {
-      return server.appendEntriesAsync(request);
+      // The server would look the division up again.
+      return (division instanceof RaftServerAsynchronousProtocol direct ? direct : server)
+          .appendEntriesAsync(request);
     } finally {
       // An append without a configuration can still truncate one.
       if (configures || division.getRaftConf() != before) {

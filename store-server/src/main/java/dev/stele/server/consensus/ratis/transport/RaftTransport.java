@@ -60,7 +60,7 @@ final class RaftTransport implements RaftServerRpc {
   private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
   private final Map<RaftPeerId, OutboundConnection> outbound = new ConcurrentHashMap<>();
   private @Nullable TransportThreads threads;
-  private @Nullable RaftRequestHandler requests;
+  private volatile @Nullable RaftRequestHandler requests;
   private boolean closed;
 
   RaftTransport(TransportSettings settings, RaftServer server, VoteRule.Voter voter) {
@@ -119,12 +119,16 @@ final class RaftTransport implements RaftServerRpc {
     Objects.requireNonNull(requests).finishAppendsOnLoop();
   }
 
+  void wantCommits() {
+    RaftRequestHandler handler = requests;
+    if (handler != null) {
+      handler.wantCommits();
+    }
+  }
+
   /** Takes no more appends. Call this before Ratis closes. */
   void retire() {
-    RaftRequestHandler handler;
-    synchronized (this) {
-      handler = requests;
-    }
+    RaftRequestHandler handler = requests;
     if (handler != null) {
       handler.retire();
     }

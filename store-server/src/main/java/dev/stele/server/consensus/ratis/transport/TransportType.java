@@ -33,6 +33,11 @@ public final class TransportType implements RpcType {
     ((RaftTransport) server.getServerRpc()).finishAppendsOnLoop();
   }
 
+  /** Asks the leader of {@code server} to report commits without delay. */
+  public static void wantCommits(RaftServer server) {
+    ((RaftTransport) server.getServerRpc()).wantCommits();
+  }
+
   /** Hands no more appends to {@code server}, which is about to close. */
   public static void retire(RaftServer server) {
     ((RaftTransport) server.getServerRpc()).retire();

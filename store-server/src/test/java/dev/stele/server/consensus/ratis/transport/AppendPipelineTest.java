@@ -122,6 +122,25 @@ final class AppendPipelineTest {
   }
 
   @Test
+  void steadyAppendsCarryTheCommitIndexUnlessTheFollowerWantsItAtOnce() {
+    assertThat(heartbeatsDuringTenAppends(false)).isLessThanOrEqualTo(1);
+    assertThat(heartbeatsDuringTenAppends(true)).isGreaterThanOrEqualTo(10);
+  }
+
+  private static long heartbeatsDuringTenAppends(boolean wanted) {
+    SimFollower world = following();
+    if (wanted) {
+      world.pipeline.commitsWanted();
+    }
+    long before = world.sentHeartbeats;
+    for (int i = 0; i < 10; i++) {
+      world.append();
+      world.runFor(AppendPipeline.NOTICE_NANOS * 9 / 10);
+    }
+    return world.sentHeartbeats - before;
+  }
+
+  @Test
   void aFollowerThatRefusesEverythingIsNotFlooded() {
     SimFollower world = following();
     world.failing = 1;
