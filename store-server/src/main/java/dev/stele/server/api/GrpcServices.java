@@ -117,7 +117,7 @@ final class GrpcServices implements AutoCloseable {
 
     peers = new PeerClient(loops, context.ticker(), context.identity(), context.tls());
     renewalPeers = new PeerClient(loops, context.ticker(), context.identity(), context.tls());
-    runtime = new CallRuntime(context.ticker(), context.faults(), peers, requests.timing());
+    runtime = new CallRuntime(context.ticker(), context.faults(), peers, requests.timing(), times);
     statuses = new NodeStatusReader(context, peers, readiness, requests.readers(), settings);
     diagnostics = new DiagnosticsService(requests, peers, statuses, connections);
 

@@ -154,7 +154,7 @@ public final class MemoryBudget {
       add(reservation, share, more);
       granted = grantWaiters();
     }
-    granted.forEach(Runnable::run);
+    notifyWaiters(granted);
     return true;
   }
 
@@ -164,7 +164,7 @@ public final class MemoryBudget {
       free(account, reservation);
       granted = grantWaiters();
     }
-    granted.forEach(Runnable::run);
+    notifyWaiters(granted);
   }
 
   synchronized void retain(Account account) {
@@ -184,7 +184,7 @@ public final class MemoryBudget {
       }
       granted = grantWaiters();
     }
-    granted.forEach(Runnable::run);
+    notifyWaiters(granted);
   }
 
   private void free(Account account, Reservation reservation) {
@@ -209,6 +209,12 @@ public final class MemoryBudget {
     reservation.share = null;
     reservation.previous = null;
     reservation.next = null;
+  }
+
+  private static void notifyWaiters(List<Runnable> granted) {
+    for (int i = 0; i < granted.size(); i++) {
+      granted.get(i).run();
+    }
   }
 
   /** Returns the notifications of the waiters, to be run without the lock. */
@@ -247,7 +253,7 @@ public final class MemoryBudget {
           clients.small.hasWaiters() || clients.large.hasWaiters() || clients.small.isNearlyFull();
     }
     over.forEach(waiter -> waiter.complete(null));
-    granted.forEach(Runnable::run);
+    notifyWaiters(granted);
   }
 
   Duration rejected(Priority priority) {

@@ -35,6 +35,8 @@ public final class Call extends StageClock {
   /** Whether the caller asked to wait at the leader. */
   boolean waits;
 
+  boolean batchable;
+
   /** Null unless the call is traced. */
   NodeTracer.@Nullable CallSpan span;
 
@@ -56,7 +58,14 @@ public final class Call extends StageClock {
 
   /** A part of this call with its own request, deadline and cancellation. Its time counts here. */
   public Call step(Request part, long partDeadlineNanos) {
-    return new Call(source, part, partDeadlineNanos, ticker, root);
+    Call step = new Call(source, part, partDeadlineNanos, ticker, root);
+    step.batchable = batchable;
+    return step;
+  }
+
+  /** Whether this is a write that may be forwarded together with others. */
+  public boolean mayBeBatched() {
+    return batchable;
   }
 
   /** Where this call records its stages. */

@@ -77,7 +77,12 @@ public record ServerContext(
 
   /** The addresses of node {@code id}; empty if it does not belong to the cluster. */
   public Optional<NodeAddress> node(String id) {
-    return nodes().stream().filter(node -> node.id().equals(id)).findFirst();
+    for (NodeAddress node : nodes()) {
+      if (node.id().equals(id)) {
+        return Optional.of(node);
+      }
+    }
+    return Optional.empty();
   }
 
   /** Adds the id and address of the leader to {@code failure}, if they are known. */

@@ -29,6 +29,11 @@ public record Source(
     this(peer, forwarded, origin, caller, Credential.PERMANENT, Account.UNTRACKED);
   }
 
+  /** The same caller on another connection. */
+  public Source from(Origin other) {
+    return new Source(peer, forwarded, other, caller, credential, memory);
+  }
+
   public Source with(Credential admitted, Account own) {
     return new Source(peer, forwarded, origin, caller, admitted, own);
   }

@@ -11,6 +11,7 @@ import dev.stele.server.core.command.Footprint;
 import dev.stele.server.core.command.IdempotentWrite;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.command.Result;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Purpose;
 import dev.stele.server.memory.Reservation;
@@ -128,6 +129,10 @@ public final class WriteRouter {
     call.waits = isPatient;
     long responseBytes = RESPONSE_COPIES * command.maxAnswerBytes();
     if (responseBytes == 0) {
+      call.batchable =
+          !isPatient
+              && gate.isEmpty()
+              && context.store().meta().featureLevel() >= FeatureLevels.FORWARDED_BATCHES;
       return route(call, command, gate, answer);
     }
     // Once the write is proposed, its response can no longer be refused.

@@ -14,6 +14,7 @@ import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandler;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
 import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
+import io.grpc.netty.shaded.io.netty.util.concurrent.EventExecutor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
@@ -36,6 +37,17 @@ public final class EventLoops implements AutoCloseable {
 
   public EventLoopGroup group() {
     return group;
+  }
+
+  /** Runs {@code task} after the I/O of the current loop's turn, or else on any loop. */
+  public void executeAfterTurn(Runnable task) {
+    for (EventExecutor loop : group) {
+      if (loop.inEventLoop()) {
+        loop.execute(task);
+        return;
+      }
+    }
+    group.execute(task);
   }
 
   /** Runs tasks later. They must not block. */

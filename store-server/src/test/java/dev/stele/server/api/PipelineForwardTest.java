@@ -4,15 +4,28 @@ package dev.stele.server.api;
 import static dev.stele.server.api.ExchangeCall.get;
 import static dev.stele.server.api.ExchangeCall.put;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import dev.stele.proto.v1.CallBatch;
+import dev.stele.proto.v1.FactsGrpc;
 import dev.stele.proto.v1.RequestHeader;
 import dev.stele.proto.v1.ResponseHeader;
 import dev.stele.proto.v1.SessionTag;
+import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
+import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Reason;
+import dev.stele.server.port.CommandLog;
+import dev.stele.server.port.CommandLog.Proposal;
+import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -65,6 +78,95 @@ final class PipelineForwardTest {
     assertThat(header.toBuilder().clearRevision().clearStoreTimeMillis().build())
         .isEqualTo(alone.toBuilder().clearRevision().clearStoreTimeMillis().build());
     assertThat(follower.revision()).isZero();
+  }
+
+  private void raiseLevel() {
+    for (int level = 2; level <= FeatureLevels.FORWARDED_BATCHES; level++) {
+      leader.decide(new RaiseFeatureLevel(level));
+      follower.decide(new RaiseFeatureLevel(level));
+    }
+  }
+
+  private Map<Long, ExchangeCall.Told> answers(int count) {
+    return Stream.generate(stream::next)
+        .limit(count)
+        .collect(Collectors.toMap(ExchangeCall.Told::id, told -> told));
+  }
+
+  /** Returns the deadline of each proposal, and holds back the decision of the last. */
+  private List<Long> decideAllBut(int last, CompletableFuture<Void> released) {
+    List<Long> deadlines = new CopyOnWriteArrayList<>();
+    CommandLog log = leader.log;
+    leader.log =
+        (command, deadline) -> {
+          deadlines.add(deadline);
+          CompletableFuture<Proposal> decided = log.propose(command, deadline);
+          return deadlines.size() == last ? released.thenCompose(done -> decided) : decided;
+        };
+    return deadlines;
+  }
+
+  @Test
+  void batchedWritesKeepTheirOwnDeadlinesAndResults() {
+    raiseLevel();
+    CompletableFuture<Void> released = new CompletableFuture<>();
+    List<Long> deadlines = decideAllBut(4, released);
+
+    stream.send(
+        put(1, Requests.put("desired/a")).toBuilder().setTimeoutMillis(50_001).build(),
+        put(2, Requests.put("desired/a").setIfAbsent(true)).toBuilder()
+            .setTimeoutMillis(50_002)
+            .build(),
+        put(3, Requests.put("desired/b")).toBuilder().setTimeoutMillis(30_000).build(),
+        put(4, Requests.put("desired/c")).toBuilder().setTimeoutMillis(40_000).build());
+    await().until(() -> deadlines.size() == 4);
+    Map<Long, ExchangeCall.Told> answers = answers(3);
+    released.complete(null);
+
+    assertThat(deadlines.get(1) - deadlines.get(0)).isEqualTo(1_000_000);
+    assertThat(answers.get(1L).answer().getPut().getRevision()).isPositive();
+    Refused alone =
+        Refused.by(() -> leader.facts().put(Requests.put("desired/a").setIfAbsent(true).build()));
+    assertThat(answers.get(2L).refusal().reason()).isEqualTo(alone.reason());
+    assertThat(answers.get(2L).refusal().metadata("revision"))
+        .isEqualTo(alone.metadata("revision"));
+    assertThat(stream.next().answer().getPut().getRevision()).isPositive();
+  }
+
+  @Test
+  void lostBatchHasUnknownOutcomeForEachWrite() {
+    raiseLevel();
+    List<Long> deadlines = decideAllBut(2, new CompletableFuture<>());
+
+    stream.send(put(1, Requests.put("desired/a")), put(2, Requests.put("desired/b")));
+    await().until(() -> deadlines.size() == 2);
+    leader.server().close();
+
+    // The first write was decided, so this also shows that both shared one call.
+    assertThat(answers(2).values())
+        .allSatisfy(told -> assertThat(told.refusal().reason()).isEqualTo(Reason.OUTCOME_UNKNOWN));
+  }
+
+  @Test
+  void writesAreForwardedOneByOneWhileTheLeaderMayBeOlder() {
+    List<Long> deadlines = decideAllBut(2, new CompletableFuture<>());
+
+    stream.send(put(1, Requests.put("desired/a")), put(2, Requests.put("desired/b")));
+    await().until(() -> deadlines.size() == 2);
+
+    assertThat(stream.next().answer().getPut().getRevision()).isEqualTo(1);
+  }
+
+  @Test
+  void clientCannotSendABatch() {
+    FactsGrpc.FactsBlockingStub stub =
+        leader
+            .facts()
+            .withInterceptors(
+                MetadataUtils.newAttachHeadersInterceptor(RawCall.headers("stele-batch", "true")));
+
+    assertThat(Refused.by(() -> stub.put(Requests.put("desired/a").build())).reason())
+        .isEqualTo(Reason.UNAUTHENTICATED);
   }
 
   @Test

@@ -7,6 +7,7 @@ import com.google.protobuf.WireFormat;
 import dev.stele.server.core.model.BinaryWriter;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.port.StateStore;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
@@ -53,6 +54,17 @@ final class Encoding {
     return CodedOutputStream.computeTagSize(field)
         + CodedOutputStream.computeUInt32SizeNoTag(length)
         + length;
+  }
+
+  /** Encodes {@code message} as the field with the number {@code field}. */
+  static Bytes field(int field, Message message) {
+    byte[] bytes = new byte[fieldBytes(field, message.getSerializedSize())];
+    try {
+      CodedOutputStream.newInstance(bytes).writeMessage(field, message);
+    } catch (IOException e) {
+      throw new AssertionError("the array has the right size", e);
+    }
+    return Bytes.wrap(bytes);
   }
 
   Encoding add(Part part) {

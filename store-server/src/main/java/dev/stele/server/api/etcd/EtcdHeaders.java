@@ -2,8 +2,11 @@
 package dev.stele.server.api.etcd;
 
 import dev.stele.proto.etcd.ResponseHeader;
+import dev.stele.proto.etcd.WatchResponse;
+import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fingerprint;
 import dev.stele.server.request.ServerContext;
+import org.jspecify.annotations.Nullable;
 
 /** Builds etcd's response headers, and derives its numeric ids from Stele's names. Thread-safe. */
 public final class EtcdHeaders {
@@ -21,6 +24,8 @@ public final class EtcdHeaders {
 
   /** 0 until the cluster is formed. Then it is constant: a restore needs a restart. */
   private volatile long clusterId;
+
+  private volatile @Nullable Header last;
 
   public EtcdHeaders(ServerContext context) {
     this.context = context;
@@ -43,12 +48,55 @@ public final class EtcdHeaders {
   }
 
   public ResponseHeader at(long revision) {
-    return ResponseHeader.newBuilder()
-        .setClusterId(clusterId())
-        .setMemberId(memberId)
-        .setRevision(revision)
-        .setRaftTerm(context.leadership().standing().term())
-        .build();
+    return header(revision).message();
+  }
+
+  /** A watch response that has only the header for {@code revision}. */
+  Bytes watchHeader(long revision) {
+    return header(revision).inWatchResponse();
+  }
+
+  /** The watchers of one event share a header, as do the reads between two writes. */
+  private Header header(long revision) {
+    long term = context.leadership().term();
+    Header known = last;
+    if (known == null
+        || known.message().getRevision() != revision
+        || known.message().getRaftTerm() != term
+        || known.message().getClusterId() == 0) {
+      known =
+          new Header(
+              ResponseHeader.newBuilder()
+                  .setClusterId(clusterId())
+                  .setMemberId(memberId)
+                  .setRevision(revision)
+                  .setRaftTerm(term)
+                  .build());
+      last = known;
+    }
+    return known;
+  }
+
+  private static final class Header {
+    private final ResponseHeader message;
+    private volatile @Nullable Bytes encoded;
+
+    Header(ResponseHeader message) {
+      this.message = message;
+    }
+
+    ResponseHeader message() {
+      return message;
+    }
+
+    Bytes inWatchResponse() {
+      Bytes known = encoded;
+      if (known == null) {
+        known = Bytes.wrap(WatchResponse.newBuilder().setHeader(message).build().toByteArray());
+        encoded = known;
+      }
+      return known;
+    }
   }
 
   private long clusterId() {

@@ -76,8 +76,20 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
    * @param id the client's watch id
    * @param number the manager's watch id
    * @param start the first revision to deliver
+   * @param encodedId the id as a field of a response
    */
-  private record Watch(long id, long number, long start, boolean progress, boolean fragments) {}
+  private record Watch(
+      long id, long number, long start, boolean progress, boolean fragments, Bytes encodedId) {
+    Watch(long id, long number, long start, boolean progress, boolean fragments) {
+      this(
+          id,
+          number,
+          start,
+          progress,
+          fragments,
+          Bytes.wrap(WatchResponse.newBuilder().setWatchId(id).build().toByteArray()));
+    }
+  }
 
   /** What the streams of a node share. */
   record Setup(
@@ -221,7 +233,7 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
 
   private void pass(Watch watch, WatchMessage message) {
     if (message instanceof WatchMessage.Events events) {
-      outbox.send(response(watch.id(), events.through()), events.events());
+      outbox.send(headers.watchHeader(events.through()), watch.encodedId(), events.events());
     } else if (message instanceof WatchMessage.Large large) {
       sendLarge(watch, large.events());
     } else if (message instanceof WatchMessage.Progress progress) {

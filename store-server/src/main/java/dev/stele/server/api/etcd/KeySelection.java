@@ -138,8 +138,8 @@ final class KeySelection {
 
   private List<Encoding.Part> ready(int field, Fact fact) {
     Bytes value = request.getKeysOnly() ? Bytes.EMPTY : fact.body();
-    Encoding element = new Encoding().add(KeyValues.of(EtcdHead.of(fact), value));
-    return new Encoding().addField(field, element).parts();
+    return List.of(
+        new Encoding.Literal(Encoding.field(field, KeyValues.of(EtcdHead.of(fact), value))));
   }
 
   /**

@@ -56,7 +56,7 @@ final class ResponseEncoder {
   Encoding range(RangeRequest request, Position now, ResponseHeader header) {
     KeySelection selection = new KeySelection(request, counts);
     return new Encoding()
-        .add(RangeResponse.newBuilder().setHeader(header).build())
+        .add(new Encoding.Literal(Encoding.field(RangeResponse.HEADER_FIELD_NUMBER, header)))
         .addAll(select(selection, position(request, now), RangeResponse.KVS_FIELD_NUMBER))
         .add(selection.totals());
   }
@@ -123,7 +123,9 @@ final class ResponseEncoder {
     }
     List<? extends Encoding.Part> parts =
         selection.select(snapshot, position, field, readyBytes - retainedBytes);
-    retainedBytes += parts.stream().mapToLong(Encoding.Part::retainedBytes).sum();
+    for (Encoding.Part part : parts) {
+      retainedBytes += part.retainedBytes();
+    }
     if (retainedBytes > KeySelection.SORT_MAX_BYTES) {
       throw KeySelection.tooMuchToSort();
     }

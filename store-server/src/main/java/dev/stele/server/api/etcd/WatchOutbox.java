@@ -79,6 +79,17 @@ final class WatchOutbox {
     responses.send(parts(head, events));
   }
 
+  /** The same with a head that is encoded already. */
+  void send(Bytes header, Bytes watchId, List<Bytes> events) {
+    List<Bytes> parts = new ArrayList<>(events.size() + 2);
+    parts.add(header);
+    parts.add(watchId);
+    for (int i = 0; i < events.size(); i++) {
+      parts.add(events.get(i));
+    }
+    responses.send(parts);
+  }
+
   private static List<Bytes> parts(WatchResponse.Builder head, List<Bytes> events) {
     List<Bytes> parts = new ArrayList<>(events.size() + 1);
     parts.add(Bytes.wrap(head.build().toByteArray()));

@@ -75,14 +75,14 @@ public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<Etcd
   @Override
   public void requirePermissions(CommandRights rights) {
     // Both branches count: which one runs would reveal what the caller may not read.
-    for (EtcdCompare compare : compares) {
-      rights.range(Access.READ, compare.range(), "compare");
+    for (int i = 0; i < compares.size(); i++) {
+      rights.range(Access.READ, compares.get(i).range(), "compare");
     }
-    for (EtcdStep step : then) {
-      requirePermissions(rights, step, "success");
+    for (int i = 0; i < then.size(); i++) {
+      requirePermissions(rights, then.get(i), "success");
     }
-    for (EtcdStep step : orElse) {
-      requirePermissions(rights, step, "failure");
+    for (int i = 0; i < orElse.size(); i++) {
+      requirePermissions(rights, orElse.get(i), "failure");
     }
   }
 

@@ -48,14 +48,14 @@ final class EtcdTxnCheck {
     } else if (depth > Limits.ETCD_TXN_MAX_DEPTH) {
       tooMany(depth + " or more levels", Limits.ETCD_TXN_MAX_DEPTH);
     } else {
-      for (EtcdCompare compare : txn.compares()) {
-        key(compare.key());
+      for (int i = 0; i < txn.compares().size(); i++) {
+        key(txn.compares().get(i).key());
       }
-      for (EtcdStep step : txn.then()) {
-        shape(step, allowed - used, depth);
+      for (int i = 0; i < txn.then().size(); i++) {
+        shape(txn.then().get(i), allowed - used, depth);
       }
-      for (EtcdStep step : txn.orElse()) {
-        shape(step, allowed - used, depth);
+      for (int i = 0; i < txn.orElse().size(); i++) {
+        shape(txn.orElse().get(i), allowed - used, depth);
       }
     }
   }

@@ -56,6 +56,9 @@ public final class FeatureLevels {
   /** Changes no rule of the state. Log entries may carry the trace contexts of their commands. */
   public static final int TRACES = 4;
 
+  /** Changes no rule of the state. Every leader accepts forwarded writes in batches. */
+  public static final int FORWARDED_BATCHES = 5;
+
   /**
    * A caller can use an etcd lease only if it granted it, or it has keys and may write them all.
    */

@@ -66,14 +66,15 @@ public final class KindNames {
 
   /** The kind's name. Built-in kinds share one string each, so that most keys need no new one. */
   static String intern(Bytes bytes, int length) {
+    if (matches(ETCD, bytes, length)) {
+      return ETCD;
+    }
     for (String kind : BUILT_IN) {
       if (matches(kind, bytes, length)) {
         return kind;
       }
     }
-    return matches(ETCD, bytes, length)
-        ? ETCD
-        : new String(bytes.unsafeArray(), 0, length, StandardCharsets.US_ASCII);
+    return new String(bytes.unsafeArray(), 0, length, StandardCharsets.US_ASCII);
   }
 
   private static boolean matches(String kind, Bytes bytes, int length) {

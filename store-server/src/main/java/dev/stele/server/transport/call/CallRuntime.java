@@ -10,12 +10,14 @@ import dev.stele.server.request.CallTiming;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.Source;
 import io.grpc.Context;
+import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import java.util.concurrent.CompletionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** What all calls need. */
-public record CallRuntime(Ticker ticker, FaultPolicy faults, PeerClient peers, CallTiming timing) {
+public record CallRuntime(
+    Ticker ticker, FaultPolicy faults, PeerClient peers, CallTiming timing, CallTimes times) {
   /** Set for every call before its handler runs. */
   public static final Context.Key<Source> SOURCE = Context.key("stele-source");
 
@@ -27,7 +29,7 @@ public record CallRuntime(Ticker ticker, FaultPolicy faults, PeerClient peers, C
 
   /** Creates a runtime that does not time calls. */
   public CallRuntime(Ticker ticker, FaultPolicy faults, PeerClient peers) {
-    this(ticker, faults, peers, CallTiming.OFF);
+    this(ticker, faults, peers, CallTiming.OFF, new CallTimes(new CompositeMeterRegistry()));
   }
 
   /** The failure for an unexpected exception. If the store has failed, the node must stop. */

@@ -37,6 +37,9 @@ public final class Credentials {
   /** Marks a forwarded call that may use the protected pool, such as a lease renewal. */
   static final Metadata.Key<String> PROTECTED = key("stele-protected");
 
+  /** Marks a forwarded call that carries several writes. See {@link ForwardedBatch}. */
+  static final Metadata.Key<String> BATCH = key("stele-batch");
+
   /** Every header that a call at the API listener may carry. */
   public static final ImmutableList<Metadata.Key<String>> ALL =
       ImmutableList.of(
@@ -49,6 +52,7 @@ public final class Credentials {
           CALLER,
           CALLER_KEY,
           PROTECTED,
+          BATCH,
           PeerClient.TRACEPARENT);
 
   private Credentials() {}
@@ -66,6 +70,7 @@ public final class Credentials {
         || headers.containsKey(PROOF)
         || headers.containsKey(SECRET)
         || headers.containsKey(FORWARDED)
+        || headers.containsKey(BATCH)
         || headers.containsKey(CALLER);
   }
 

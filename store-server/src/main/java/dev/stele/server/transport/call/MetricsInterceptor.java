@@ -30,7 +30,9 @@ public final class MetricsInterceptor implements ServerInterceptor {
       ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
     String method = call.getMethodDescriptor().getFullMethodName();
     // The duration of a stream says nothing about the latency of its requests.
-    boolean isTimed = call.getMethodDescriptor().getType() != MethodType.BIDI_STREAMING;
+    boolean isStream = call.getMethodDescriptor().getType() == MethodType.BIDI_STREAMING;
+    // A batch times each of its writes.
+    boolean isTimed = !isStream && !headers.containsKey(Credentials.BATCH);
     long beganNanos = ticker.nanos();
     AtomicBoolean counted = new AtomicBoolean();
     ServerCall<Q, R> timed =
@@ -58,7 +60,7 @@ public final class MetricsInterceptor implements ServerInterceptor {
 
     ServerCall.Listener<Q> listener = next.startCall(timed, headers);
     // Stele's and etcd's services have the same name.
-    boolean isWatch = !isTimed && method.endsWith(".Watch/Watch");
+    boolean isWatch = isStream && method.endsWith(".Watch/Watch");
     return new SimpleForwardingServerCallListener<>(isWatch ? watch(listener, stats) : listener) {
       @Override
       public void onCancel() {

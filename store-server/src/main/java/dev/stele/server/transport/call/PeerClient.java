@@ -126,6 +126,7 @@ public final class PeerClient implements AutoCloseable {
   private final Ticker ticker;
   private final PeerIdentity identity;
   private final NodeTls tls;
+  private final ForwardBatcher batcher;
   private final Map<Target, Connection> connections = new ConcurrentHashMap<>();
 
   /** Channels with an earlier certificate of this node, until their last calls have ended. */
@@ -136,6 +137,7 @@ public final class PeerClient implements AutoCloseable {
     this.loops = loops;
     this.ticker = ticker;
     this.identity = identity;
+    batcher = new ForwardBatcher(this::send, loops::executeAfterTurn, ticker);
   }
 
   /**
@@ -236,12 +238,19 @@ public final class PeerClient implements AutoCloseable {
    */
   public <R> CompletableFuture<Forwarded<R>> forward(
       Call call, MethodDescriptor<?, ?> method, byte[] request, NodeAddress leader) {
+    return ForwardBatcher.accepts(call, method, request)
+        ? batcher.add(call, method, request, leader)
+        : send(call, method, request, leader, false);
+  }
+
+  private <R> CompletableFuture<Forwarded<R>> send(
+      Call call, MethodDescriptor<?, ?> method, byte[] request, NodeAddress leader, boolean batch) {
     ForwardedCall<R> forwarded = new ForwardedCall<>(call);
     CallOptions options =
         CallOptions.DEFAULT
             .withDeadlineAfter(call.remainingNanos(), TimeUnit.NANOSECONDS)
             .withStreamTracerFactory(forwarded.tracer());
-    Connection connection = connection(leader, request.length > SMALL_BYTES);
+    Connection connection = connection(leader, !batch && request.length > SMALL_BYTES);
     ClientCall<byte[], byte[]> there =
         connection.channel().newCall(method.toBuilder(BYTES, BYTES).build(), options);
     Metadata headers = Credentials.of(identity, leader.id());
@@ -252,6 +261,9 @@ public final class PeerClient implements AutoCloseable {
     }
     if (call.memory().priority() == Account.Priority.PROTECTED) {
       headers.put(Credentials.PROTECTED, "true");
+    }
+    if (batch) {
+      headers.put(Credentials.BATCH, "true");
     }
     TraceContext trace = call.trace();
     if (trace != null) {

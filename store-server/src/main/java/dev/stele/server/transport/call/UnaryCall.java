@@ -18,6 +18,7 @@ import dev.stele.server.request.Failure;
 import dev.stele.server.request.Forwarded;
 import dev.stele.server.request.RefusedException;
 import dev.stele.server.request.Request;
+import dev.stele.server.request.Source;
 import dev.stele.server.transport.CallLimits;
 import io.grpc.Context;
 import io.grpc.Metadata;
@@ -78,7 +79,11 @@ public final class UnaryCall<Q extends Message, R extends Message>
     // Requests two messages, to detect callers that send more than one.
     call.request(2);
     String traceparent = timing.traces() ? headers.get(PeerClient.TRACEPARENT) : null;
-    return new Listener(call, control, beganNanos, traceparent);
+    ForwardedBatch batch =
+        headers.containsKey(Credentials.BATCH)
+            ? new ForwardedBatch(call, runtime, beganNanos)
+            : null;
+    return new Listener(call, control, beganNanos, traceparent, batch);
   }
 
   /**
@@ -100,6 +105,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
     private final CallControl control;
     private final long beganNanos;
     private final @Nullable String traceparent;
+    private final @Nullable ForwardedBatch batch;
     private byte @Nullable [] request;
     private @Nullable Served served;
     private boolean refused;
@@ -108,7 +114,9 @@ public final class UnaryCall<Q extends Message, R extends Message>
         ServerCall<RequestBytes, ResponseBytes> grpc,
         CallControl control,
         long beganNanos,
-        @Nullable String traceparent) {
+        @Nullable String traceparent,
+        @Nullable ForwardedBatch batch) {
+      this.batch = batch;
       this.grpc = grpc;
       this.control = control;
       this.beganNanos = beganNanos;
@@ -135,12 +143,28 @@ public final class UnaryCall<Q extends Message, R extends Message>
 
     @Override
     public void onHalfClose() {
-      if (request != null && !refused) {
+      if (request != null && !refused && batch != null) {
+        try {
+          batch.serve(request, prototype.getDescriptorForType(), this::serveBatched);
+        } catch (RefusedException e) {
+          refuse(e.failure());
+        }
+      } else if (request != null && !refused) {
         served = new Served(grpc, control, request);
         served.begin(beganNanos, traceparent);
       } else if (!refused) {
         refuse(Failure.of(Reason.INVALID_FIELD, "request", "no request"));
       }
+    }
+
+    private Runnable serveBatched(
+        ServerCall<RequestBytes, ResponseBytes> write,
+        byte[] bytes,
+        Source source,
+        long deadlineNanos) {
+      Served one = new Served(write, control, bytes, source, deadlineNanos);
+      one.begin(beganNanos, null);
+      return one::cancel;
     }
 
     @Override
@@ -154,6 +178,8 @@ public final class UnaryCall<Q extends Message, R extends Message>
     public void onCancel() {
       if (served != null) {
         served.cancel();
+      } else if (batch != null) {
+        batch.cancel();
       }
     }
   }
@@ -186,6 +212,18 @@ public final class UnaryCall<Q extends Message, R extends Message>
       call =
           Deadlines.call(
               CallRuntime.SOURCE.get(), this, runtime.ticker(), () -> waitMillis(request));
+    }
+
+    Served(
+        ServerCall<RequestBytes, ResponseBytes> grpc,
+        CallControl control,
+        byte[] request,
+        Source source,
+        long deadlineNanos) {
+      this.grpc = grpc;
+      this.control = control;
+      this.request = request;
+      call = new Call(source, this, deadlineNanos, runtime.ticker());
     }
 
     void begin(long beganNanos, @Nullable String traceparent) {

@@ -35,6 +35,9 @@ final class Dispatcher {
   private final JsonDialect dialect;
   private final Map<String, ServerMethodDefinition<?, ?>> methods = new HashMap<>();
 
+  /** The methods' names by their paths. */
+  private final Map<String, String> names = new HashMap<>();
+
   /**
    * @param shared the node's interceptors; the last one runs first
    */
@@ -48,6 +51,7 @@ final class Dispatcher {
           .getMethods()
           .forEach(method -> methods.put(method.getMethodDescriptor().getFullMethodName(), method));
     }
+    methods.keySet().forEach(name -> names.put("/" + name, name));
   }
 
   boolean servesHttp2() {
@@ -105,13 +109,16 @@ final class Dispatcher {
 
   private static Map<String, String> joined(
       Iterable<? extends Map.Entry<? extends CharSequence, ? extends CharSequence>> headers) {
-    Map<String, String> byName = new HashMap<>();
+    Map<String, String> byName = new HashMap<>(8);
+    String authority = null;
     for (Map.Entry<? extends CharSequence, ? extends CharSequence> header : headers) {
       String name = header.getKey().toString().toLowerCase(Locale.ROOT);
-      byName.merge(name, header.getValue().toString(), (first, next) -> first + "," + next);
+      if (name.equals(":authority")) {
+        authority = header.getValue().toString();
+      } else if (!name.startsWith(":")) {
+        byName.merge(name, header.getValue().toString(), (first, next) -> first + "," + next);
+      }
     }
-    String authority = byName.get(":authority");
-    byName.keySet().removeIf(name -> name.startsWith(":"));
     if (authority != null) {
       byName.put("host", authority);
     }
@@ -119,7 +126,10 @@ final class Dispatcher {
   }
 
   private void grpc(Exchange exchange, RequestHead head) {
-    String name = head.path().substring(Math.min(1, head.path().length()));
+    String name = names.get(head.path());
+    if (name == null) {
+      name = head.path().substring(Math.min(1, head.path().length()));
+    }
     ServerMethodDefinition<?, ?> method = methods.get(name);
     boolean oneResponse =
         method == null || method.getMethodDescriptor().getType().serverSendsOneMessage();

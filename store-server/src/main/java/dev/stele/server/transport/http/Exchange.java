@@ -174,28 +174,48 @@ abstract class Exchange {
 
   /** Writes a part of the body, without a flush. {@code taken} runs when the socket has it. */
   final void write(ByteBuf bytes, Runnable taken) {
-    if (finished || over) {
-      return;
+    if (!finished && !over) {
+      writeData(bytes, false, pending(taken));
     }
+  }
+
+  /**
+   * Starts a part of the body that bypasses the queue of flow control. The caller must add exactly
+   * {@code length} bytes, and pass the buffer to {@link #writeFrame}.
+   *
+   * @return null if the part may have to wait
+   */
+  @Nullable ByteBuf openFrame(int length) {
+    return null;
+  }
+
+  /** As {@link #write}, for the result of {@link #openFrame}. */
+  void writeFrame(ByteBuf frame, Runnable taken) {
+    throw new IllegalStateException("no frame was opened");
+  }
+
+  /** The promise of a part that is being written. */
+  final ChannelPromise pending(Runnable taken) {
     if (unwrittenParts++ == 0) {
       progressNanos = link.nanos();
     }
-    writeData(
-        bytes,
-        false,
-        link.channel
-            .newPromise()
-            .addListener(
-                written -> {
-                  unwrittenParts--;
-                  if (written.isSuccess()) {
-                    progressNanos = link.nanos();
-                    taken.run();
-                  } else {
-                    close(false);
-                  }
-                }));
+    return link.channel
+        .newPromise()
+        .addListener(
+            written -> {
+              unwrittenParts--;
+              if (written.isSuccess()) {
+                progressNanos = link.nanos();
+                partWritten();
+                taken.run();
+              } else {
+                close(false);
+              }
+            });
   }
+
+  /** The socket has taken a part of the body. */
+  void partWritten() {}
 
   /** Ends the response with the last part of its body. */
   final void finish(ByteBuf bytes) {

@@ -123,19 +123,27 @@ final class GrpcFormat implements CallFormat {
   @Override
   public void send(ResponseBytes bytes, Reservation held, Runnable taken) {
     boolean isFirst = missing == 0;
-    ByteBuf buffer = buffer(bytes, isFirst ? Framing.LengthPrefixed.PREFIX_BYTES : 0);
-    if (isFirst) {
-      missing = bytes.totalBytes();
-      buffer.setInt(1, missing);
-    }
-    missing -= bytes.sizeBytes();
-    exchange.begin(200, HEADERS);
-    exchange.write(
-        buffer,
+    int prefix = isFirst ? Framing.LengthPrefixed.PREFIX_BYTES : 0;
+    missing = (isFirst ? bytes.totalBytes() : missing) - bytes.sizeBytes();
+    Runnable written =
         () -> {
           held.close();
           taken.run();
-        });
+        };
+    exchange.begin(200, HEADERS);
+    ByteBuf frame = exchange.openFrame(prefix + bytes.sizeBytes());
+    if (frame == null) {
+      ByteBuf buffer = buffer(bytes, prefix);
+      exchange.write(isFirst ? buffer.setInt(1, bytes.totalBytes()) : buffer, written);
+    } else {
+      if (isFirst) {
+        frame.writeByte(0).writeInt(bytes.totalBytes());
+      }
+      for (int i = 0; i < bytes.parts().size(); i++) {
+        frame.writeBytes(bytes.parts().get(i).unsafeArray());
+      }
+      exchange.writeFrame(frame, written);
+    }
     // Otherwise the trailers follow at once, and share the system call.
     if (!oneResponse
         || bytes.sizeBytes() < bytes.totalBytes()

@@ -23,7 +23,9 @@ import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Error;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Exception;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2FrameAdapter;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2FrameTypes;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Headers;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2RemoteFlowController;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Settings;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Stream;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.ReadOnlyHttp2Headers;
@@ -453,15 +455,50 @@ final class Http2Handler extends Http2ConnectionHandler {
     @Override
     void writeData(ByteBuf bytes, boolean last, ChannelPromise done) {
       keepAlives.sending(bytes.readableBytes());
-      ChannelFuture unused =
-          encoder()
-              .writeData(
-                  context,
-                  stream.id(),
-                  bytes,
-                  0,
-                  last,
-                  done.addListener(written -> keepAlives.responded()));
+      if (last) {
+        ChannelFuture unused = done.addListener(written -> keepAlives.responded());
+      }
+      ChannelFuture unused = encoder().writeData(context, stream.id(), bytes, 0, last, done);
+    }
+
+    @Override
+    void partWritten() {
+      keepAlives.responded();
+    }
+
+    /** Netty's queue allocates more than a watch event or a usual response does. */
+    @Override
+    @Nullable ByteBuf openFrame(int length) {
+      Http2RemoteFlowController windows = encoder().flowController();
+      Http2Stream all = connection().connectionStream();
+      if (length > FRAME_BYTES
+          || isFinished()
+          || isOver()
+          || !stream.state().localSideOpen()
+          || !link.channel.isWritable()
+          || windows.hasFlowControlled(stream)
+          || length > Math.min(windows.windowSize(stream), windows.windowSize(all))) {
+        return null;
+      }
+      try {
+        windows.incrementWindowSize(stream, -length);
+        windows.incrementWindowSize(all, -length);
+      } catch (Http2Exception e) {
+        throw new IllegalStateException("only a growing window can overflow", e);
+      }
+      keepAlives.sending(length);
+      return context
+          .alloc()
+          .directBuffer(FRAME_HEADER_BYTES + length)
+          .writeMedium(length)
+          .writeByte(Http2FrameTypes.DATA)
+          .writeByte(0)
+          .writeInt(stream.id());
+    }
+
+    @Override
+    void writeFrame(ByteBuf frame, Runnable taken) {
+      ChannelFuture unused = context.write(frame, pending(taken));
     }
 
     @Override

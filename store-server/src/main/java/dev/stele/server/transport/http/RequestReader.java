@@ -391,6 +391,8 @@ final class RequestReader {
       chunk.memory().close();
     }
     request = Unpooled.EMPTY_BUFFER;
-    reservations.forEach(Reservation::close);
+    for (int i = 0; i < reservations.size(); i++) {
+      reservations.get(i).close();
+    }
   }
 }
