@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.client.internal.call;
 
+import dev.stele.client.internal.concurrent.CallbackBatch;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -36,6 +37,7 @@ public class ClientFuture<T> extends CompletableFuture<T> {
 
   @Override
   public T join() {
+    beforeWaiting();
     try {
       return super.join();
     } catch (CompletionException | CancellationException e) {
@@ -54,6 +56,7 @@ public class ClientFuture<T> extends CompletableFuture<T> {
 
   @Override
   public T get() throws InterruptedException, ExecutionException {
+    beforeWaiting();
     try {
       return super.get();
     } catch (CancellationException e) {
@@ -64,10 +67,17 @@ public class ClientFuture<T> extends CompletableFuture<T> {
   @Override
   public T get(long timeout, TimeUnit unit)
       throws InterruptedException, ExecutionException, TimeoutException {
+    beforeWaiting();
     try {
       return super.get(timeout, unit);
     } catch (CancellationException e) {
       throw here(e);
+    }
+  }
+
+  private void beforeWaiting() {
+    if (!isDone()) {
+      CallbackBatch.beforeWaiting();
     }
   }
 

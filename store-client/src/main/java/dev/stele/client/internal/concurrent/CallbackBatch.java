@@ -3,18 +3,21 @@ package dev.stele.client.internal.concurrent;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The callbacks triggered by one received message. They are submitted as one task and run
+ * The callbacks triggered by messages that arrived together. They are submitted as one task and run
  * sequentially, and the requests that they make are flushed together after the last one. Waking a
  * thread for each callback, and the transport thread for each request, would cost a busy client
  * most of its throughput.
  *
- * <p>A callback may still block: its {@link ListenerExecutor} detects that, and {@link #handOn}
- * moves the remaining callbacks to other threads.
+ * <p>A callback may still block. Its {@link ListenerExecutor} detects that, flushes the requests,
+ * and moves the remaining callbacks to other threads. A callback that waits for one of the client's
+ * futures does both itself, through {@link #beforeWaiting}.
  */
 public final class CallbackBatch implements Runnable {
   /** The batch for the message that this thread is reading. */
@@ -25,7 +28,7 @@ public final class CallbackBatch implements Runnable {
 
   private final List<Runnable> callbacks = new ArrayList<>();
   private final AtomicInteger next = new AtomicInteger();
-  private final List<Runnable> atEnd = new ArrayList<>();
+  private final Queue<Runnable> deferred = new ConcurrentLinkedQueue<>();
   private @Nullable CallbackExecutor executor;
   private @Nullable ListenerExecutor threads;
 
@@ -80,20 +83,30 @@ public final class CallbackBatch implements Runnable {
   }
 
   /**
-   * Runs {@code task} on this thread, once, when the callbacks of the batch that runs here are
-   * done.
+   * Defers {@code task} until the batch that runs on this thread ends, blocks, or is checked by its
+   * executor. The task may then run on any thread.
    *
    * @return false if no batch runs here; then nothing happens
    */
-  public static boolean runAtEnd(Runnable task) {
+  public static boolean defer(Runnable task) {
     CallbackBatch batch = RUNNING.get();
-    if (batch == null) {
-      return false;
+    return batch != null && batch.deferred.add(task);
+  }
+
+  /** Call this before waiting, so that nothing in this thread's batch has to wait too. */
+  public static void beforeWaiting() {
+    CallbackBatch batch = RUNNING.get();
+    if (batch != null && batch.threads != null) {
+      batch.runDeferred();
+      batch.handOn(batch.threads);
     }
-    if (!batch.atEnd.contains(task)) {
-      batch.atEnd.add(task);
+  }
+
+  /** Any thread. */
+  void runDeferred() {
+    for (Runnable task = deferred.poll(); task != null; task = deferred.poll()) {
+      task.run();
     }
-    return true;
   }
 
   @Override
@@ -113,7 +126,7 @@ public final class CallbackBatch implements Runnable {
       here.ended(this);
       // Callbacks remain only if one threw an exception.
       handOn(here);
-      atEnd.forEach(Runnable::run);
+      runDeferred();
     }
   }
 

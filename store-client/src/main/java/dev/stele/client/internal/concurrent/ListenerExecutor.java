@@ -150,10 +150,11 @@ public final class ListenerExecutor implements Executor {
   }
 
   /**
-   * Hands the rest of a batch to other threads if it was running at the last check already: a
-   * callback may be blocked.
+   * Flushes the requests of a batch. Hands its rest to other threads if it was running at the last
+   * check already: a callback may be blocked.
    */
   private void look(CallbackBatch batch, boolean seen) {
+    batch.runDeferred();
     if (seen) {
       batch.handOn(this);
     } else {

@@ -21,6 +21,8 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -45,9 +47,6 @@ public final class CallPipeline {
 
   /** The maximum call size: the protocol's 4 MiB message limit, minus the envelope. */
   static final int CALL_MAX_BYTES = (4 << 20) - (1 << 10);
-
-  /** How long a call waits at most for others that the same {@link CallbackBatch} makes. */
-  static final long MAX_GATHERING_NANOS = TimeUnit.MICROSECONDS.toNanos(200);
 
   /** How often the pipeline checks for timed-out calls. They fail up to this late. */
   static final long SWEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -118,13 +117,8 @@ public final class CallPipeline {
       return;
     }
     call.deadlineNanos = deadlineNanos;
-    if (inbox.add(call)) {
-      if (CallbackBatch.runAtEnd(wake)) {
-        // In case that a callback blocks before the batch is done.
-        loop.schedule(MAX_GATHERING_NANOS, drain);
-      } else {
-        wake();
-      }
+    if (inbox.add(call) && !CallbackBatch.defer(wake)) {
+      wake();
     }
   }
 
@@ -478,6 +472,7 @@ public final class CallPipeline {
   /** One stream, from its opening to its end. */
   final class Exchange extends ClientCall.Listener<AnswerBatch> {
     private final ClientCall<CallBatch, AnswerBatch> call;
+    private final Queue<AnswerBatch> unread = new ConcurrentLinkedQueue<>();
     private boolean served;
     private boolean finished;
     private boolean retired;
@@ -525,7 +520,18 @@ public final class CallPipeline {
     @Override
     public void onMessage(AnswerBatch batch) {
       call.request(1);
-      onLoop(() -> CallbackBatch.gather(() -> answered(this, batch)));
+      unread.add(batch);
+      onLoop(() -> CallbackBatch.gather(this::readAll));
+    }
+
+    /**
+     * Messages that arrived together share one batch of callbacks. Otherwise a batch that was split
+     * once would stay split, and a busy client would end up sending each call in its own message.
+     */
+    private void readAll() {
+      for (AnswerBatch batch = unread.poll(); batch != null; batch = unread.poll()) {
+        answered(this, batch);
+      }
     }
 
     @Override

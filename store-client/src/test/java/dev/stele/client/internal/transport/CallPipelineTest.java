@@ -4,6 +4,7 @@ package dev.stele.client.internal.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.stele.client.internal.call.ClientFuture;
 import dev.stele.client.internal.concurrent.CallbackExecutor;
 import dev.stele.client.internal.concurrent.ListenerExecutor;
 import dev.stele.client.internal.transport.CallPipeline.BatchBuilder;
@@ -19,6 +20,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
@@ -192,12 +194,9 @@ final class CallPipelineTest {
       send(calling(callbacks, others::countDown));
     }
     loop.turn();
-    int timers = loop.scheduled;
+    int wakeUps = loop.executed;
     stream().answers(stream().last());
     loop.turn();
-    await().until(() -> loop.scheduled == timers + 1);
-    loop.pass(1);
-    assertThat(callsOf(stream().sent)).containsExactly(10, 1);
 
     await()
         .until(
@@ -206,9 +205,57 @@ final class CallPipelineTest {
               if (look != null) {
                 look.run();
               }
-              return others.getCount() == 0;
+              return others.getCount() == 0 && loop.executed > wakeUps + 1;
             });
+    loop.turn();
+    assertThat(callsOf(stream().sent)).containsExactly(10, 1);
     assertThat(done.await(30, TimeUnit.SECONDS)).isTrue();
+  }
+
+  @Test
+  void callbacksOfMessagesThatArriveTogetherSendOneMessage() {
+    CallbackExecutor callbacks =
+        new CallbackExecutor(new ListenerExecutor("test-", 4, 4, look -> {}));
+    CountDownLatch called = new CountDownLatch(3);
+    for (int i = 0; i < 3; i++) {
+      send(
+          calling(
+              callbacks,
+              () -> {
+                send();
+                loop.turn();
+                called.countDown();
+              }));
+      loop.turn();
+    }
+    int wakeUps = loop.executed;
+    List.copyOf(stream().sent).forEach(stream()::answers);
+    loop.turn();
+    await().until(() -> called.getCount() == 0 && loop.executed >= wakeUps + 4);
+    loop.turn();
+
+    assertThat(callsOf(stream().sent)).containsExactly(1, 1, 1, 3);
+  }
+
+  @Test
+  void callbackThatJoinsAFutureReleasesItsBatchWithoutACheck() {
+    CallbackExecutor callbacks =
+        new CallbackExecutor(new ListenerExecutor("test-", 2, 4, look -> {}));
+    CompletableFuture<Void> awaited = new ClientFuture<>();
+    Runnable joins =
+        () -> {
+          send();
+          awaited.join();
+        };
+    send(calling(callbacks, joins));
+    send(calling(callbacks, () -> awaited.complete(null)));
+    loop.turn();
+    stream().answers(stream().last());
+    loop.turn();
+    await().until(awaited::isDone);
+    loop.turn();
+
+    assertThat(callsOf(stream().sent)).containsExactly(2, 1);
   }
 
   @Test
