@@ -105,14 +105,10 @@ public final class NodeProcess {
     ProcessBuilder builder =
         new ProcessBuilder(command)
             .directory(node.directory().toFile())
-            .redirectErrorStream(true)
-            .redirectOutput(Redirect.appendTo(node.log().toFile()))
             .redirectInput(
                 launch.bound() ? Redirect.PIPE : Redirect.from(Path.of("/dev/null").toFile()));
-    // Environment variables would override the node's configuration file.
-    builder.environment().keySet().removeIf(name -> name.startsWith("STELE_"));
-    builder.environment().putAll(launch.variables());
-    ProcessHandle handle = builder.start().toHandle();
+    ProcessHandle handle =
+        ChildProcess.start(node.id(), builder, launch.variables(), node.log()).process().toHandle();
     long startedMillis = handle.info().startInstant().orElse(Instant.now()).toEpochMilli();
     Files.writeString(node.pidFile(), handle.pid() + " " + startedMillis + "\n");
     return new NodeProcess(node, handle);

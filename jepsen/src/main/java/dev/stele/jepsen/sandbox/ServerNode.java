@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.jepsen.sandbox;
 
+import dev.stele.cli.dev.ChildProcess;
 import dev.stele.jepsen.sandbox.Sandbox.Tools;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.net.Socket;
 import java.net.URI;
@@ -16,11 +16,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /** A server process in a sandbox. Not thread-safe. */
@@ -45,7 +45,7 @@ public final class ServerNode {
   private final List<String> command;
   private final Map<String, String> environment;
   private final Path log;
-  private @Nullable Process process;
+  private @Nullable ChildProcess child;
   private boolean older;
 
   /**
@@ -113,16 +113,11 @@ public final class ServerNode {
     if (isAlive()) {
       return;
     }
-    ProcessBuilder builder =
-        new ProcessBuilder(command)
-            .redirectErrorStream(true)
-            .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
-    builder.environment().keySet().removeIf(name -> name.startsWith("STELE_"));
-    builder.environment().putAll(environment);
+    Map<String, String> variables = new HashMap<>(environment);
     if (older) {
-      builder.environment().put("STELE_NODE_MAX_FEATURE_LEVEL", OLDER_LEVEL);
+      variables.put("STELE_NODE_MAX_FEATURE_LEVEL", OLDER_LEVEL);
     }
-    process = builder.start();
+    child = ChildProcess.start(id, new ProcessBuilder(command), variables, log);
   }
 
   /** Whether it behaves as an older release. */
@@ -132,9 +127,9 @@ public final class ServerNode {
 
   /** Stops it and starts it again, as the newer release from now on. */
   public void restart() throws IOException {
-    if (process != null) {
-      process.destroy();
-      awaitEnd(process);
+    if (child != null) {
+      child.process().destroy();
+      awaitEnd(child.process());
     }
     older = false;
     start();
@@ -142,21 +137,19 @@ public final class ServerNode {
 
   /** Whether its process runs. */
   public boolean isAlive() {
-    return process != null && process.isAlive();
+    return child != null && child.process().isAlive();
   }
 
   /** Whether its process has exited on its own. */
   public boolean hasFailed() {
-    return process != null && !process.isAlive() && !ASKED_TO.contains(process.exitValue());
+    return child != null && !isAlive() && !ASKED_TO.contains(child.process().exitValue());
   }
 
   /** Kills it with SIGKILL, and waits until its process has ended. */
   public void kill() throws IOException {
-    if (process == null) {
-      return;
+    if (child != null) {
+      awaitEnd(child.process().destroyForcibly());
     }
-    process.destroyForcibly();
-    awaitEnd(process);
   }
 
   private void awaitEnd(Process ending) throws IOException {
@@ -207,17 +200,19 @@ public final class ServerNode {
    * returned.
    */
   public boolean hasSaid(String words, long since) throws IOException {
-    byte[] all = Files.readAllBytes(log);
-    int from = (int) Math.min(since, all.length);
-    return new String(all, from, all.length - from, StandardCharsets.UTF_8).contains(words);
+    return started().logFrom(since).contains(words);
   }
 
   /** The id of its latest process. */
   public long pid() throws IOException {
-    if (process == null) {
+    return started().process().pid();
+  }
+
+  private ChildProcess started() throws IOException {
+    if (child == null) {
       throw new IOException(this + " was never started");
     }
-    return process.pid();
+    return child;
   }
 
   /**
@@ -231,31 +226,20 @@ public final class ServerNode {
 
   /** The same with another timeout. */
   public void awaitListening(Duration timeout) throws IOException {
-    long until = System.nanoTime() + timeout.toNanos();
-    while (true) {
-      try (Socket listening = new Socket(network.address(number), Network.API_PORT)) {
-        return;
-      } catch (ConnectException notYet) {
-        if (!isAlive() || System.nanoTime() - until > 0) {
-          throw new IOException(this + " does not listen; its log says why", notYet);
-        }
-        LockSupport.parkNanos(POLL_NANOS);
-      }
+    started().await("listening", timeout, this::isListening);
+  }
+
+  private boolean isListening() {
+    try (Socket listening = new Socket(network.address(number), Network.API_PORT)) {
+      return true;
+    } catch (IOException notYet) {
+      return false;
     }
   }
 
   /** Whether it reports that it is ready. */
   public boolean isReady() {
-    try {
-      HttpURLConnection connection = ask("readyz");
-      try {
-        return connection.getResponseCode() == HttpURLConnection.HTTP_OK;
-      } finally {
-        connection.disconnect();
-      }
-    } catch (IOException notYet) {
-      return false;
-    }
+    return ChildProcess.isReady(network.host(number) + ":" + Network.HTTP_PORT);
   }
 
   /** Its metrics in Prometheus text format. */
