@@ -109,13 +109,8 @@
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <xchart.version>4.0.3</xchart.version>
     <edn-java.version>0.7.1</edn-java.version>
-    <!-- The peers of `stele bench compare`. -->
+    <!-- The peer of `stele bench compare`. -->
     <jetcd.version>0.8.7</jetcd.version>
-    <!-- 3.9.6's parent does not resolve. -->
-    <zookeeper.version>3.9.5</zookeeper.version>
-    <!-- What a ZooKeeper server loads besides, in the versions that it is built with. -->
-    <snappy.version>1.1.10.5</snappy.version>
-    <dropwizard-metrics.version>4.1.12.1</dropwizard-metrics.version>
     <!-- Not ours: some of gRPC asks for the Android flavour, some for this one. -->
     <guava.version>33.6.0-jre</guava.version>
     <!-- Not ours: protobuf-java-util asks for less of both than gRPC does. -->
@@ -278,16 +273,6 @@
       <dependency>
         <groupId>org.apache.ratis</groupId>
         <artifactId>ratis-metrics-api</artifactId>
-        <version>${ratis.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>org.apache.ratis</groupId>
-        <artifactId>ratis-metrics-default</artifactId>
-        <version>${ratis.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>org.apache.ratis</groupId>
-        <artifactId>ratis-netty</artifactId>
         <version>${ratis.version}</version>
       </dependency>
       <dependency>

@@ -1,81 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Results.Measured;
-import dev.stele.bench.compare.Results.Median;
-import dev.stele.bench.compare.Results.Sample;
+import java.util.Arrays;
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.ToDoubleFunction;
 
 /**
- * A contender's results for a row, over all rounds.
+ * A contender's results for a row.
  *
- * @param figures empty if no round has a result
+ * @param rounds those with a result
  * @param problem the first reason why a round has no result; empty if all have one
  */
-public record Cell(Optional<Figures> figures, String problem) {
-  /**
-   * The results of the rounds; medians unless stated otherwise.
-   *
-   * @param median in the row's unit, like {@code min} and {@code max}
-   * @param rounds the number of rounds with a result
-   * @param p50Millis latency; 0 if the row has none
-   * @param p99Millis latency; 0 if the row has none
-   * @param errors in all rounds
-   * @param cpuMicros CPU time of the nodes and the load per operation; 0 if the row counts none
-   * @param note from the first round; may be empty
-   */
-  public record Figures(
-      double median,
-      double min,
-      double max,
-      int rounds,
-      double p50Millis,
-      double p99Millis,
-      long errors,
-      double serverCpuSeconds,
-      double loadCpuSeconds,
-      double cpuMicros,
-      String note) {}
-
-  static Cell missing(String why) {
-    return new Cell(Optional.empty(), why);
+record Cell(List<Measured> rounds, String problem) {
+  /** The middle value, or the mean of the two middle values. Requires at least one. */
+  static double median(double... values) {
+    double[] sorted = Arrays.stream(values).sorted().toArray();
+    return (sorted[(sorted.length - 1) / 2] + sorted[sorted.length / 2]) / 2;
   }
 
-  static Cell of(List<Sample> samples) {
-    List<Measured> measured =
-        samples.stream().flatMap(sample -> sample.measured().stream()).toList();
-    String problem =
-        samples.stream()
-            .map(Sample::problem)
-            .filter(text -> !text.isEmpty())
-            .findFirst()
-            .orElse(measured.isEmpty() ? "not measured" : "");
-    return new Cell(measured.isEmpty() ? Optional.empty() : Optional.of(over(measured)), problem);
+  double median(ToDoubleFunction<Measured> figure) {
+    return median(rounds.stream().mapToDouble(figure).toArray());
   }
 
-  private static Figures over(List<Measured> rounds) {
-    return new Figures(
-        median(rounds, Measured::value),
-        rounds.stream().mapToDouble(Measured::value).min().orElseThrow(),
-        rounds.stream().mapToDouble(Measured::value).max().orElseThrow(),
-        rounds.size(),
-        median(rounds, each -> each.latency().p50Micros() / 1e3),
-        median(rounds, each -> each.latency().p99Micros() / 1e3),
-        rounds.stream().mapToLong(Measured::errors).sum(),
-        median(rounds, Measured::serverCpuSeconds),
-        median(rounds, Measured::loadCpuSeconds),
-        median(rounds, Cell::cpuMicros),
-        rounds.stream().map(Measured::note).filter(n -> !n.isEmpty()).findFirst().orElse(""));
+  DoubleSummaryStatistics range(ToDoubleFunction<Measured> figure) {
+    return rounds.stream().mapToDouble(figure).summaryStatistics();
   }
 
-  private static double cpuMicros(Measured round) {
-    double seconds = round.serverCpuSeconds() + round.loadCpuSeconds();
-    return round.operations() == 0 ? 0 : seconds * 1e6 / round.operations();
+  static double p99Millis(Measured round) {
+    return round.latency().p99Millis();
   }
 
-  private static double median(List<Measured> rounds, ToDoubleFunction<Measured> figure) {
-    return Median.of(rounds.stream().mapToDouble(figure).boxed().toList());
+  long errors() {
+    return rounds.stream().mapToLong(Measured::errors).sum();
   }
 }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Results.Measured;
-import dev.stele.bench.compare.Runner.Bench.Session;
-import dev.stele.bench.load.ClosedLoop;
 import dev.stele.bench.load.Driver;
-import dev.stele.bench.load.LoadClock;
+import dev.stele.bench.load.Latencies;
+import dev.stele.bench.load.LoadRunner;
 import dev.stele.bench.load.LoopOperation;
 import dev.stele.bench.load.Meter;
-import dev.stele.bench.load.Spread;
+import dev.stele.bench.load.Workload;
+import dev.stele.bench.system.Cluster;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -18,169 +17,82 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
-import org.HdrHistogram.Histogram;
+import java.util.function.Consumer;
 
 /**
  * Measures claimers of one pool, each with its own lease. When the pool is empty the clock is
  * paused: the leases are released, the pool is refilled, and new claimers continue with new leases.
+ * Used for one measurement.
  */
 final class ClaimRows {
-  /** Items of the pool. */
-  static final int ITEMS = 10_000;
-
+  private static final int ITEMS = 10_000;
   private static final String POOL = "compare";
   private static final int AMONG = 100;
-  private static final long LEASE_TTL_MILLIS = 60_000;
-  private static final long PREPARE_SECONDS = 60;
 
   /** The pool is not refilled if less time than this remains. */
-  private static final long REST_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+  private static final double REST_SECONDS = 0.001;
 
-  private final ScheduledExecutorService timer;
-  private final LoadClock clock;
-  private final AtomicLong leases = new AtomicLong();
+  private final LoadRunner runner;
+  private final Driver driver;
+  private final Latencies latencies = new Latencies();
+  private final AtomicLong duplicates = new AtomicLong();
+  private double seconds;
+  private long claims;
+  private long failures;
+  private String errors = "";
 
-  ClaimRows(ScheduledExecutorService timer, LoadClock clock) {
-    this.timer = timer;
-    this.clock = clock;
+  ClaimRows(LoadRunner runner, Driver driver) {
+    this.runner = runner;
+    this.driver = driver;
   }
 
-  Measured measure(Session session, Row row, Duration measured)
+  Measured measure(Cluster cluster, Row row, Duration measured)
       throws IOException, InterruptedException {
-    Sum sum = new Sum();
-    while (measured.toNanos() - sum.nanos > REST_NANOS) {
-      Driver driver = session.driver();
-      await(driver.fillPool(POOL, ITEMS), "cannot fill the pool");
-      List<String> owners = grant(driver, row.clients());
-      Cleanup release =
-          () ->
-              await(
-                  all(owners.stream().map(driver::release).toList()), "cannot release the leases");
-      try (release) {
-        new Part(session, row, owners).run(measured.toNanos() - sum.nanos, sum);
+    CpuWindow cpu = new CpuWindow(cluster);
+    double wanted = measured.toNanos() / 1e9;
+    while (wanted - seconds > REST_SECONDS) {
+      Operations.await(driver.fillPool(POOL, ITEMS), "fill the pool");
+      List<String> owners = Operations.grant(driver, row.clients);
+      drain(owners, row == Row.CLAIMS_SPREAD ? AMONG : 1, (long) ((wanted - seconds) * 1e9), cpu);
+      for (CompletableFuture<?> release : owners.stream().map(driver::release).toList()) {
+        Operations.await(release, "release the leases");
       }
     }
-    return sum.result();
+    String note = duplicates.get() == 0 ? errors : duplicates + " items were claimed twice";
+    return Measured.of(
+        row, latencies.spread(), claims, failures + duplicates.get(), seconds, cpu.used(), note);
   }
 
-  private List<String> grant(Driver driver, int count) throws IOException, InterruptedException {
-    List<CompletableFuture<String>> asked = new ArrayList<>();
-    for (int i = 0; i < count; i++) {
-      asked.add(driver.grant("claims-" + leases.getAndIncrement(), LEASE_TTL_MILLIS));
-    }
-    await(all(asked), "cannot grant the leases");
-    return asked.stream().map(CompletableFuture::join).toList();
-  }
-
-  private static CompletableFuture<Void> all(List<? extends CompletableFuture<?>> calls) {
-    return CompletableFuture.allOf(calls.toArray(CompletableFuture[]::new));
-  }
-
-  private static void await(CompletableFuture<?> call, String otherwise)
+  /** Claims until the pool is empty or the time is over. */
+  private void drain(List<String> owners, int among, long nanos, CpuWindow cpu)
       throws IOException, InterruptedException {
-    try {
-      call.get(PREPARE_SECONDS, TimeUnit.SECONDS);
-    } catch (TimeoutException | ExecutionException failure) {
-      throw new IOException(otherwise + ": " + ClosedLoop.reason(failure), failure);
-    }
-  }
-
-  /** One part of the row: from a full pool until it is empty, or the time is over. */
-  private final class Part {
-    private final Session session;
-    private final ClosedLoop loop;
-    private final Set<String> taken = ConcurrentHashMap.newKeySet();
-    private final AtomicLong twice = new AtomicLong();
-    private final CountDownLatch usedUp = new CountDownLatch(1);
-
-    Part(Session session, Row row, List<String> owners) {
-      this.session = session;
-      int among = row == Row.CLAIMS_SPREAD ? AMONG : 1;
-      List<LoopOperation> claimers = new ArrayList<>();
-      for (String owner : owners) {
-        claimers.add(() -> session.driver().claim(POOL, owner, among).thenAccept(this::took));
-      }
-      loop = new ClosedLoop(claimers, timer, clock, () -> usedUp.getCount() == 0);
-    }
-
-    private void took(Optional<String> item) {
-      if (item.isEmpty()) {
-        usedUp.countDown();
-      } else if (!taken.add(item.get())) {
-        twice.incrementAndGet();
-      }
-    }
-
-    void run(long mostNanos, Sum sum) throws IOException, InterruptedException {
-      try {
-        CpuWindow cpu = new CpuWindow(session.cluster());
-        long from = clock.getAsLong();
-        loop.meter().start(from);
-        loop.start();
-        boolean before = !clock.await(usedUp, mostNanos);
-        int claims = taken.size();
-        long to = clock.getAsLong();
-        loop.meter().stop(to);
-        cpu.end();
-        loop.end();
-        if (claims == 0 && !before) {
-          throw new IOException("the pool was empty from the beginning");
-        }
-        // After earlier parts, the remaining time may be too short for a single claim.
-        if (claims == 0 && sum.nanos == 0) {
-          throw loop.nothing();
-        }
-        sum.add(loop.meter(), claims, twice.get(), to - from, cpu);
-      } finally {
-        loop.abandon();
-      }
-    }
-  }
-
-  /** The sum of all parts. */
-  private static final class Sum {
-    private final Histogram micros = new Histogram(3);
-    private long nanos;
-    private long claims;
-    private long failures;
-    private long twice;
-    private double serverCpuSeconds;
-    private double loadCpuSeconds;
-    private String note = "";
-
-    void add(Meter meter, long taken, long takenTwice, long partNanos, CpuWindow cpu) {
-      micros.add(meter.latencyMicros());
-      nanos += partNanos;
-      claims += taken;
-      failures += meter.failures();
-      twice += takenTwice;
-      serverCpuSeconds += cpu.serverSeconds();
-      loadCpuSeconds += cpu.loadSeconds();
-      note = meter.errors().isEmpty() ? note : meter.errors().toString();
-    }
-
-    Measured result() {
-      double seconds = nanos / 1e9;
-      Spread latency =
-          new Spread(
-              micros.getValueAtPercentile(50),
-              micros.getValueAtPercentile(99),
-              micros.getMaxValue());
-      return new Measured(
-          claims / seconds,
-          claims / seconds,
-          latency,
-          claims,
-          failures + twice,
-          seconds,
-          serverCpuSeconds,
-          loadCpuSeconds,
-          twice == 0 ? note : twice + " items were claimed twice");
-    }
+    Set<String> taken = ConcurrentHashMap.newKeySet();
+    CountDownLatch empty = new CountDownLatch(1);
+    Consumer<Optional<String>> claimed =
+        item -> {
+          if (item.isEmpty()) {
+            empty.countDown();
+          } else if (!taken.add(item.get())) {
+            duplicates.incrementAndGet();
+          }
+        };
+    List<LoopOperation> claimers = new ArrayList<>();
+    owners.forEach(
+        owner -> claimers.add(due -> driver.claim(POOL, owner, among).thenAccept(claimed)));
+    LoadRunner.Phase untilEmpty =
+        meter -> {
+          if (runner.clock().await(empty, nanos) && taken.isEmpty()) {
+            throw new IOException("the pool was empty from the beginning");
+          }
+          claims += taken.size();
+        };
+    Meter meter =
+        runner.run(
+            Workload.of(claimers).until(() -> empty.getCount() == 0), null, cpu.during(untilEmpty));
+    latencies.add(meter.latencies());
+    seconds += meter.seconds();
+    failures += meter.failures();
+    errors = errors.isEmpty() ? Measured.errors(meter) : errors;
   }
 }

@@ -1,59 +1,73 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.load.Driver;
-import java.io.IOException;
-import java.nio.file.Path;
+import dev.stele.bench.system.Client;
+import dev.stele.bench.system.Security;
+import dev.stele.bench.system.Servers;
 import java.util.List;
-import java.util.Optional;
-import java.util.Set;
+import java.util.Locale;
 
-/** A system in the comparison, with one kind of client. */
-public interface Contender {
-  /** Its name in tables, for instance {@code etcd} or {@code stele (raw gRPC)}. */
-  String name();
+/**
+ * A column of the comparison: servers, and one kind of client.
+ *
+ * @param security of its clusters; the TLS rows use at least TLS
+ * @param peers the names of the contenders that its results are compared with
+ */
+record Contender(
+    String name, Servers servers, Security security, Client client, List<String> peers) {
+  static final String ETCD = "etcd";
+  static final String BASELINE = "baseline";
 
-  /**
-   * The name of its servers. Contenders with the same name use the same servers through different
-   * clients: in a turn the first of them starts one cluster for all.
-   */
-  default String cluster() {
-    return name();
+  /** The ids of those that run when none is named. */
+  static final List<String> DEFAULT =
+      List.of("stele", "stele-one-rpc-a-call", "stele-etcd-protocol", ETCD);
+
+  private static final String ETCD_TLS = "etcd (TLS)";
+
+  /** All contenders, installed or not. */
+  static List<Contender> all(Servers stele, Servers etcd, Servers baseline) {
+    return List.of(
+        new Contender("stele", stele, Security.NONE, Client.LIBRARY, List.of(ETCD, BASELINE)),
+        new Contender("stele (one RPC a call)", stele, Security.NONE, Client.GRPC, List.of(ETCD)),
+        new Contender("stele (etcd protocol)", stele, Security.NONE, Client.ETCD, List.of(ETCD)),
+        new Contender("stele (TLS)", stele, Security.TLS, Client.LIBRARY, List.of(ETCD_TLS)),
+        new Contender(
+            "stele (permissions)", stele, Security.PERMISSIONS, Client.LIBRARY, List.of(ETCD_TLS)),
+        new Contender(BASELINE, baseline, Security.NONE, Client.LIBRARY, List.of()),
+        new Contender(ETCD, etcd, Security.NONE, Client.ETCD, List.of()),
+        new Contender(ETCD_TLS, etcd, Security.TLS, Client.ETCD, List.of()),
+        removed("zookeeper"),
+        removed("ratis without a store"),
+        removed("grpc echo"));
   }
 
-  /** Why it can't run on this machine; empty if it can. */
-  Optional<String> missing();
-
-  /** Its version, as the program prints it. */
-  String version();
-
-  /** How it runs, a line each: program, flags, settings that differ from the defaults. */
-  List<String> settings();
-
-  /** Why its results may mislead, a sentence each; known once it has started. */
-  default List<String> warnings() {
-    return List.of();
+  /** Scripts may still name these. They are skipped, like a system that is not installed. */
+  private static Contender removed(String name) {
+    Servers servers = new Servers.Missing(name, "it is no longer part of the comparison");
+    return new Contender(name, servers, Security.NONE, Client.GRPC, List.of());
   }
 
-  /** What it supports; rows that need more are left out. */
-  Set<Ability> abilities();
+  /** The name for options, for instance {@code stele-one-rpc-a-call}. */
+  String id() {
+    return name.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]+", "-").replaceAll("-$", "");
+  }
 
-  /**
-   * Starts three nodes with empty data, as processes on loopback, and waits until they serve.
-   *
-   * @param directory empty, for data and logs
-   * @param basePort the first of 40 free ports
-   * @throws IOException when it does not start; nothing is left running then
-   */
-  Cluster start(Path directory, int basePort) throws IOException, InterruptedException;
+  boolean isBaseline() {
+    return name.equals(BASELINE);
+  }
 
-  /**
-   * Connects this contender's kind of client.
-   *
-   * @param running started by this contender, or by another one of the same {@link #cluster}
-   * @param connections number of TCP connections, which its callers share
-   */
-  default Driver connect(Cluster running, int connections) throws IOException {
-    return running.connect(connections);
+  boolean supports(Row row) {
+    return switch (row.kind) {
+      case KUBERNETES -> client == Client.ETCD;
+      // The new client of these rows does not use TLS.
+      case NEW_CLUSTER, NEW_LEADER -> client != Client.GRPC && security == Security.NONE;
+      // Without the library, a claim is the same call, and nothing retries during a failover.
+      case CLAIM, FAILOVER, RESTART -> client != Client.GRPC;
+      default -> true;
+    };
+  }
+
+  Security securityFor(Row row) {
+    return row.needsTls() && security == Security.NONE ? Security.TLS : security;
   }
 }

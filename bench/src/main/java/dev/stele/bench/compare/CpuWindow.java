@@ -1,36 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Machine.Processes;
-import java.util.List;
+import dev.stele.bench.load.LoadRunner;
+import dev.stele.bench.system.Cluster;
 
-/** Measures the CPU time of the nodes and of this process. */
+/** Sums up the CPU time that the nodes and this process use during phases of a load. */
 final class CpuWindow {
-  private final List<Long> nodes;
-  private final List<Long> self = List.of(ProcessHandle.current().pid());
-  private final double nodesBefore;
-  private final double selfBefore;
-  private double nodesUsed;
-  private double selfUsed;
+  private final Cluster cluster;
+  private Measured.Cpu used = Measured.Cpu.NONE;
 
-  /** Starts measuring. */
   CpuWindow(Cluster cluster) {
-    nodes = cluster.pids().stream().filter(pid -> pid != 0).toList();
-    nodesBefore = Processes.cpuSeconds(nodes);
-    selfBefore = Processes.cpuSeconds(self);
+    this.cluster = cluster;
   }
 
-  /** Stops measuring. */
-  void end() {
-    nodesUsed = Math.max(0, Processes.cpuSeconds(nodes) - nodesBefore);
-    selfUsed = Processes.cpuSeconds(self) - selfBefore;
+  /** The same phase, but counted. */
+  LoadRunner.Phase during(LoadRunner.Phase phase) {
+    return meter -> {
+      Measured.Cpu before = Measured.Cpu.used(cluster);
+      phase.run(meter);
+      used = used.plus(Measured.Cpu.used(cluster).since(before));
+    };
   }
 
-  double serverSeconds() {
-    return nodesUsed;
-  }
-
-  double loadSeconds() {
-    return selfUsed;
+  Measured.Cpu used() {
+    return used;
   }
 }

@@ -1,17 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-/** Quotes fields of CSV, as in RFC 4180. */
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.stream.Collectors;
+
+/** Writes CSV, as in RFC 4180. */
 public final class CsvText {
   private CsvText() {}
 
-  /**
-   * The field, in quotes if it needs them. Line breaks become blanks, so that each record is one
-   * line.
-   */
-  public static String quoted(String text) {
-    String line = text.replaceAll("\\R", " ");
-    boolean plain = line.indexOf(',') < 0 && line.indexOf('"') < 0;
-    return plain ? line : '"' + line.replace("\"", "\"\"") + '"';
+  /** One record. Line breaks in a field become blanks, so that each record is one line. */
+  public static String line(Object... fields) {
+    return Arrays.stream(fields).map(CsvText::field).collect(Collectors.joining(",", "", "\n"));
+  }
+
+  private static String field(Object value) {
+    String text =
+        value instanceof Double number
+            ? String.format(Locale.ROOT, "%.3f", number)
+            : value.toString().replaceAll("\\R", " ");
+    return text.contains(",") || text.contains("\"")
+        ? '"' + text.replace("\"", "\"\"") + '"'
+        : text;
   }
 }

@@ -1,135 +1,81 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Machine.Processes;
-import dev.stele.bench.compare.Results.Measured;
-import dev.stele.bench.compare.Results.Median;
-import dev.stele.bench.compare.Runner.Bench.Session;
-import dev.stele.bench.load.ClosedLoop;
 import dev.stele.bench.load.Driver;
 import dev.stele.bench.load.LoadClock;
+import dev.stele.bench.load.LoadRunner;
 import dev.stele.bench.load.LoopOperation;
+import dev.stele.bench.load.Meter;
+import dev.stele.bench.load.Workload;
+import dev.stele.bench.system.Cluster;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Measures failover and restart, by killing nodes. */
-final class FaultRows {
+public final class FaultRows {
   /** How long to wait for an acknowledged write after a kill. */
-  static final long TIMEOUT_SECONDS = 30;
+  private static final long TIMEOUT_SECONDS = 30;
 
-  private static final String RESTART_PREFIX = "restart/";
+  private static final Duration AROUND = Duration.ofSeconds(1);
 
-  private final Times times;
-  private final ScheduledExecutorService timer;
-  private final LoadClock clock;
+  private FaultRows() {}
 
-  FaultRows(Times times, ScheduledExecutorService timer, LoadClock clock) {
-    this.times = times;
-    this.timer = timer;
-    this.clock = clock;
-  }
-
-  /** The median of several kills, each followed by a restart of the node. */
-  Measured failover(Session session, Row row) throws IOException, InterruptedException {
-    List<Double> millis = new ArrayList<>();
-    List<Long> gaps = new ArrayList<>();
-    long errors = 0;
-    for (int kill = 0; kill < times.kills(); kill++) {
-      Kill one = new Kill(session, row);
-      millis.add(one.run());
-      gaps.add(TimeUnit.NANOSECONDS.toMillis(one.loop.meter().longestGapNanos()));
-      errors += one.loop.failures();
+  /**
+   * Kills the leader under load, and measures the time to the first acknowledged write that started
+   * after its exit. Then restarts the node.
+   */
+  static Measured failover(Cluster cluster, LoadRunner runner, Driver driver)
+      throws IOException, InterruptedException {
+    LoadClock clock = runner.clock();
+    int leader = cluster.leader();
+    AtomicLong killNanos = new AtomicLong();
+    AtomicBoolean exited = new AtomicBoolean();
+    CompletableFuture<Long> recoveredNanos = new CompletableFuture<>();
+    List<LoopOperation> clients = new ArrayList<>();
+    for (LoopOperation write : Operations.of(Row.FAILOVER, driver).clients()) {
+      clients.add(
+          due ->
+              exited.get()
+                  ? write.start(due).thenRun(() -> recoveredNanos.complete(clock.getAsLong()))
+                  : write.start(due));
     }
-    String note =
-        String.format(
-            Locale.ROOT,
-            "%s kills; writes stalled for at most %,d ms",
-            millis.size(),
-            gaps.stream().mapToLong(Long::longValue).max().orElse(0));
-    return new Measured(
-        Median.of(millis), 0, Measured.of(0, "").latency(), millis.size(), errors, 0, 0, 0, note);
-  }
-
-  /** One kill of the leader under load. */
-  private final class Kill {
-    private final Session session;
-    private final AtomicLong goneNanos = new AtomicLong(Long.MAX_VALUE);
-    private final AtomicLong firstNanos = new AtomicLong(Long.MAX_VALUE);
-    private final CountDownLatch acknowledged = new CountDownLatch(1);
-    private final ClosedLoop loop;
-
-    Kill(Session session, Row row) {
-      this.session = session;
-      List<LoopOperation> clients =
-          Operations.of(row, session.driver()).stream().map(this::noticing).toList();
-      this.loop = new ClosedLoop(clients, timer, clock, () -> false);
-    }
-
-    /** A write that started after the old leader exited proves that there is a new leader. */
-    private LoopOperation noticing(LoopOperation write) {
-      return () -> {
-        boolean after = goneNanos.get() != Long.MAX_VALUE;
-        return write
-            .start()
-            .whenComplete(
-                (done, failure) -> {
-                  if (after && failure == null) {
-                    firstNanos.accumulateAndGet(clock.getAsLong(), Math::min);
-                    acknowledged.countDown();
-                  }
-                });
-      };
-    }
-
-    /** From the kill to the first acknowledged write after it, in milliseconds. */
-    double run() throws IOException, InterruptedException {
-      Cluster cluster = session.cluster();
-      int leader = cluster.leader();
-      long killNanos;
-      try {
-        loop.start();
-        clock.sleep(TimeUnit.SECONDS.toNanos(1));
-        loop.meter().start(clock.getAsLong());
-        killNanos = clock.getAsLong();
-        cluster.kill(leader);
-        goneNanos.set(clock.getAsLong());
-        if (!acknowledged.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-          throw new IOException(
-              "no write was acknowledged " + TIMEOUT_SECONDS + " s after the leader was killed");
-        }
-        clock.sleep(TimeUnit.SECONDS.toNanos(1));
-        loop.meter().stop(clock.getAsLong());
-        loop.end();
-      } finally {
-        loop.abandon();
-      }
-      cluster.startAgain(leader);
-      return (firstNanos.get() - killNanos) / 1e6;
-    }
-  }
-
-  /** Measures the restart of a killed follower that has many keys. */
-  Measured restart(Session session) throws IOException, InterruptedException {
-    Driver driver = session.driver();
-    Operations.fill(driver, RESTART_PREFIX, 0, times.restartKeys(), timer, clock);
-    Cluster cluster = session.cluster();
-    int follower = (cluster.leader() + 1) % cluster.pids().size();
-    cluster.kill(follower);
-    long from = clock.getAsLong();
-    cluster.startAgain(follower);
-    double millis = (clock.getAsLong() - from) / 1e6;
+    LoadRunner.Phase kill =
+        meter -> {
+          killNanos.set(clock.getAsLong());
+          cluster.kill(leader);
+          exited.set(true);
+          if (!runner.await(recoveredNanos::isDone, Duration.ofSeconds(TIMEOUT_SECONDS))) {
+            throw new IOException(
+                "no write was acknowledged " + TIMEOUT_SECONDS + " s after the leader was killed");
+          }
+          clock.sleep(AROUND.toNanos());
+        };
+    Meter meter = runner.run(Workload.of(clients), runner.lasting(AROUND), kill);
+    cluster.restart(leader);
+    // Failures are no errors here: they are expected while there is no leader.
     return Measured.of(
-        millis,
+        (recoveredNanos.join() - killNanos.get()) / 1e6,
         String.format(
             Locale.ROOT,
-            "%,d keys; the largest node has %,.0f MB",
-            times.restartKeys() + Operations.KEYS,
-            Processes.largestBytes(cluster) / Machine.MEGABYTE));
+            "writes stalled for at most %,d ms, and %,d failed",
+            TimeUnit.NANOSECONDS.toMillis(meter.longestGapNanos()),
+            meter.failures()));
+  }
+
+  /** Kills a follower, and measures how long its restart takes. */
+  public static Measured restart(Cluster cluster) throws IOException {
+    int follower = cluster.follower();
+    cluster.kill(follower);
+    long from = System.nanoTime();
+    cluster.restart(follower);
+    return Measured.of(
+        (System.nanoTime() - from) / 1e6, "until it has everything that was acknowledged");
   }
 }

@@ -1,30 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Results.Measured;
-import dev.stele.bench.compare.Results.Median;
-import dev.stele.bench.compare.Runner.Bench.Session;
-import dev.stele.bench.load.ClosedLoop;
 import dev.stele.bench.load.Driver;
-import dev.stele.bench.load.LoadClock;
+import dev.stele.bench.load.Failure;
+import dev.stele.bench.load.LoadRunner;
 import dev.stele.bench.load.Spread;
+import dev.stele.bench.system.Cluster;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /** Times the storage requests of kube-apiserver, with synthetic objects and no API server. */
 final class KubernetesRows {
-  static final int OBJECTS = 10_000;
-
+  private static final int OBJECTS = 10_000;
   private static final String PODS = "/registry/pods/";
   private static final int NAMESPACES = 100;
   private static final int MIN_BYTES = 2_048;
@@ -34,64 +28,65 @@ final class KubernetesRows {
   private static final int LIST_PAGE = 500;
 
   private static final int CACHE_PAGE = 10_000;
-  private static final int READS = 3;
+  private static final int READS = 5;
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-  private final ScheduledExecutorService timer;
-  private final LoadClock clock;
-  private @Nullable Cluster filled;
+  private final Cluster cluster;
+  private final LoadRunner runner;
+  private boolean filled;
 
-  KubernetesRows(ScheduledExecutorService timer, LoadClock clock) {
-    this.timer = timer;
-    this.clock = clock;
+  KubernetesRows(Cluster cluster, LoadRunner runner) {
+    this.cluster = cluster;
+    this.runner = runner;
   }
 
-  Measured measure(Session session, Row row) throws IOException, InterruptedException {
-    if (session.cluster() != filled) {
-      filled = session.cluster();
+  Measured measure(Driver driver, Row row) throws IOException, InterruptedException {
+    if (!filled) {
+      filled = true;
       // The general warm-up has no requests of this shape.
-      create(session, "/registry/replicasets/", OBJECTS / 10);
-      Measured created = create(session, PODS, OBJECTS);
+      create(driver, "/registry/replicasets/", OBJECTS / 10);
+      Measured created = create(driver, PODS, OBJECTS);
       if (row == Row.KUBE_CREATE) {
         return created;
       }
     }
-    CpuWindow cpu = new CpuWindow(session.cluster());
-    List<Double> millis = new ArrayList<>();
+    boolean cache = row == Row.KUBE_CACHE;
+    Measured.Cpu before = Measured.Cpu.used(cluster);
+    double[] millis = new double[READS];
     for (int i = 0; i < READS; i++) {
-      millis.add(read(session.driver(), row == Row.KUBE_CACHE));
+      long from = runner.clock().getAsLong();
+      int count =
+          Operations.await(
+              driver.list(PODS, cache ? CACHE_PAGE : LIST_PAGE, cache), "list the objects");
+      millis[i] = (runner.clock().getAsLong() - from) / 1e6;
+      if (count != OBJECTS) {
+        throw new IOException("the list has " + count + " of " + OBJECTS + " objects");
+      }
     }
-    return result(millis, OBJECTS, cpu);
+    return result(OBJECTS, before, millis);
   }
 
-  private Measured create(Session session, String prefix, int count)
+  private Measured create(Driver driver, String prefix, int count)
       throws IOException, InterruptedException {
     List<byte[]> objects = IntStream.range(0, count).mapToObj(KubernetesRows::object).toList();
     AtomicReference<Throwable> failure = new AtomicReference<>();
-    CpuWindow cpu = new CpuWindow(session.cluster());
-    long from = clock.getAsLong();
     // A create is not idempotent, so a failure fails the row instead of being retried.
-    int done =
-        ClosedLoop.forEach(
-            0,
-            count,
-            Row.KUBE_CREATE.clients(),
-            i ->
-                session
-                    .driver()
-                    .create(
-                        prefix + "namespace-" + i % NAMESPACES + "/workload-6d4cf56db6-" + i,
-                        objects.get(i))
-                    .handle((created, thrown) -> failure.compareAndSet(null, thrown)),
-            TIMEOUT,
-            timer,
-            clock);
+    IntFunction<CompletableFuture<?>> create =
+        i ->
+            driver
+                .create(
+                    prefix + "namespace-" + i % NAMESPACES + "/workload-6d4cf56db6-" + i,
+                    objects.get(i))
+                .handle((created, thrown) -> failure.compareAndSet(null, thrown));
+    Measured.Cpu before = Measured.Cpu.used(cluster);
+    long from = runner.clock().getAsLong();
+    int done = runner.forEach(0, count, Row.KUBE_CREATE.clients, create, TIMEOUT);
     if (failure.get() != null || done < count) {
       throw new IOException(
           "cannot create the objects: "
-              + (failure.get() == null ? "timed out" : ClosedLoop.reason(failure.get())));
+              + (failure.get() == null ? "timed out" : Failure.of(failure.get()).reason()));
     }
-    return result(List.of((clock.getAsLong() - from) / 1e6), count, cpu);
+    return result(count, before, (runner.clock().getAsLong() - from) / 1e6);
   }
 
   /** The size of a Pod. Its second half repeats the first, because real objects compress. */
@@ -103,37 +98,11 @@ final class KubernetesRows {
     return object;
   }
 
-  /** Reads all objects; returns the milliseconds that it took. */
-  private double read(Driver driver, boolean cache) throws IOException, InterruptedException {
-    long from = clock.getAsLong();
-    try {
-      int count =
-          driver
-              .list(PODS, cache ? CACHE_PAGE : LIST_PAGE, cache)
-              .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
-      if (count != OBJECTS) {
-        throw new IOException("the list has " + count + " of " + OBJECTS + " objects");
-      }
-    } catch (ExecutionException | TimeoutException failure) {
-      throw new IOException("cannot list the objects: " + ClosedLoop.reason(failure), failure);
-    }
-    return (clock.getAsLong() - from) / 1e6;
-  }
-
   /** The median time; each object counts as an operation. */
-  private static Measured result(List<Double> millis, long objects, CpuWindow cpu) {
-    cpu.end();
-    long operations = objects * millis.size();
-    double seconds = millis.stream().mapToDouble(each -> each / 1e3).sum();
+  private Measured result(long objects, Measured.Cpu before, double... millis) {
+    double seconds = Arrays.stream(millis).sum() / 1e3;
+    Measured.Cpu cpu = Measured.Cpu.used(cluster).since(before);
     return new Measured(
-        Median.of(millis),
-        operations / seconds,
-        new Spread(0, 0, 0),
-        operations,
-        0,
-        seconds,
-        cpu.serverSeconds(),
-        cpu.loadSeconds(),
-        "");
+        Cell.median(millis), Spread.NONE, objects * millis.length, 0, seconds, cpu, "");
   }
 }

@@ -1,108 +1,67 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.load.ClosedLoop;
 import dev.stele.bench.load.Driver;
+import dev.stele.bench.load.Failure;
+import dev.stele.bench.load.LoadRunner;
 import dev.stele.bench.load.LoopOperation;
+import dev.stele.bench.load.Workload;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.function.LongSupplier;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
-/** The operations of the rows: on 10,000 keys, with values of 256 bytes that don't compress. */
+/** The operations of the rows: on 10,000 keys, with values of 256 bytes that do not compress. */
 public final class Operations {
-  /** Keys that are written and read. */
-  static final int KEYS = 10_000;
+  /** The prefix of the keys that are written and read. */
+  public static final String PREFIX = "keys/";
 
-  /** The prefix of these keys. */
-  static final String PREFIX = "keys/";
-
-  /** Bytes of a value. */
-  static final int VALUE_BYTES = 256;
-
-  /** Keys that are watched. */
-  static final int WATCHED_KEYS = 1_000;
-
-  /** The prefix that is watched. */
-  static final String WATCHED = "watched/";
+  public static final int KEYS = 10_000;
+  public static final int VALUE_BYTES = 256;
 
   /** In the mixed load, one in this many operations is a write. */
   private static final int WRITE_EACH = 5;
 
-  private static final String[] NAMES = names(PREFIX, KEYS);
-  private static final String[] WATCHED_NAMES = names(WATCHED, WATCHED_KEYS);
+  private static final long LEASE_TTL_MILLIS = 60_000;
+  private static final Duration CALL_TIMEOUT = Duration.ofSeconds(60);
+  private static final Duration FILL_TIMEOUT = Duration.ofMinutes(4);
+  private static final List<String> NAMES =
+      IntStream.range(0, KEYS).mapToObj(i -> Driver.key(PREFIX, i)).toList();
+  private static final AtomicLong LEASES_GRANTED = new AtomicLong();
 
   private Operations() {}
 
-  private static String[] names(String prefix, int count) {
-    String[] names = new String[count];
-    for (int i = 0; i < count; i++) {
-      names[i] = prefix + String.format(Locale.ROOT, "%06d", i);
-    }
-    return names;
-  }
-
-  /** One operation for each client; the clients divide the keys among themselves. */
-  static List<LoopOperation> of(Row row, Driver driver) {
-    List<LoopOperation> clients = new ArrayList<>();
-    for (int client = 0; client < row.clients(); client++) {
-      clients.add(client(row, driver, client));
-    }
-    return clients;
+  /** The clients of a row that makes single calls. They divide the keys among themselves. */
+  public static Workload of(Row row, Driver driver) {
+    return Workload.of(
+        IntStream.range(0, row.clients).mapToObj(number -> client(row, driver, number)).toList());
   }
 
   private static LoopOperation client(Row row, Driver driver, int number) {
     byte[] value = value(number);
-    KeyTurns turns = new KeyTurns(number, row.clients());
-    return switch (row.kind()) {
-      case PUT, FAILOVER -> () -> driver.put(NAMES[turns.next()], value);
-      case GET -> () -> driver.get(NAMES[turns.next()], true);
-      case LOCAL_GET -> () -> driver.get(NAMES[turns.next()], false);
-      case MIX -> () -> mix(driver, turns, value);
-      case TRANSACTION -> () -> transact(driver, turns.next(), value);
-      default -> throw new IllegalArgumentException(row + " is no closed loop of calls");
+    AtomicLong calls = new AtomicLong();
+    return due -> {
+      long call = calls.getAndIncrement();
+      int index = number + (int) (call % (KEYS / row.clients)) * row.clients;
+      String key = NAMES.get(index);
+      return switch (row.kind) {
+        case GET -> driver.get(key, true);
+        case LOCAL_GET -> driver.get(key, false);
+        case MIX -> (call + 1) % WRITE_EACH == 0 ? driver.put(key, value) : driver.get(key, true);
+        case TRANSACTION ->
+            driver.transact(
+                key, NAMES.get((index + 1) % KEYS), NAMES.get((index + 2) % KEYS), value);
+        default -> driver.put(key, value);
+      };
     };
-  }
-
-  private static CompletableFuture<?> mix(Driver driver, KeyTurns turns, byte[] value) {
-    String key = NAMES[turns.next()];
-    return turns.count % WRITE_EACH == 0 ? driver.put(key, value) : driver.get(key, true);
-  }
-
-  private static CompletableFuture<?> transact(Driver driver, int index, byte[] value) {
-    return driver.transact(
-        NAMES[index], NAMES[(index + 1) % KEYS], NAMES[(index + 2) % KEYS], value);
-  }
-
-  /** Clients that write watched keys as fast as possible. */
-  static List<LoopOperation> watched(Driver driver, int clients, LongSupplier nanoTime) {
-    List<LoopOperation> operations = new ArrayList<>();
-    for (int number = 0; number < clients; number++) {
-      byte[] value = value(number);
-      KeyTurns turns = new KeyTurns(number, clients);
-      operations.add(
-          () -> {
-            String key = watchedKey(turns.next());
-            return driver.put(key, stamped(value.clone(), nanoTime.getAsLong()));
-          });
-    }
-    return operations;
-  }
-
-  static String watchedKey(long number) {
-    return WATCHED_NAMES[(int) (number % WATCHED_KEYS)];
-  }
-
-  /** Stamps the value with the time at which its write was due. */
-  static byte[] stamped(byte[] value, long dueNanos) {
-    ByteBuffer.wrap(value).putLong(dueNanos);
-    return value;
   }
 
   static byte[] value(int seed) {
@@ -111,58 +70,51 @@ public final class Operations {
     return value;
   }
 
-  /** Chooses a client's next key among its own. */
-  private static final class KeyTurns {
-    private final int first;
-    private final int step;
-    private int index;
-    private long count;
-
-    KeyTurns(int first, int step) {
-      this.first = first;
-      this.step = step;
-      this.index = first - step;
-    }
-
-    int next() {
-      count++;
-      index += step;
-      if (index >= KEYS) {
-        index = first;
-      }
-      return index;
-    }
-  }
-
-  /** How long {@link #fill} may take. */
-  static final Duration FILL_BOUND = Duration.ofMinutes(4);
-
   /**
-   * Writes keys made of a prefix and six digits; failed writes are retried.
+   * Writes the keys with the numbers from {@code from} to before {@code to}, and retries failures.
    *
-   * @param from the number of the first key
-   * @param to the number after the last one
    * @throws IOException when they are not all written in time
    */
-  public static void fill(
-      Driver driver,
-      String prefix,
-      int from,
-      int to,
-      ScheduledExecutorService timer,
-      LongSupplier nanoTime)
+  public static void fill(LoadRunner runner, Driver driver, String prefix, int from, int to)
       throws IOException, InterruptedException {
     byte[] value = value(0);
     int written =
-        ClosedLoop.forEach(
+        runner.forEach(
             from,
             to,
-            number -> driver.put(prefix + String.format(Locale.ROOT, "%06d", number), value),
-            FILL_BOUND,
-            timer,
-            nanoTime);
+            LoadRunner.SWEEP_CLIENTS,
+            number -> driver.put(Driver.key(prefix, number), value),
+            FILL_TIMEOUT);
     if (written < to - from) {
       throw new IOException("only " + written + " of " + (to - from) + " keys could be written");
+    }
+  }
+
+  /** Grants leases with new names. */
+  static List<String> grant(Driver driver, int count) throws IOException, InterruptedException {
+    List<CompletableFuture<String>> grants =
+        Stream.generate(
+                () -> driver.grant("compare-" + LEASES_GRANTED.getAndIncrement(), LEASE_TTL_MILLIS))
+            .limit(count)
+            .toList();
+    List<String> leases = new ArrayList<>();
+    for (CompletableFuture<String> grant : grants) {
+      leases.add(await(grant, "grant the leases"));
+    }
+    return leases;
+  }
+
+  /**
+   * Waits for a call.
+   *
+   * @param action what it does, for the error message
+   */
+  static <T> T await(CompletableFuture<T> call, String action)
+      throws IOException, InterruptedException {
+    try {
+      return call.get(CALL_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+    } catch (TimeoutException | ExecutionException failure) {
+      throw new IOException("cannot " + action + ": " + Failure.of(failure).reason(), failure);
     }
   }
 }

@@ -1,114 +1,139 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.ClusterRun.Drive;
-import dev.stele.bench.compare.ClusterRun.Step;
+import dev.stele.bench.load.Ranges;
+import dev.stele.bench.system.Security;
+import dev.stele.bench.system.Servers;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
+import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.List;
-import java.util.Map;
+import java.util.Locale;
 import java.util.Set;
 
 /**
  * The settings of a comparison.
  *
- * @param rounds how many turns each contender has
- * @param rows the rows to measure
+ * @param rows in the order of measurement
  * @param directory for the clusters' data while they run
- * @param abridged whether to save time: the slowest rows run in the first round only, and a
- *     cluster's further clients run only the main rows
+ * @param abridged whether to save time: the slowest rows run in the first round only, a cluster's
+ *     further clients run only the main rows, and another build runs only the regression rows
  */
-public record Plan(Times times, int rounds, List<Row> rows, Path directory, boolean abridged) {
-  /** The maximum number of rounds. */
-  public static final int ROUNDS_MAX = 20;
-
-  private static final Set<Row> SLOWEST = Set.of(Row.FIRST_TERM, Row.RESTART);
+record Plan(
+    Times times,
+    int rounds,
+    List<Row> rows,
+    List<Contender> contenders,
+    Path directory,
+    boolean abridged) {
+  private static final int ROUNDS_MAX = 20;
+  private static final Set<Row> SLOWEST = EnumSet.of(Row.FIRST_TERM, Row.RESTART);
   private static final Set<Row> MAIN =
-      Set.of(
-          Row.PUT_1,
+      EnumSet.of(Row.PUT_1, Row.PUT_64, Row.PUT_512, Row.FOLLOWER_PUT_64, Row.GET_64, Row.TXN_64);
+
+  /** The rows that show a regression against another build. */
+  private static final Set<Row> REGRESSION =
+      EnumSet.of(
+          Row.FIRST_CALL,
+          Row.FIRST_PUTS,
+          Row.FIRST_EVENTS,
+          Row.FIRST_RENEWALS,
+          Row.LIGHT_MEMORY,
           Row.PUT_64,
           Row.PUT_512,
           Row.GET_64,
-          Row.TXN_64,
-          Row.WATCH_DELAY,
-          Row.KUBE_CREATE,
-          Row.KUBE_LIST,
-          Row.KUBE_CACHE);
+          Row.FAILOVER);
 
-  /** Checks the ranges; the exception message is shown to the user. */
-  public Plan {
-    if (rounds < 1 || rounds > ROUNDS_MAX) {
-      throw new IllegalArgumentException(
-          "rounds must be between 1 and " + ROUNDS_MAX + ", but is " + rounds);
+  /** The rows of the manual's performance page. */
+  static final List<Row> HEADLINE =
+      List.copyOf(
+          EnumSet.complementOf(
+              EnumSet.of(
+                  Row.FIRST_TERM,
+                  Row.TLS_PUT_1,
+                  Row.GET_512,
+                  Row.LOCAL_GET_64,
+                  Row.MIX_64,
+                  Row.TXN_64,
+                  Row.CLAIMS,
+                  Row.KUBE_CACHE,
+                  Row.RESTART)));
+
+  /** Adds the rows that the memory row needs, and sorts them. */
+  Plan {
+    Ranges.within("rounds", rounds, 1, ROUNDS_MAX);
+    Set<Row> sorted = EnumSet.copyOf(rows);
+    if (sorted.contains(Row.MEMORY)) {
+      sorted.addAll(EnumSet.range(Row.PUT_1, Row.PUT_1000));
     }
-    if (rows.isEmpty()) {
-      throw new IllegalArgumentException("no row is selected");
-    }
-    rows = List.copyOf(rows);
+    rows = List.copyOf(sorted);
   }
 
+  /** One row of one contender. */
+  record Step(Contender contender, Row row) {}
+
   /**
-   * The turns, in the order A B C A B C. Contenders of the same cluster share a turn. The baselines
-   * have one turn, at the end of the first round.
+   * A cluster that starts on empty data, and what is measured on it.
+   *
+   * @param round from 1
    */
-  List<ClusterRun> turns(List<Contender> contenders) {
-    List<ClusterRun> turns = new ArrayList<>();
+  record Turn(int round, Servers servers, Security security, List<Step> steps) {
+    String name() {
+      return servers.name()
+          + (security == Security.NONE ? "" : "-" + security.name().toLowerCase(Locale.ROOT));
+    }
+  }
+
+  /** The turns, in the order A B C A B C. Contenders that differ only in their client share one. */
+  List<Turn> turns() {
+    List<Turn> turns = new ArrayList<>();
     for (int round = 1; round <= rounds; round++) {
-      add(turns, contenders, round, false);
-      if (round == 1) {
-        add(turns, contenders, round, true);
+      for (Security security : Security.values()) {
+        for (Servers servers : contenders.stream().map(Contender::servers).distinct().toList()) {
+          List<Step> steps = steps(round, servers, security);
+          if (!steps.isEmpty() && servers.missing().isEmpty()) {
+            turns.add(new Turn(round, servers, security, steps));
+          }
+        }
       }
     }
     return turns;
   }
 
-  private void add(List<ClusterRun> turns, List<Contender> contenders, int round, boolean limits) {
-    Map<String, List<Drive>> clusters = new LinkedHashMap<>();
-    for (Contender contender : contenders) {
-      List<Row> able =
-          rows(contender, contenders).stream()
-              .filter(row -> round == 1 || !abridged || !SLOWEST.contains(row))
-              .toList();
-      if (Names.isLimit(contender.name()) == limits
-          && contender.missing().isEmpty()
-          && !able.isEmpty()) {
-        clusters
-            .computeIfAbsent(contender.cluster(), name -> new ArrayList<>())
-            .add(new Drive(contender, able));
-      }
-    }
-    clusters.values().forEach(drives -> turns.add(new ClusterRun(round, drives)));
-  }
-
-  /** The rows of one of {@code all} contenders. */
-  List<Row> rows(Contender contender, List<Contender> all) {
-    boolean further =
-        all.stream()
-            .takeWhile(other -> other != contender)
-            .anyMatch(other -> other.cluster().equals(contender.cluster()));
-    boolean limit = Names.isLimit(contender.name());
-    return rows.stream()
-        .filter(row -> contender.abilities().contains(row.needed()))
-        .filter(row -> !limit || row.kind() == Row.Kind.PUT)
-        .filter(row -> !further || (abridged ? MAIN.contains(row) : !row.isPerCluster()))
-        .filter(
-            row -> !(row.isFault() || row.isFirst()) || !contender.name().equals(Names.STELE_RAW))
-        // The new client of these rows does not support TLS.
-        .filter(row -> !row.isFirst() || !Names.isSecured(contender.name()))
+  private List<Step> steps(int round, Servers servers, Security security) {
+    return contenders.stream()
+        .filter(contender -> contender.servers().equals(servers))
+        .flatMap(contender -> rows(contender).stream().map(row -> new Step(contender, row)))
+        .filter(step -> step.contender().securityFor(step.row()) == security)
+        .filter(step -> round == 1 || !abridged || !SLOWEST.contains(step.row()))
+        .sorted(Comparator.comparing(step -> step.row().stage()))
         .toList();
   }
 
-  /** How long these turns take, roughly. */
-  Duration estimate(List<ClusterRun> turns) {
-    Duration sum = Duration.ZERO;
-    for (ClusterRun turn : turns) {
-      sum = sum.plus(times.estimateAround());
-      for (Step step : turn.steps()) {
-        sum = sum.plus(times.estimate(step.row()));
-      }
-    }
-    return sum;
+  /** The rows of a contender. */
+  List<Row> rows(Contender contender) {
+    List<Contender> earlierClients =
+        contenders.stream()
+            .takeWhile(other -> !other.equals(contender))
+            .filter(
+                other ->
+                    other.servers().equals(contender.servers())
+                        && other.security() == contender.security())
+            .toList();
+    return rows.stream()
+        .filter(contender::supports)
+        .filter(row -> !abridged || !contender.isBaseline() || REGRESSION.contains(row))
+        .filter(
+            row ->
+                earlierClients.stream().noneMatch(other -> other.supports(row))
+                    || (abridged ? MAIN.contains(row) : !row.isPerCluster()))
+        .toList();
+  }
+
+  String title(Row row) {
+    return row == Row.RESTART
+        ? String.format(Locale.ROOT, "%s with %,d keys", row.title, times.restartKeys())
+        : row.title;
   }
 }

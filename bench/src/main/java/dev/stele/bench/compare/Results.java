@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.load.Spread;
-import java.time.Duration;
+import dev.stele.bench.system.Servers;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -10,114 +10,100 @@ import java.util.Optional;
  * The results of a comparison.
  *
  * @param samples in the order in which they were measured
- * @param cut whether it was ended early
+ * @param partial whether turns are missing
  */
-public record Results(
-    Plan plan, Machine machine, List<Column> columns, List<Results.Sample> samples, boolean cut) {
-  /** Copies the lists. */
-  public Results {
-    columns = List.copyOf(columns);
-    samples = List.copyOf(samples);
-  }
-
-  /**
-   * A contender.
-   *
-   * @param missing why it was not run; empty if it was
-   * @param version as the program prints it; empty if it is missing
-   * @param warnings why its results may mislead
-   * @param rows the rows that it supports
-   * @param warmup before its rows
-   */
-  public record Column(
-      String name,
-      Optional<String> missing,
-      String version,
-      List<String> settings,
-      List<String> warnings,
-      List<Row> rows,
-      Warmup warmup) {
-    /** Copies the lists. */
-    public Column {
-      settings = List.copyOf(settings);
-      warnings = List.copyOf(warnings);
-      rows = List.copyOf(rows);
-    }
-  }
-
-  /**
-   * The warm-up of a cluster in each turn.
-   *
-   * @param duration zero for a contender that was not run
-   * @param others contenders on the same cluster, which share the time
-   */
-  public record Warmup(Duration duration, List<String> others) {
-    /** For a contender that was not run. */
-    public static final Warmup NONE = new Warmup(Duration.ZERO, List.of());
-
-    /** Copies the list. */
-    public Warmup {
-      others = List.copyOf(others);
-    }
-  }
-
+record Results(Plan plan, Machine machine, List<Sample> samples, boolean partial) {
   /**
    * One row of one contender in one round.
    *
    * @param measured empty if it could not be measured
    * @param problem why it could not be measured; empty if it could
    */
-  public record Sample(
-      int round, String contender, Row row, Optional<Measured> measured, String problem) {
-    static Sample measured(int round, String contender, Row row, Measured measured) {
-      return new Sample(round, contender, row, Optional.of(measured), "");
-    }
-
-    static Sample failed(int round, String contender, Row row, String problem) {
-      return new Sample(round, contender, row, Optional.empty(), problem);
-    }
-  }
+  record Sample(int round, Plan.Step step, Optional<Measured> measured, String problem) {}
 
   /**
-   * The result of one row in one turn.
+   * A contender against a peer in one row.
    *
-   * @param value in the row's unit
-   * @param perSecond successes per second; 0 if the row has none
-   * @param latency of successes; all 0 if the row has none
-   * @param operations successes
-   * @param errors failures
-   * @param seconds measured time
-   * @param serverCpuSeconds CPU time of all nodes in the measured time
-   * @param loadCpuSeconds CPU time of this process in the measured time
-   * @param note a remark; may be empty
+   * @param p99 empty if the row has no latencies, or its result is the p99
    */
-  public record Measured(
-      double value,
-      double perSecond,
-      Spread latency,
-      long operations,
-      long errors,
-      double seconds,
-      double serverCpuSeconds,
-      double loadCpuSeconds,
-      String note) {
-    private static final Spread NO_LATENCY = new Spread(0, 0, 0);
-
-    /** A result without rates or latencies. */
-    static Measured of(double value, String note) {
-      return new Measured(value, 0, NO_LATENCY, 0, 0, 0, 0, 0, note);
+  record Pairing(Row row, Contender contender, Contender peer, Ratio ratio, Optional<Ratio> p99) {
+    boolean isAgainstEtcd() {
+      return peer.name().equals(Contender.ETCD);
     }
   }
 
-  /** The median of a few values. */
-  public static final class Median {
-    private Median() {}
-
-    /** The middle value, or the mean of the two middle values. Requires at least one. */
-    public static double of(List<Double> figures) {
-      List<Double> sorted = figures.stream().sorted().toList();
-      int size = sorted.size();
-      return (sorted.get((size - 1) / 2) + sorted.get(size / 2)) / 2;
+  /** A contender's results for a row; without rounds or a problem if it does not run the row. */
+  Cell cell(Row row, Contender contender) {
+    if (!plan.rows(contender).contains(row)) {
+      return new Cell(List.of(), "");
     }
+    Plan.Step step = new Plan.Step(contender, row);
+    List<Sample> own = samples.stream().filter(sample -> sample.step().equals(step)).toList();
+    Optional<String> problem =
+        own.stream().map(Sample::problem).filter(text -> !text.isEmpty()).findFirst();
+    return new Cell(
+        own.stream().flatMap(sample -> sample.measured().stream()).toList(),
+        problem.orElse(own.isEmpty() ? "not measured" : ""));
+  }
+
+  /** All pairs of which both have a result. */
+  List<Pairing> pairings() {
+    List<Pairing> pairings = new ArrayList<>();
+    for (Row row : plan.rows()) {
+      for (Contender contender : plan.contenders()) {
+        plan.contenders().stream()
+            .filter(peer -> contender.peers().contains(peer.name()))
+            .forEach(peer -> pairing(row, contender, peer).ifPresent(pairings::add));
+      }
+    }
+    return pairings;
+  }
+
+  private Optional<Pairing> pairing(Row row, Contender contender, Contender peer) {
+    Cell ours = cell(row, contender);
+    Cell theirs = cell(row, peer);
+    Optional<Ratio> p99 =
+        Ratio.of(ours, theirs, Cell::p99Millis, false).filter(ratio -> hasOwnP99(row));
+    return Ratio.of(ours, theirs, Measured::value, row.unit.isRate())
+        .map(ratio -> new Pairing(row, contender, peer, ratio, p99));
+  }
+
+  /** Whether a p99 says something that the row's result does not. */
+  static boolean hasOwnP99(Row row) {
+    return row != Row.WATCH_DELAY && row != Row.FIRST_CALL;
+  }
+
+  /** The same results without the column of another build. */
+  Results withoutBaseline() {
+    List<Contender> kept = plan.contenders().stream().filter(each -> !each.isBaseline()).toList();
+    return new Results(
+        new Plan(plan.times(), plan.rounds(), plan.rows(), kept, plan.directory(), plan.abridged()),
+        machine,
+        samples,
+        partial);
+  }
+
+  /** The servers of the contenders, each once. */
+  List<Servers> servers() {
+    return plan.contenders().stream().map(Contender::servers).distinct().toList();
+  }
+
+  /** Why the results are incomplete or may mislead, a sentence each. */
+  List<String> warnings() {
+    List<String> warnings =
+        new ArrayList<>(partial ? List.of("these are partial results") : List.of());
+    for (Contender contender : plan.contenders()) {
+      contender
+          .servers()
+          .missing()
+          .ifPresent(why -> warnings.add(contender.name() + " was skipped: " + why));
+    }
+    for (Servers servers : servers()) {
+      servers
+          .describe()
+          .warnings()
+          .forEach(warning -> warnings.add(servers.name() + ": " + warning));
+    }
+    return warnings;
   }
 }

@@ -1,174 +1,137 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import java.util.Arrays;
 import java.util.Locale;
-import java.util.Optional;
 
 /** The rows of the comparison, in the order in which they are measured. */
 public enum Row {
-  /** These run first: neither the cluster nor the client is warmed up. */
-  FIRST_CALL("a new client's first put", Kind.FIRST_SECONDS, 1, Figure.P50_MILLIS),
-  FIRST_PUTS("put, 20 a second on new nodes", Kind.FIRST_SECONDS, 1, Figure.P50_MILLIS),
-  FIRST_EVENTS("watch delay during those puts", Kind.FIRST_SECONDS, 1, Figure.P50_MILLIS),
-  FIRST_RENEWALS("lease renewal during those puts", Kind.FIRST_RENEWALS, 1, Figure.P50_MILLIS),
-  LIGHT_MEMORY("memory of a node at light load", Kind.LIGHT_MEMORY, 0, Figure.MEGABYTES),
+  FIRST_CALL("a new client's first put", Kind.NEW_CLUSTER, 1, Unit.P50_MILLIS),
+  FIRST_PUTS("put, 20 a second on new nodes", Kind.NEW_CLUSTER, 1, Unit.P50_MILLIS),
+  FIRST_EVENTS("watch delay during those puts", Kind.NEW_CLUSTER, 1, Unit.P50_MILLIS),
+  FIRST_RENEWALS("lease renewal during those puts", Kind.NEW_CLUSTER, 1, Unit.P50_MILLIS),
+  LIGHT_MEMORY("RSS of a node at light load", Kind.NEW_CLUSTER, 0, Unit.MEGABYTES),
   /** The leader is killed. A follower has never run the code that only leaders need. */
-  FIRST_TERM("put, 20 a second at a new leader", Kind.FIRST_TERM, 1, Figure.P50_MILLIS),
-  PUT_1("put, 1 client", Kind.PUT, 1, Figure.P50_MILLIS),
-  PUT_64("put, 64 clients", Kind.PUT, 64, Figure.PER_SECOND),
-  PUT_512("put, 512 clients", Kind.PUT, 512, Figure.PER_SECOND),
-  PUT_1000("put, 1,000 clients", Kind.PUT, 1_000, Figure.PER_SECOND),
+  FIRST_TERM("put, 20 a second at a new leader", Kind.NEW_LEADER, 1, Unit.P50_MILLIS),
+  PUT_1("put, 1 client", Kind.PUT, 1, Unit.P50_MILLIS),
+  PUT_64("put, 64 clients", Kind.PUT, 64, Unit.OPERATIONS),
+  PUT_512("put, 512 clients", Kind.PUT, 512, Unit.OPERATIONS),
+  PUT_1000("put, 1,000 clients", Kind.PUT, 1_000, Unit.OPERATIONS),
   /** After the writes, before other rows fill the heaps. */
-  MEMORY("memory of a node after the put rows", Kind.MEMORY, 0, Figure.MEGABYTES),
-  GET_1("linearizable get, 1 client", Kind.GET, 1, Figure.P50_MILLIS),
-  GET_64("linearizable get, 64 clients", Kind.GET, 64, Figure.PER_SECOND),
-  GET_512("linearizable get, 512 clients", Kind.GET, 512, Figure.PER_SECOND),
-  LOCAL_GET_64("local get, 64 clients", Kind.LOCAL_GET, 64, Figure.PER_SECOND),
-  MIX_64("mix 80/20, 64 clients", Kind.MIX, 64, Figure.PER_SECOND),
-  TXN_64("transaction, 64 clients", Kind.TRANSACTION, 64, Figure.PER_SECOND),
-  WATCH_DELAY("watch, 100 watchers at 200 puts/s, delay", Kind.WATCH_DELAY, 100, Figure.P99_MILLIS),
-  WATCH_RATE("watch, 100 watchers, saturated", Kind.WATCH_RATE, 100, Figure.EVENTS_PER_SECOND),
-  LEASE_RENEWALS("lease renewals, 1,000 leases", Kind.LEASE, 8, Figure.RENEWALS_PER_SECOND),
-  CLAIMS("claims, 50 claimers, a pool of 10,000", Kind.CLAIM, 50, Figure.CLAIMS_PER_SECOND),
+  MEMORY("RSS of a node after the put rows", Kind.MEMORY, 0, Unit.MEGABYTES),
+  FOLLOWER_PUT_1("put through a follower, 1 client", Kind.PUT, 1, Unit.P50_MILLIS),
+  FOLLOWER_PUT_64("put through a follower, 64 clients", Kind.PUT, 64, Unit.OPERATIONS),
+  TLS_PUT_1("put over TLS, 1 client", Kind.PUT, 1, Unit.P50_MILLIS),
+  TLS_PUT_64("put over TLS, 64 clients", Kind.PUT, 64, Unit.OPERATIONS),
+  GET_1("linearizable get, 1 client", Kind.GET, 1, Unit.P50_MILLIS),
+  GET_64("linearizable get, 64 clients", Kind.GET, 64, Unit.OPERATIONS),
+  GET_512("linearizable get, 512 clients", Kind.GET, 512, Unit.OPERATIONS),
+  LOCAL_GET_64("local get, 64 clients", Kind.LOCAL_GET, 64, Unit.OPERATIONS),
+  MIX_64("mix 80/20, 64 clients", Kind.MIX, 64, Unit.OPERATIONS),
+  TXN_64("transaction, 64 clients", Kind.TRANSACTION, 64, Unit.OPERATIONS),
+  WATCH_DELAY("watch delay, 100 watchers at 200 puts/s", Kind.WATCH, 100, Unit.P99_MILLIS),
+  WATCH_RATE("watch, 100 watchers, saturated", Kind.WATCH, 100, Unit.EVENTS),
+  LEASE_RENEWALS("lease renewals, 1,000 leases", Kind.LEASE, 8, Unit.RENEWALS),
+  CLAIMS("claims, 50 claimers, a pool of 10,000", Kind.CLAIM, 50, Unit.CLAIMS),
   /** Fewer conflicts for systems whose clients choose the item. */
-  CLAIMS_SPREAD(
-      "the same, peers pick one of the first 100", Kind.CLAIM, 50, Figure.CLAIMS_PER_SECOND),
-  KUBE_CREATE("Kubernetes requests: create 10,000 objects", Kind.KUBERNETES, 64, Figure.MILLIS),
-  KUBE_LIST("Kubernetes requests: list 10,000 in pages of 500", Kind.KUBERNETES, 1, Figure.MILLIS),
-  KUBE_CACHE("Kubernetes requests: fill a watch cache", Kind.KUBERNETES, 1, Figure.MILLIS),
+  CLAIMS_SPREAD("claims, on etcd among the first 100", Kind.CLAIM, 50, Unit.CLAIMS),
+  KUBE_CREATE("synthetic Kubernetes: create 10,000 objects", Kind.KUBERNETES, 64, Unit.MILLIS),
+  KUBE_LIST("synthetic Kubernetes: list them in pages of 500", Kind.KUBERNETES, 1, Unit.MILLIS),
+  TLS_KUBE_LIST("synthetic Kubernetes: list them over TLS", Kind.KUBERNETES, 1, Unit.MILLIS),
+  KUBE_CACHE("synthetic Kubernetes: fill a watch cache", Kind.KUBERNETES, 1, Unit.MILLIS),
   /** Covers all rows since the warm-up, through all clients of the cluster. */
-  GC_PAUSE("longest GC pause under load", Kind.GC_PAUSE, 0, Figure.MILLIS),
-  FAILOVER("failover, kill -9 of the leader", Kind.FAILOVER, 64, Figure.MILLIS),
-  RESTART("restart of one node", Kind.RESTART, 0, Figure.MILLIS);
+  GC_PAUSE("longest GC pause under load", Kind.GC_PAUSE, 0, Unit.MILLIS),
+  FAILOVER("failover, kill -9 of the leader", Kind.FAILOVER, 64, Unit.MILLIS),
+  RESTART("restart of one node", Kind.RESTART, 0, Unit.MILLIS);
+
+  /**
+   * When a row runs in the life of a cluster. Only those in {@link #LOAD} are run by each client.
+   */
+  enum Stage {
+    BEFORE_WARMUP,
+    LOAD,
+    AFTER_LOAD
+  }
 
   /** The type of measurement. */
-  public enum Kind {
-    FIRST_SECONDS(Ability.WATCH),
-    FIRST_RENEWALS(Ability.LEASE),
-    LIGHT_MEMORY(Ability.WATCH),
-    FIRST_TERM(Ability.WATCH),
-    PUT(Ability.PUT),
-    MEMORY(Ability.PUT),
-    GET(Ability.LINEARIZABLE_GET),
-    LOCAL_GET(Ability.LOCAL_GET),
-    MIX(Ability.LINEARIZABLE_GET),
-    TRANSACTION(Ability.TRANSACTION),
-    WATCH_DELAY(Ability.WATCH),
-    WATCH_RATE(Ability.WATCH),
-    LEASE(Ability.LEASE),
-    CLAIM(Ability.CLAIM),
-    KUBERNETES(Ability.KUBERNETES),
-    GC_PAUSE(Ability.GC_LOG),
-    FAILOVER(Ability.FAULTS),
-    RESTART(Ability.FAULTS);
+  enum Kind {
+    NEW_CLUSTER,
+    NEW_LEADER,
+    PUT,
+    MEMORY,
+    GET,
+    LOCAL_GET,
+    MIX,
+    TRANSACTION,
+    WATCH,
+    LEASE,
+    CLAIM,
+    KUBERNETES,
+    GC_PAUSE,
+    FAILOVER,
+    RESTART
+  }
 
-    private final Ability needed;
+  /** What a row's result measures. */
+  enum Unit {
+    OPERATIONS("ops/s"),
+    EVENTS("events/s"),
+    RENEWALS("renewals/s"),
+    CLAIMS("claims/s"),
+    P50_MILLIS("p50 ms"),
+    P99_MILLIS("p99 ms"),
+    MILLIS("ms"),
+    MEGABYTES("MB");
 
-    Kind(Ability needed) {
-      this.needed = needed;
+    final String text;
+
+    Unit(String text) {
+      this.text = text;
+    }
+
+    /** Whether it is a throughput, so that a higher value is better. */
+    boolean isRate() {
+      return text.endsWith("/s");
     }
   }
 
-  private final String title;
-  private final Kind kind;
-  private final int clients;
-  private final Figure figure;
+  final String title;
+  final Kind kind;
 
-  Row(String title, Kind kind, int clients, Figure figure) {
+  /** The number of clients, each with one operation in flight; for watch rows, of watchers. */
+  final int clients;
+
+  final Unit unit;
+
+  Row(String title, Kind kind, int clients, Unit unit) {
     this.title = title;
     this.kind = kind;
     this.clients = clients;
-    this.figure = figure;
+    this.unit = unit;
   }
 
   /** Its name for {@code --only} and in CSV, for instance {@code put-512}. */
-  public String id() {
+  String id() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /** Its human-readable title. */
-  public String title() {
-    return title;
+  Stage stage() {
+    return switch (kind) {
+      case NEW_CLUSTER, NEW_LEADER -> Stage.BEFORE_WARMUP;
+      case GC_PAUSE, FAILOVER, RESTART -> Stage.AFTER_LOAD;
+      default -> Stage.LOAD;
+    };
   }
 
-  /** The title with the settings of the run, for tables. */
-  public String title(int restartKeys) {
-    return this == RESTART
-        ? String.format(Locale.ROOT, "%s with %,d keys", title, restartKeys)
-        : title;
+  boolean needsTls() {
+    return this == TLS_PUT_1 || this == TLS_PUT_64 || this == TLS_KUBE_LIST;
   }
 
-  /** The type of measurement. */
-  public Kind kind() {
-    return kind;
-  }
-
-  /** The number of clients, each with one operation in flight; for watch rows, of watchers. */
-  public int clients() {
-    return clients;
-  }
-
-  /** The metric that is compared. */
-  public Figure figure() {
-    return figure;
-  }
-
-  /** What a contender must support. */
-  public Ability needed() {
-    return kind.needed;
-  }
-
-  /** Whether it is measured before the warm-up. */
-  public boolean isFirst() {
-    return kind == Kind.FIRST_SECONDS
-        || kind == Kind.FIRST_RENEWALS
-        || kind == Kind.LIGHT_MEMORY
-        || kind == Kind.FIRST_TERM;
-  }
-
-  /** Whether it measures recovery after a node is killed. */
-  public boolean isFault() {
-    return needed() == Ability.FAULTS;
+  boolean usesFollower() {
+    return this == FOLLOWER_PUT_1 || this == FOLLOWER_PUT_64;
   }
 
   /** Whether it describes the servers, so that a cluster has one result for all of its clients. */
   boolean isPerCluster() {
-    return isFirst() || isFault() || this == MEMORY || this == GC_PAUSE;
-  }
-
-  /** The row of this name. */
-  public static Optional<Row> of(String id) {
-    return Arrays.stream(values()).filter(row -> row.id().equals(id)).findFirst();
-  }
-
-  /** The metric by which a row is compared. */
-  public enum Figure {
-    PER_SECOND("ops/s", true),
-    EVENTS_PER_SECOND("events/s", true),
-    RENEWALS_PER_SECOND("renewals/s", true),
-    CLAIMS_PER_SECOND("claims/s", true),
-    P50_MILLIS("p50 ms", false),
-    P99_MILLIS("p99 ms", false),
-    MILLIS("ms", false),
-    MEGABYTES("MB", false);
-
-    private final String unit;
-    private final boolean moreIsBetter;
-
-    Figure(String unit, boolean moreIsBetter) {
-      this.unit = unit;
-      this.moreIsBetter = moreIsBetter;
-    }
-
-    /** Its unit, without commas. */
-    public String unit() {
-      return unit;
-    }
-
-    /** Whether a higher value is better. */
-    public boolean moreIsBetter() {
-      return moreIsBetter;
-    }
+    return stage() != Stage.LOAD || this == MEMORY;
   }
 }

@@ -1,242 +1,106 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.compare;
 
-import dev.stele.bench.compare.Results.Measured;
-import dev.stele.bench.compare.Runner.Bench.Session;
-import dev.stele.bench.load.ClosedLoop;
 import dev.stele.bench.load.Driver;
-import dev.stele.bench.load.LoadClock;
-import dev.stele.bench.load.NothingYetException;
-import dev.stele.bench.load.OpenLoop;
-import dev.stele.bench.load.Spread;
+import dev.stele.bench.load.Latencies;
+import dev.stele.bench.load.LoadRunner;
+import dev.stele.bench.load.LoopOperation;
+import dev.stele.bench.load.Meter;
+import dev.stele.bench.load.Workload;
+import dev.stele.bench.system.Cluster;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
-import java.util.Locale;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
-import org.HdrHistogram.ConcurrentHistogram;
-import org.HdrHistogram.Histogram;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
-/** Measures how fast watches deliver changes. */
+/**
+ * Measures many watchers of one prefix, with writes at a steady rate or as fast as possible. A
+ * delay counts from when the write was due, which its value records. An event counts if its write
+ * was due in the measured time, so a stall at the end is included. Used for one measurement.
+ */
 final class WatchRows {
+  private static final String PREFIX = "watched/";
+  private static final List<String> KEYS =
+      IntStream.range(0, 1_000).mapToObj(i -> Driver.key(PREFIX, i)).toList();
   private static final int PUTS_PER_SECOND = 200;
   private static final int WRITERS = 64;
-  private static final long DRAIN_MILLIS = 5_000;
+  private static final Duration DRAIN = Duration.ofSeconds(5);
 
-  private final ScheduledExecutorService timer;
-  private final LoadClock clock;
+  private final LoadRunner runner;
+  private final Driver driver;
+  private final byte[] value = Operations.value(0);
+  private final AtomicLong started = new AtomicLong();
+  private final LongAdder acknowledged = new LongAdder();
+  private final LongAdder delivered = new LongAdder();
+  private final Latencies delays = new Latencies();
+  private volatile @Nullable Meter window;
+  private long events;
 
-  WatchRows(ScheduledExecutorService timer, LoadClock clock) {
-    this.timer = timer;
-    this.clock = clock;
+  WatchRows(LoadRunner runner, Driver driver) {
+    this.runner = runner;
+    this.driver = driver;
   }
 
-  /** Measures the delay at a steady rate of writes. */
-  Measured delay(Session session, Row row, Duration settle, Duration measured)
+  Measured measure(Cluster cluster, Row row, Duration settle, Duration measured)
       throws IOException, InterruptedException {
-    try (Watchers watchers = new Watchers(clock)) {
-      watchers.open(session.driver(), Operations.WATCHED, row.clients());
-      LongAdder acknowledged = new LongAdder();
-      LongAdder failed = new LongAdder();
-      OpenLoop writes =
-          new OpenLoop(
-              PUTS_PER_SECOND,
-              clock,
-              (number, dueNanos) -> {
-                byte[] value = Operations.stamped(Operations.value((int) number), dueNanos);
-                var unused =
-                    session
-                        .driver()
-                        .put(Operations.watchedKey(number), value)
-                        .whenComplete(
-                            (done, failure) ->
-                                (failure == null ? acknowledged : failed).increment());
-              });
-      ScheduledFuture<?> writing = writes.start(timer);
-      CpuWindow cpu;
-      long before;
-      try {
-        clock.sleep(settle.toNanos());
-        cpu = new CpuWindow(session.cluster());
-        before = watchers.delivered();
-        watchers.measure(measured.toNanos());
-        clock.sleep(measured.toNanos());
-      } finally {
-        writing.cancel(false);
+    Workload writes =
+        row == Row.WATCH_DELAY
+            ? Workload.steady(PUTS_PER_SECOND, this::write)
+            : Workload.of(Collections.<LoopOperation>nCopies(WRITERS, this::write));
+    LoadRunner.Phase counting =
+        meter -> {
+          window = meter;
+          long before = delivered.sum();
+          runner.clock().sleep(measured.toNanos());
+          events = delivered.sum() - before;
+        };
+    CpuWindow cpu = new CpuWindow(cluster);
+    List<Driver.Cancellable> watches = new ArrayList<>();
+    try {
+      for (int i = 0; i < row.clients; i++) {
+        watches.add(driver.watch(PREFIX, this::changed));
       }
-      cpu.end();
-      long events = watchers.delivered() - before;
-      long missing = watchers.awaitDelivered(acknowledged.sum() * row.clients(), DRAIN_MILLIS);
-      return result(
-          watchers,
-          watchers.delay().p99Micros() / 1e3,
+      Meter meter = runner.run(writes, runner.lasting(settle), cpu.during(counting));
+      long expected = acknowledged.sum() * row.clients;
+      runner.await(() -> delivered.sum() >= expected, DRAIN);
+      long missing = Math.max(0, expected - delivered.sum());
+      String note =
+          missing == 0
+              ? Measured.errors(meter)
+              : missing + " events had not arrived after " + DRAIN.toSeconds() + " s";
+      return Measured.of(
+          row,
+          delays.spread(),
           events,
-          failed.sum() + missing,
-          measured,
-          cpu,
-          missing);
+          meter.failures() + missing,
+          meter.seconds(),
+          cpu.used(),
+          note);
+    } finally {
+      watches.forEach(Driver.Cancellable::close);
     }
   }
 
-  /** Measures events per second while clients write as fast as possible. */
-  Measured saturated(Session session, Row row, Duration settle, Duration measured)
-      throws IOException, InterruptedException {
-    try (Watchers watchers = new Watchers(clock)) {
-      watchers.open(session.driver(), Operations.WATCHED, row.clients());
-      ClosedLoop loop =
-          new ClosedLoop(
-              Operations.watched(session.driver(), WRITERS, clock), timer, clock, () -> false);
-      try {
-        loop.start();
-        clock.sleep(settle.toNanos());
-        CpuWindow cpu = new CpuWindow(session.cluster());
-        long from = clock.getAsLong();
-        loop.meter().start(from);
-        long before = watchers.delivered();
-        watchers.measure(measured.toNanos());
-        clock.sleep(measured.toNanos());
-        long events = watchers.delivered() - before;
-        long to = clock.getAsLong();
-        loop.meter().stop(to);
-        cpu.end();
-        loop.end();
-        // Writes before and after the measured time are not counted exactly: this waits for at
-        // least those in it.
-        long missing =
-            watchers.awaitDelivered(
-                before + loop.meter().operations() * row.clients(), DRAIN_MILLIS);
-        return result(
-            watchers,
-            events / ((to - from) / 1e9),
-            events,
-            loop.failures(),
-            measured,
-            cpu,
-            missing);
-      } finally {
-        loop.abandon();
-      }
-    }
+  private CompletableFuture<?> write(long dueNanos) {
+    String key = KEYS.get((int) (started.getAndIncrement() % KEYS.size()));
+    return driver
+        .put(key, ByteBuffer.wrap(value.clone()).putLong(dueNanos).array())
+        .thenRun(acknowledged::increment);
   }
 
-  private static Measured result(
-      Watchers watchers,
-      double value,
-      long events,
-      long errors,
-      Duration measured,
-      CpuWindow cpu,
-      long missing)
-      throws IOException {
-    if (events == 0) {
-      throw errors + missing == 0
-          ? new NothingYetException("no event arrived")
-          : new IOException("no event arrived");
+  private void changed(byte[] stamped) {
+    long dueNanos = ByteBuffer.wrap(stamped).getLong();
+    Meter meter = window;
+    if (meter != null && meter.wasDue(dueNanos)) {
+      delays.record(runner.clock().getAsLong() - dueNanos);
     }
-    double seconds = measured.toNanos() / 1e9;
-    return new Measured(
-        value,
-        events / seconds,
-        watchers.delay(),
-        events,
-        errors,
-        seconds,
-        cpu.serverSeconds(),
-        cpu.loadSeconds(),
-        missing == 0
-            ? ""
-            : String.format(
-                Locale.ROOT, "%,d events had not arrived after %,d ms", missing, DRAIN_MILLIS));
-  }
-
-  /**
-   * Many watchers of one prefix. A delay is measured from when the write was due, which its value
-   * records. A write counts if it was due in the measured time, so a stall at the end is included.
-   */
-  static final class Watchers implements AutoCloseable {
-    private static final long DELAY_MAX_MICROS = TimeUnit.HOURS.toMicros(1);
-    private static final long LOOK_MILLIS = 10;
-
-    private final List<AutoCloseable> watches = new ArrayList<>();
-    private final Histogram delayMicros = new ConcurrentHistogram(1, DELAY_MAX_MICROS, 3);
-    private final LongAdder delivered = new LongAdder();
-    private final LoadClock clock;
-    private volatile long fromNanos;
-    private volatile long toNanos;
-
-    Watchers(LoadClock clock) {
-      this.clock = clock;
-      this.fromNanos = clock.getAsLong();
-      this.toNanos = fromNanos;
-    }
-
-    void open(Driver driver, String prefix, int count) {
-      for (int i = 0; i < count; i++) {
-        watches.add(driver.watch(prefix, this::changed));
-      }
-    }
-
-    /** Starts the measured time. Writes that are due in it count. */
-    void measure(long nanos) {
-      long from = clock.getAsLong();
-      toNanos = from + nanos;
-      fromNanos = from;
-    }
-
-    private void changed(byte[] value) {
-      long now = clock.getAsLong();
-      delivered.increment();
-      long due = ByteBuffer.wrap(value).getLong();
-      if (due - fromNanos >= 0 && toNanos - due > 0) {
-        long micros = TimeUnit.NANOSECONDS.toMicros(now - due);
-        delayMicros.recordValue(Math.max(1, Math.min(DELAY_MAX_MICROS, micros)));
-      }
-    }
-
-    /** The number of events so far. */
-    long delivered() {
-      return delivered.sum();
-    }
-
-    /** Waits for this many events; returns how many are still missing at the timeout. */
-    long awaitDelivered(long events, long boundMillis) throws InterruptedException {
-      long end = clock.getAsLong() + TimeUnit.MILLISECONDS.toNanos(boundMillis);
-      while (delivered() < events && end - clock.getAsLong() > 0) {
-        clock.sleep(TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS));
-      }
-      return Math.max(0, events - delivered());
-    }
-
-    Spread delay() {
-      return new Spread(
-          delayMicros.getValueAtPercentile(50),
-          delayMicros.getValueAtPercentile(99),
-          delayMicros.getMaxValue());
-    }
-
-    /**
-     * Ends the watches.
-     *
-     * @throws IOException when a watch can't be ended
-     */
-    @Override
-    public void close() throws IOException {
-      IOException trouble = null;
-      for (AutoCloseable watch : watches) {
-        try {
-          watch.close();
-        } catch (Exception failure) {
-          trouble = new IOException("cannot close a watch: " + failure.getMessage(), failure);
-        }
-      }
-      if (trouble != null) {
-        throw trouble;
-      }
-    }
+    delivered.increment();
   }
 }

@@ -1,28 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.growth;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.bench.OutOption;
-import dev.stele.bench.ReportLines;
-import dev.stele.bench.compare.Ports;
-import dev.stele.bench.growth.GrowthCluster.SteleClusters;
+import dev.stele.bench.compare.Grid;
+import dev.stele.bench.compare.OutOption;
+import dev.stele.bench.load.Ranges;
+import dev.stele.bench.system.Ports;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.ShutdownHook;
 import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
-import dev.stele.cli.output.Table;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.Callable;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -97,20 +93,16 @@ public final class BenchGrowthCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException {
-    GrowthPlan plan;
-    Ports ports;
-    try {
-      plan =
-          new GrowthPlan(
-              numbers("--facts", facts),
-              numbers("--nodes", nodes),
-              numbers("--watchers", watchers),
-              warmup,
-              duration);
-      ports = new Ports(out.port());
-    } catch (IllegalArgumentException outOfRange) {
-      throw CliException.badInput("arguments", String.valueOf(outOfRange.getMessage()));
-    }
+    GrowthPlan plan =
+        Ranges.checked(
+            () ->
+                new GrowthPlan(
+                    numbers("--facts", facts),
+                    numbers("--nodes", nodes),
+                    numbers("--watchers", watchers),
+                    warmup,
+                    duration));
+    Ports ports = out.ports();
     String launcher = terminal.environment().get("STELE_LAUNCHER");
     if (launcher == null) {
       throw CliException.badInput(
@@ -122,57 +114,25 @@ public final class BenchGrowthCommand implements Callable<Integer> {
   }
 
   private int run(GrowthPlan plan, Path launcher, Ports ports, Path directory) throws IOException {
-    ScheduledExecutorService timer =
-        Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "bench-timer"));
-    List<Finding> findings;
-    try {
-      SteleClusters clusters =
-          new SteleClusters(
-              launcher, terminal.environment(), directory.resolve("data"), ports, timer);
-      findings = new GrowthRun(plan, clusters, this::say).run();
-    } finally {
-      timer.shutdownNow();
-    }
-    Files.writeString(directory.resolve("growth.csv"), GrowthTable.csv(findings));
+    List<Finding> findings =
+        new GrowthRun(plan, launcher, terminal.environment(), directory, ports, this::say).run();
+    Files.writeString(
+        directory.resolve("growth.csv"),
+        findings.stream().map(Finding::csv).collect(Collectors.joining("", Finding.CSV_HEAD, "")));
     say("written to " + directory);
     terminal.out().print(output.isJson() ? Json.write(json(findings)) + "\n" : table(findings));
     terminal.out().flush();
-    boolean any = findings.stream().anyMatch(finding -> finding.figure().isPresent());
+    boolean any = findings.stream().anyMatch(finding -> finding.measured().isPresent());
     return any ? ExitCode.OK : ExitCode.UNAVAILABLE;
   }
 
   static String table(List<Finding> findings) {
-    Table table =
-        new Table(
-            GrowthTable.HEADS.stream()
-                .map(head -> head.toUpperCase(Locale.ROOT))
-                .toArray(String[]::new));
-    findings.forEach(finding -> table.row(GrowthTable.cells(finding).toArray()));
-    return table.text();
+    return new Grid(Finding.HEADS, findings.stream().map(Finding::cells).toList()).table();
   }
 
   static ObjectNode json(List<Finding> findings) {
     ObjectNode document = Json.object();
-    ArrayNode list = document.putArray("findings");
-    for (Finding finding : findings) {
-      ObjectNode object =
-          list.addObject()
-              .put("what", finding.what().id())
-              .put("nodes", finding.nodes())
-              .put("facts", finding.facts())
-              .put("watchers", finding.watchers())
-              .put("unit", finding.what().unit());
-      finding
-          .figure()
-          .ifPresentOrElse(
-              figure ->
-                  object
-                      .put("value", ReportLines.rounded(figure.value()))
-                      .put("p50Millis", ReportLines.rounded(figure.p50Millis()))
-                      .put("p99Millis", ReportLines.rounded(figure.p99Millis()))
-                      .put("note", figure.note()),
-              () -> object.put("problem", finding.problem()));
-    }
+    document.putArray("findings").addAll(findings.stream().map(Finding::json).toList());
     return document;
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.growth;
 
+import dev.stele.bench.load.Ranges;
 import java.time.Duration;
 import java.util.List;
 
@@ -37,21 +38,12 @@ public record GrowthPlan(
     facts = facts.stream().sorted().distinct().toList();
     nodes = List.copyOf(nodes);
     watchers = List.copyOf(watchers);
-    facts.forEach(each -> within("facts", each, BASE_FACTS, FACTS_MAX));
-    nodes.forEach(each -> within("nodes", each, 1, NODES_MAX));
-    watchers.forEach(each -> within("watchers", each, 1, WATCHERS_MAX));
-    if (measured.isZero() || measured.isNegative() || warmup.isNegative()) {
-      throw new IllegalArgumentException("the duration must be positive");
-    }
+    facts.forEach(each -> Ranges.within("facts", each, BASE_FACTS, FACTS_MAX));
+    nodes.forEach(each -> Ranges.within("nodes", each, 1, NODES_MAX));
+    watchers.forEach(each -> Ranges.within("watchers", each, 1, WATCHERS_MAX));
+    Ranges.durations(warmup, measured);
     if (facts.isEmpty() && nodes.isEmpty() && watchers.isEmpty()) {
       throw new IllegalArgumentException("no measurement is selected");
-    }
-  }
-
-  private static void within(String what, int value, int min, int max) {
-    if (value < min || value > max) {
-      throw new IllegalArgumentException(
-          what + " must be between " + min + " and " + max + ", but is " + value);
     }
   }
 }

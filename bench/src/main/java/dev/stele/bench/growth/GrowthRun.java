@@ -1,38 +1,61 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.growth;
 
-import dev.stele.bench.growth.Finding.Figure;
-import dev.stele.bench.growth.GrowthCluster.Clusters;
+import dev.stele.bench.compare.Measured;
+import dev.stele.bench.load.LoadRunner;
+import dev.stele.bench.system.Cluster;
+import dev.stele.bench.system.Folders;
+import dev.stele.bench.system.Ports;
+import dev.stele.bench.system.Security;
+import dev.stele.bench.system.SteleCluster;
+import dev.stele.cli.dev.DevPlan;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 
 /** Measures clusters of growing size. A failure is reported in place of the result. */
-public final class GrowthRun {
+final class GrowthRun {
   /** The number of watchers if it does not vary. */
-  static final int BASE_WATCHERS = 100;
+  private static final int BASE_WATCHERS = 100;
 
   /** The number of nodes if it does not vary. */
-  static final int BASE_NODES = 3;
-
-  private static final List<Measure> LOADS = List.of(Measure.PUT, Measure.GET, Measure.LIST);
+  private static final int BASE_NODES = 3;
 
   private final GrowthPlan plan;
-  private final Clusters clusters;
+  private final Path launcher;
+  private final Map<String, String> environment;
+  private final Path directory;
+  private final Ports ports;
   private final Consumer<String> progress;
   private final List<Finding> findings = new ArrayList<>();
 
   /**
-   * A run that {@link #run} starts.
-   *
+   * @param launcher the script that starts servers
+   * @param environment this process's variables; without {@code STELE_SERVER_HEAP} nodes have 512
+   *     MB
+   * @param directory for a cluster's data while it runs
    * @param progress receives a line for each step, on the caller's thread
    */
-  public GrowthRun(GrowthPlan plan, Clusters clusters, Consumer<String> progress) {
+  GrowthRun(
+      GrowthPlan plan,
+      Path launcher,
+      Map<String, String> environment,
+      Path directory,
+      Ports ports,
+      Consumer<String> progress) {
     this.plan = plan;
-    this.clusters = clusters;
+    this.launcher = launcher.toAbsolutePath();
+    this.environment = new HashMap<>(environment);
+    this.environment.putIfAbsent("STELE_SERVER_HEAP", "512m");
+    this.directory = directory.toAbsolutePath();
+    this.ports = ports;
     this.progress = progress;
   }
 
@@ -40,10 +63,10 @@ public final class GrowthRun {
    * Runs to the end, or until the calling thread is interrupted. Then it returns what was measured,
    * and leaves nothing running.
    */
-  public List<Finding> run() {
+  List<Finding> run() throws IOException {
     try {
       for (int nodes : plan.nodes()) {
-        on(nodes, cluster -> loads(cluster, nodes, GrowthPlan.BASE_FACTS));
+        on(nodes, this::loads);
       }
       if (!plan.watchers().isEmpty()) {
         on(BASE_NODES, this::watchers);
@@ -59,89 +82,80 @@ public final class GrowthRun {
 
   /** What is measured on one cluster. */
   private interface Steps {
-    void run(GrowthCluster cluster) throws IOException, InterruptedException;
-  }
-
-  private void on(int nodes, Steps steps) throws InterruptedException {
-    progress.accept("starting " + nodes + (nodes == 1 ? " node" : " nodes"));
-    try (GrowthCluster cluster = clusters.start(nodes)) {
-      cluster.fill(0, GrowthPlan.BASE_FACTS);
-      cluster.warmUp(plan.warmup());
-      steps.run(cluster);
-    } catch (IOException | RuntimeException failure) {
-      stopIfAsked();
-      progress.accept("the cluster of " + nodes + " nodes failed: " + failure.getMessage());
-      findings.add(
-          new Finding(
-              Measure.PUT, nodes, 0, 0, Optional.empty(), String.valueOf(failure.getMessage())));
-    }
-  }
-
-  /** Ignores failures after an interruption: they are caused by stopping. */
-  private static void stopIfAsked() throws InterruptedException {
-    if (Thread.interrupted()) {
-      throw new InterruptedException();
-    }
-  }
-
-  private void loads(GrowthCluster cluster, int nodes, int facts) throws InterruptedException {
-    for (Measure what : LOADS) {
-      note(what, nodes, facts, 0, () -> cluster.measure(what, facts, plan.measured()));
-    }
-    note(
-        Measure.WATCH,
-        nodes,
-        facts,
-        BASE_WATCHERS,
-        () -> cluster.watch(BASE_WATCHERS, plan.measured()));
-  }
-
-  private void watchers(GrowthCluster cluster) throws InterruptedException {
-    for (int watchers : plan.watchers()) {
-      note(
-          Measure.WATCH,
-          BASE_NODES,
-          GrowthPlan.BASE_FACTS,
-          watchers,
-          () -> cluster.watch(watchers, plan.measured()));
-    }
-  }
-
-  private void facts(GrowthCluster cluster) throws IOException, InterruptedException {
-    int there = GrowthPlan.BASE_FACTS;
-    for (int facts : plan.facts()) {
-      progress.accept(String.format(Locale.ROOT, "writing up to %,d facts", facts));
-      cluster.fill(there, facts);
-      there = facts;
-      // Before the loads, which overwrite some facts repeatedly.
-      note(
-          Measure.DISK,
-          BASE_NODES,
-          facts,
-          0,
-          () -> new Figure((double) cluster.diskBytes() / facts, 0, 0, "with the log"));
-      loads(cluster, BASE_NODES, facts);
-    }
-    note(Measure.RESTART, BASE_NODES, there, 0, cluster::restart);
+    void run(GrowthLoad load) throws IOException, InterruptedException;
   }
 
   /** Takes one measurement. */
   private interface Measurement {
-    Figure measure() throws IOException, InterruptedException;
+    Measured take() throws IOException, InterruptedException;
   }
 
-  private void note(Measure what, int nodes, int facts, int watchers, Measurement measurement)
-      throws InterruptedException {
-    Finding finding;
-    try {
-      finding = new Finding(what, nodes, facts, watchers, Optional.of(measurement.measure()), "");
+  private void on(int nodes, Steps steps) throws IOException, InterruptedException {
+    progress.accept("starting " + nodes + (nodes == 1 ? " node" : " nodes"));
+    DevPlan layout =
+        DevPlan.create(Files.createTempDirectory(directory, "data-"), nodes, ports.next());
+    try (Cluster cluster = SteleCluster.start(launcher, environment, layout, Security.NONE);
+        LoadRunner runner = new LoadRunner();
+        GrowthLoad load = new GrowthLoad(cluster, layout, runner)) {
+      load.fill(GrowthPlan.BASE_FACTS);
+      for (Measure what : plan.warmup().isZero() ? List.<Measure>of() : GrowthLoad.LOADS) {
+        Measured unusedCold = load.measure(what, plan.warmup().dividedBy(GrowthLoad.LOADS.size()));
+      }
+      steps.run(load);
     } catch (IOException | RuntimeException failure) {
-      stopIfAsked();
-      finding =
-          new Finding(
-              what, nodes, facts, watchers, Optional.empty(), String.valueOf(failure.getMessage()));
+      add(new Finding(Measure.PUT, nodes, 0, 0, Optional.empty(), problem(failure)));
+    } finally {
+      Folders.delete(layout.data());
     }
+  }
+
+  private void loads(GrowthLoad load) throws InterruptedException {
+    for (Measure what : GrowthLoad.LOADS) {
+      record(what, load, 0, () -> load.measure(what, plan.measured()));
+    }
+    record(Measure.WATCH, load, BASE_WATCHERS, () -> load.watch(BASE_WATCHERS, plan.measured()));
+  }
+
+  private void watchers(GrowthLoad load) throws InterruptedException {
+    for (int watchers : plan.watchers()) {
+      record(Measure.WATCH, load, watchers, () -> load.watch(watchers, plan.measured()));
+    }
+  }
+
+  private void facts(GrowthLoad load) throws IOException, InterruptedException {
+    for (int facts : plan.facts()) {
+      progress.accept(String.format(Locale.ROOT, "writing up to %,d facts", facts));
+      load.fill(facts);
+      // Before the loads, which overwrite some facts repeatedly.
+      record(Measure.DISK, load, 0, load::disk);
+      loads(load);
+    }
+    record(Measure.RESTART, load, 0, load::restart);
+  }
+
+  private void record(Measure what, GrowthLoad load, int watchers, Measurement measurement)
+      throws InterruptedException {
+    try {
+      add(
+          new Finding(
+              what, load.nodes(), load.facts(), watchers, Optional.of(measurement.take()), ""));
+    } catch (IOException | RuntimeException failure) {
+      add(
+          new Finding(
+              what, load.nodes(), load.facts(), watchers, Optional.empty(), problem(failure)));
+    }
+  }
+
+  private void add(Finding finding) {
     findings.add(finding);
-    progress.accept(String.join(", ", GrowthTable.cells(finding)));
+    progress.accept(String.join(", ", finding.cells()));
+  }
+
+  /** A failure after an interruption is caused by stopping, and is not reported. */
+  private static String problem(Exception failure) throws InterruptedException {
+    if (Thread.interrupted()) {
+      throw new InterruptedException();
+    }
+    return String.valueOf(failure.getMessage());
   }
 }

@@ -2,7 +2,7 @@
 package dev.stele.bench.json;
 
 import com.google.protobuf.ByteString;
-import dev.stele.bench.ReportLines;
+import dev.stele.bench.load.ReportLines;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.Terminal;

@@ -1,21 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import static dev.stele.bench.ReportLines.line;
-import static dev.stele.bench.ReportLines.rounded;
-import static dev.stele.bench.ReportLines.spread;
+import static dev.stele.bench.load.ReportLines.line;
+import static dev.stele.bench.load.ReportLines.rounded;
+import static dev.stele.bench.load.ReportLines.spread;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.bench.LoadCommandOptions;
-import dev.stele.bench.LoadProgress;
-import dev.stele.bench.SharedOptions;
 import dev.stele.bench.load.LeaseRuns.HoldRun;
 import dev.stele.bench.load.LeaseRuns.HoldRun.HoldOptions;
 import dev.stele.bench.load.LeaseRuns.HoldRun.HoldReport;
 import dev.stele.bench.load.LeaseRuns.WaitRun;
 import dev.stele.bench.load.LeaseRuns.WaitRun.WaitReport;
-import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.Terminal;
@@ -98,12 +94,10 @@ public final class BenchLeaseCommand implements Callable<Integer> {
   }
 
   private HoldOptions options() {
-    try {
-      return new HoldOptions(
-          waiters == null ? leases : waiters, ttl, shared.duration(), shared.prefix(PREFIX));
-    } catch (IllegalArgumentException outOfRange) {
-      throw CliException.badInput("arguments", String.valueOf(outOfRange.getMessage()));
-    }
+    return Ranges.checked(
+        () ->
+            new HoldOptions(
+                waiters == null ? leases : waiters, ttl, shared.duration(), shared.prefix(PREFIX)));
   }
 
   private int report(HoldReport report, LoadProgress progress) {
@@ -137,7 +131,7 @@ public final class BenchLeaseCommand implements Callable<Integer> {
               .put("seconds", rounded(report.seconds()))
               .put("renewals", report.renewals())
               .put("renewalsPerSecond", rounded(report.renewalsPerSecond()));
-      document.set("renewalMicros", json(report.roundTrip()));
+      document.set("renewalMicros", report.roundTrip().json());
       return document
           .put("lost", report.lost())
           .put("logEntries", report.entries())
@@ -153,18 +147,11 @@ public final class BenchLeaseCommand implements Callable<Integer> {
               .put("seconds", rounded(report.seconds()))
               .put("handOvers", report.handOvers())
               .put("handOversPerSecond", rounded(report.handOversPerSecond()));
-      document.set("handOverMicros", json(report.delay()));
+      document.set("handOverMicros", report.delay().json());
       document.put("tokensGrew", report.tokensGrew());
       ArrayNode failures = document.putArray("failures");
       report.failures().forEach(failures::add);
       return document;
-    }
-
-    private static ObjectNode json(Spread spread) {
-      return Json.object()
-          .put("p50", spread.p50Micros())
-          .put("p99", spread.p99Micros())
-          .put("max", spread.maxMicros());
     }
 
     static String table(HoldReport report) {

@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import static dev.stele.bench.ReportLines.line;
-import static dev.stele.bench.ReportLines.rounded;
-import static dev.stele.bench.ReportLines.spread;
+import static dev.stele.bench.load.ReportLines.line;
+import static dev.stele.bench.load.ReportLines.rounded;
+import static dev.stele.bench.load.ReportLines.spread;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.bench.LoadCommandOptions;
-import dev.stele.bench.LoadProgress;
-import dev.stele.bench.SharedOptions;
 import dev.stele.bench.load.MemberRun.MemberOptions;
 import dev.stele.bench.load.MemberRun.MemberRunReport;
-import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.Terminal;
@@ -85,11 +81,8 @@ public final class BenchMemberCommand implements Callable<Integer> {
   }
 
   private MemberOptions options() {
-    try {
-      return new MemberOptions(members, ttl, shared.duration(), shared.prefix(PREFIX));
-    } catch (IllegalArgumentException outOfRange) {
-      throw CliException.badInput("arguments", String.valueOf(outOfRange.getMessage()));
-    }
+    return Ranges.checked(
+        () -> new MemberOptions(members, ttl, shared.duration(), shared.prefix(PREFIX)));
   }
 
   private int report(MemberRunReport report, LoadProgress progress) {
@@ -120,12 +113,7 @@ public final class BenchMemberCommand implements Callable<Integer> {
               .put("lateRounds", report.lateRounds())
               .put("reports", report.reports())
               .put("reportsPerSecond", rounded(report.reportsPerSecond()));
-      document.set(
-          "requestMicros",
-          Json.object()
-              .put("p50", report.latency().p50Micros())
-              .put("p99", report.latency().p99Micros())
-              .put("max", report.latency().maxMicros()));
+      document.set("requestMicros", report.latency().json());
       ObjectNode outcomes = document.putObject("outcomes");
       report.outcomes().forEach(outcomes::put);
       return document

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.LoadCommandOptions;
 import dev.stele.cli.Terminal;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;

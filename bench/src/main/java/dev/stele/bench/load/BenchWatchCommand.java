@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import static dev.stele.bench.ReportLines.line;
-import static dev.stele.bench.ReportLines.rounded;
-import static dev.stele.bench.ReportLines.spread;
+import static dev.stele.bench.load.ReportLines.line;
+import static dev.stele.bench.load.ReportLines.rounded;
+import static dev.stele.bench.load.ReportLines.spread;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.bench.FactOptions;
-import dev.stele.bench.LoadProgress;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreOptions;
@@ -17,12 +15,10 @@ import dev.stele.cli.output.Json;
 import dev.stele.cli.output.OutputOption;
 import dev.stele.client.NodeStatus;
 import dev.stele.client.StoreClient;
+import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -101,14 +97,12 @@ public final class BenchWatchCommand implements Callable<Integer> {
   @Override
   public Integer call() throws Exception {
     WatchOptions options = options();
-    ScheduledExecutorService timer =
-        Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "bench-timer"));
-    try (StoreClient client = LoadClients.open(1, () -> store.open(terminal)).get(0);
+    try (LoadRunner runner = new LoadRunner();
+        StoreClient client = LoadClients.open(1, () -> store.open(terminal)).get(0);
         GrpcFeed feed = new GrpcFeed(node(client))) {
       Driver driver = new SteleDriver(List.of(client), "");
       LoadProgress progress = new LoadProgress(terminal);
-      WatchReport report =
-          new WatchRun(options, feed, driver, timer, System::nanoTime).run(progress::show);
+      WatchReport report = new WatchRun(options, feed, driver, runner).run(progress::show);
       progress.end();
       terminal
           .out()
@@ -118,32 +112,28 @@ public final class BenchWatchCommand implements Callable<Integer> {
                   : WatchText.table(report));
       terminal.out().flush();
       return report.holds() ? ExitCode.OK : ExitCode.REFUSED;
-    } catch (TimeoutException late) {
+    } catch (IOException late) {
       throw CliException.unavailable(String.valueOf(late.getMessage()));
-    } finally {
-      timer.shutdownNow();
     }
   }
 
   private WatchOptions options() {
     String prefix = facts.prefix();
     int connections = facts.connections(DEFAULT_CONNECTIONS, WatchOptions.STREAMS_MAX);
-    try {
-      return new WatchOptions(
-          watchers,
-          stalled,
-          connections,
-          ownKeys,
-          rate,
-          facts.keys(DEFAULT_KEYS),
-          facts.warmup(),
-          facts.duration(),
-          facts.valueBytes(),
-          prefix,
-          fromRevision);
-    } catch (IllegalArgumentException outOfRange) {
-      throw CliException.badInput("arguments", String.valueOf(outOfRange.getMessage()));
-    }
+    return Ranges.checked(
+        () ->
+            new WatchOptions(
+                watchers,
+                stalled,
+                connections,
+                ownKeys,
+                rate,
+                facts.keys(DEFAULT_KEYS),
+                facts.warmup(),
+                facts.duration(),
+                facts.valueBytes(),
+                prefix,
+                fromRevision));
   }
 
   private String node(StoreClient client) throws Exception {
@@ -176,11 +166,11 @@ public final class BenchWatchCommand implements Callable<Integer> {
               .put("seconds", rounded(report.seconds()))
               .put("events", report.events())
               .put("eventsPerSecond", rounded(report.eventsPerSecond()));
-      document.set("delayMicros", json(report.delay()));
+      document.set("delayMicros", report.delay().json());
       document.put("writes", report.writes()).put("failedWrites", report.failedWrites());
       ObjectNode errors = document.putObject("errors");
       report.errors().forEach(errors::put);
-      document.set("writeMicros", json(report.write()));
+      document.set("writeMicros", report.write().json());
       document
           .put("holds", report.holds())
           .put("incomplete", report.incomplete())
@@ -197,13 +187,6 @@ public final class BenchWatchCommand implements Callable<Integer> {
                       .put("events", past.events())
                       .put("seconds", rounded(past.seconds())));
       return document;
-    }
-
-    private static ObjectNode json(Spread spread) {
-      return Json.object()
-          .put("p50", spread.p50Micros())
-          .put("p99", spread.p99Micros())
-          .put("max", spread.maxMicros());
     }
 
     static String table(WatchReport report) {

@@ -2,6 +2,7 @@
 package dev.stele.bench.load;
 
 import java.util.List;
+import java.util.Locale;
 import java.util.NoSuchElementException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -16,7 +17,7 @@ public interface Driver extends AutoCloseable {
   /**
    * Writes {@code value}, whether or not there is such a key.
    *
-   * @return the revision that wrote it; 0 if the system has no revisions
+   * @return the revision that wrote it
    */
   CompletableFuture<Long> put(String key, byte[] value);
 
@@ -48,12 +49,17 @@ public interface Driver extends AutoCloseable {
   /**
    * Watches everything below {@code prefix}, which ends in a slash.
    *
-   * @param changes receives each value that is put there, in order; if a system's events carry no
-   *     value, the driver reads it first
+   * @param changes receives each value that is put there, in order
    * @return once the watch is established; closing it cancels the watch
    */
-  default AutoCloseable watch(String prefix, Consumer<byte[]> changes) {
+  default Cancellable watch(String prefix, Consumer<byte[]> changes) {
     throw new UnsupportedOperationException("this system has no watches");
+  }
+
+  /** A running watch. */
+  interface Cancellable extends AutoCloseable {
+    @Override
+    void close();
   }
 
   /** Grants a lease of {@code ttlMillis}; the result names it for {@link #renew}. */
@@ -67,7 +73,7 @@ public interface Driver extends AutoCloseable {
   }
 
   /** Ends a lease, and with it whatever was claimed under it. */
-  default CompletableFuture<Void> release(String lease) {
+  default CompletableFuture<?> release(String lease) {
     return unsupported();
   }
 
@@ -88,13 +94,18 @@ public interface Driver extends AutoCloseable {
     return unsupported();
   }
 
+  /** Reads the first page of the keys that begin with {@code prefix}. */
+  default CompletableFuture<?> page(String prefix) {
+    return unsupported();
+  }
+
   /** Creates a key as kube-apiserver creates an object; fails if it exists. */
   default CompletableFuture<?> create(String key, byte[] value) {
     return unsupported();
   }
 
   /**
-   * Reads everything below {@code prefix} as kube-apiserver does: in pages, at one revision.
+   * Reads everything below {@code prefix} in pages, at one revision, as kube-apiserver does.
    *
    * @param thenWatch whether to also establish a watch from that revision, as a watch cache does
    * @return the number of keys received
@@ -105,7 +116,19 @@ public interface Driver extends AutoCloseable {
 
   /** Why an operation failed, and whether it may have taken effect. */
   default Failure classify(Throwable failure) {
-    return new Failure(ClosedLoop.reason(failure), true);
+    return Failure.of(failure);
+  }
+
+  /** The key with this number. Keys sort like their numbers, up to a million. */
+  static String key(String prefix, int number) {
+    return prefix + String.format(Locale.ROOT, "%06d", number);
+  }
+
+  /** Throws a {@link NoSuchElementException} unless the key was found. */
+  static void requireFound(boolean found, String key) {
+    if (!found) {
+      throw new NoSuchElementException("no such key: " + key);
+    }
   }
 
   private static <T> CompletableFuture<T> unsupported() {

@@ -15,7 +15,7 @@ public interface FeedStream extends AutoCloseable {
   void stall();
 
   /** Resumes reading. */
-  void goOn();
+  void resume();
 
   @Override
   void close();

@@ -6,6 +6,6 @@ import java.nio.ByteBuffer;
 /**
  * A value that was read.
  *
- * @param revision that wrote it; 0 if the system has no revisions
+ * @param revision that wrote it
  */
 public record Found(long revision, ByteBuffer value) {}

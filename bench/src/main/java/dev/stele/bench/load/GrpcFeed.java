@@ -107,7 +107,7 @@ public final class GrpcFeed implements WatchFeed {
     }
 
     @Override
-    public void goOn() {
+    public void resume() {
       stalled = false;
       call.request(IN_ADVANCE);
     }

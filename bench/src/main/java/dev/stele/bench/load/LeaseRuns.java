@@ -13,20 +13,13 @@ import dev.stele.client.StoreClient;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
-import java.util.function.Function;
-import java.util.function.LongSupplier;
-import org.HdrHistogram.ConcurrentHistogram;
-import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /** Runs with many leases, and with many clients that wait for one. */
@@ -35,29 +28,24 @@ public final class LeaseRuns {
 
   /** Holds and renews many leases from one process. */
   public static final class HoldRun {
-    /** The maximum number of acquisitions and releases in flight. */
-    private static final int UNDER_WAY = 256;
-
-    private static final int DIGITS = 3;
-    private static final long TICK_MILLIS = 1_000;
 
     private final HoldOptions options;
     private final List<StoreClient> clients;
-    private final LongSupplier nanoTime;
-    private final Histogram micros = new ConcurrentHistogram(1, TimeUnit.HOURS.toMicros(1), DIGITS);
-    private final LongAdder renewals = new LongAdder();
+    private final LoadClock clock;
+    private final Latencies latencies = new Latencies();
+
     private volatile boolean measuring;
 
     /**
      * A run that {@link #run} starts.
      *
      * @param clients that share the leases; the caller closes them
-     * @param nanoTime a monotonic clock
+     * @param clock a monotonic clock
      */
-    public HoldRun(HoldOptions options, List<StoreClient> clients, LongSupplier nanoTime) {
+    public HoldRun(HoldOptions options, List<StoreClient> clients, LoadClock clock) {
       this.options = options;
       this.clients = List.copyOf(clients);
-      this.nanoTime = nanoTime;
+      this.clock = clock;
     }
 
     /**
@@ -70,57 +58,43 @@ public final class LeaseRuns {
     public HoldReport run(Consumer<String> progress)
         throws InterruptedException, ExecutionException {
       progress.accept("acquiring");
-      long beganNanos = nanoTime.getAsLong();
+      long beganNanos = clock.getAsLong();
       List<LeaseHandle> held = acquireAll();
-      double acquireSeconds = (nanoTime.getAsLong() - beganNanos) / 1e9;
-      NodeStatus before = Parallel.leader(clients.get(0));
-      long measuredNanos = nanoTime.getAsLong();
+      double acquireSeconds = (clock.getAsLong() - beganNanos) / 1e9;
+      NodeStatus before = LoadClients.leader(clients.get(0));
+      long measuredNanos = clock.getAsLong();
       measuring = true;
-      pass(progress);
+      clock.pass(
+          options.duration(),
+          left -> progress.accept(ReportLines.progress(latencies.count(), "renewals", left)));
       measuring = false;
-      double seconds = (nanoTime.getAsLong() - measuredNanos) / 1e9;
-      NodeStatus after = Parallel.leader(clients.get(0));
+      double seconds = (clock.getAsLong() - measuredNanos) / 1e9;
+      NodeStatus after = LoadClients.leader(clients.get(0));
       int lost = (int) held.stream().filter(lease -> lease.state() == LeaseState.LOST).count();
       progress.accept("releasing");
-      Parallel.forEach(held, UNDER_WAY, LeaseHandle::release);
+      Parallel.send(held.size(), i -> held.get(i).release());
       return new HoldReport(
           options,
           acquireSeconds,
           seconds,
-          renewals.sum(),
-          spread(micros),
+          latencies.count(),
+          latencies.spread(),
           lost,
           after.applied() - before.applied(),
           after.revision() - before.revision());
     }
 
-    static Spread spread(Histogram micros) {
-      return new Spread(
-          micros.getValueAtPercentile(50), micros.getValueAtPercentile(99), micros.getMaxValue());
-    }
-
     private List<LeaseHandle> acquireAll() throws InterruptedException, ExecutionException {
-      Semaphore room = new Semaphore(UNDER_WAY);
       LeaseOptions each = LeaseOptions.ttl(options.ttl());
-      List<CompletableFuture<LeaseHandle>> asked = new ArrayList<>();
-      for (int i = 0; i < options.leases(); i++) {
-        room.acquire();
-        asked.add(
-            clients
-                .get(i % clients.size())
-                .leases()
-                .acquire(options.prefix() + i, each)
-                .whenComplete((lease, failure) -> room.release()));
-      }
-      List<LeaseHandle> held = new ArrayList<>();
-      for (CompletableFuture<LeaseHandle> lease : asked) {
-        held.add(lease.get());
-      }
-      held.forEach(lease -> lease.addListener(new Meter()));
+      List<LeaseHandle> held =
+          Parallel.results(
+              options.leases(),
+              i -> clients.get(i % clients.size()).leases().acquire(options.prefix() + i, each));
+      held.forEach(lease -> lease.addListener(new RenewalTimer()));
       return held;
     }
 
-    private final class Meter implements LeaseListener {
+    private final class RenewalTimer implements LeaseListener {
       @Override
       public void onStatus(LeaseHandle lease, LeaseStatus status) {
         // Lost leases are counted at the end.
@@ -129,24 +103,8 @@ public final class LeaseRuns {
       @Override
       public void onRenewed(LeaseHandle lease, Duration roundTrip) {
         if (measuring) {
-          renewals.increment();
-          micros.recordValue(Math.max(1, TimeUnit.NANOSECONDS.toMicros(roundTrip.toNanos())));
+          latencies.record(roundTrip.toNanos());
         }
-      }
-    }
-
-    private void pass(Consumer<String> progress) throws InterruptedException {
-      long endNanos = nanoTime.getAsLong() + options.duration().toNanos();
-      for (long left = options.duration().toNanos();
-          left > 0;
-          left = endNanos - nanoTime.getAsLong()) {
-        progress.accept(
-            String.format(
-                Locale.ROOT,
-                "%,d renewals, %,d s left",
-                renewals.sum(),
-                TimeUnit.NANOSECONDS.toSeconds(left)));
-        Thread.sleep(Math.min(TICK_MILLIS, 1 + TimeUnit.NANOSECONDS.toMillis(left)));
       }
     }
 
@@ -164,13 +122,8 @@ public final class LeaseRuns {
 
       /** Checks the ranges; the exception message is shown to the user. */
       public HoldOptions {
-        if (leases < 1 || leases > LEASES_MAX) {
-          throw new IllegalArgumentException(
-              "leases must be between 1 and " + LEASES_MAX + ", but is " + leases);
-        }
-        if (duration.isZero() || duration.isNegative()) {
-          throw new IllegalArgumentException("the duration must be positive");
-        }
+        Ranges.within("leases", leases, 1, LEASES_MAX);
+        Ranges.durations(Duration.ZERO, duration);
       }
     }
 
@@ -198,37 +151,6 @@ public final class LeaseRuns {
         return renewals / seconds;
       }
     }
-
-    /** Helpers of runs with many leases or members. */
-    public static final class Parallel {
-      private Parallel() {}
-
-      /**
-       * Sends a request for each of {@code all}, with a limit on requests in flight, and waits
-       * until all have succeeded or failed.
-       */
-      public static <T> void forEach(
-          List<T> all, int underWay, Function<T, CompletableFuture<?>> request)
-          throws InterruptedException {
-        Semaphore room = new Semaphore(underWay);
-        for (T each : all) {
-          room.acquire();
-          CompletableFuture<?> unused =
-              request.apply(each).whenComplete((answer, failure) -> room.release());
-        }
-        room.acquire(underWay);
-      }
-
-      /** The status of the leader. */
-      public static NodeStatus leader(StoreClient client)
-          throws InterruptedException, ExecutionException {
-        return client.cluster().status().get().nodes().stream()
-            .filter(node -> node.role() == NodeStatus.Role.LEADER)
-            .findFirst()
-            .orElseThrow(
-                () -> new ExecutionException(new IllegalStateException("there is no leader")));
-      }
-    }
   }
 
   /**
@@ -239,17 +161,14 @@ public final class LeaseRuns {
     /** The timeout of each waiter, and of the last ones after the end. */
     static final Duration TIMEOUT = Duration.ofMinutes(2);
 
-    private static final int DIGITS = 3;
-    private static final long TICK_MILLIS = 1_000;
-
     private final HoldOptions options;
     private final List<StoreClient> clients;
-    private final LongSupplier nanoTime;
+    private final LoadClock clock;
     private final LeaseOptions each;
     private final CountDownLatch open;
     private final Set<String> failures = new ConcurrentSkipListSet<>();
     // Written by the lease's one current holder; locked for the reporting thread.
-    private final Histogram micros = new Histogram(1, TimeUnit.HOURS.toMicros(1), DIGITS);
+    private final Latencies latencies = new Latencies();
     private long releasedNanos;
     private long lastToken;
     private boolean released;
@@ -260,12 +179,12 @@ public final class LeaseRuns {
      * A run that {@link #run} starts; {@link HoldOptions#leases} is the number of waiters.
      *
      * @param clients that share the waiters; the caller closes them
-     * @param nanoTime a monotonic clock
+     * @param clock a monotonic clock
      */
-    public WaitRun(HoldOptions options, List<StoreClient> clients, LongSupplier nanoTime) {
+    public WaitRun(HoldOptions options, List<StoreClient> clients, LoadClock clock) {
       this.options = options;
       this.clients = List.copyOf(clients);
-      this.nanoTime = nanoTime;
+      this.clock = clock;
       this.each = LeaseOptions.ttl(options.ttl()).waitingUpTo(TIMEOUT);
       this.open = new CountDownLatch(options.leases());
     }
@@ -276,23 +195,16 @@ public final class LeaseRuns {
      * @param progress is called about once a second
      */
     public WaitReport run(Consumer<String> progress) throws InterruptedException {
-      long beganNanos = nanoTime.getAsLong();
+      long beganNanos = clock.getAsLong();
       for (int i = 0; i < options.leases(); i++) {
         await(clients.get(i % clients.size()));
       }
-      long endNanos = beganNanos + options.duration().toNanos();
-      for (long left = 1; left > 0; left = endNanos - nanoTime.getAsLong()) {
-        progress.accept(
-            String.format(
-                Locale.ROOT,
-                "%,d hand-overs, %,d s left",
-                handOvers(),
-                TimeUnit.NANOSECONDS.toSeconds(left)));
-        Thread.sleep(Math.min(TICK_MILLIS, 1 + TimeUnit.NANOSECONDS.toMillis(left)));
-      }
+      clock.pass(
+          options.duration(),
+          left -> progress.accept(ReportLines.progress(latencies.count(), "hand-overs", left)));
       over = true;
-      double seconds = (nanoTime.getAsLong() - beganNanos) / 1e9;
-      long counted = handOvers();
+      double seconds = (clock.getAsLong() - beganNanos) / 1e9;
+      long counted = latencies.count();
       if (!open.await(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
         failures.add(
             open.getCount()
@@ -302,17 +214,8 @@ public final class LeaseRuns {
       }
       synchronized (this) {
         return new WaitReport(
-            options,
-            seconds,
-            counted,
-            HoldRun.spread(micros),
-            tokensGrew,
-            new ArrayList<>(failures));
+            options, seconds, counted, latencies.spread(), tokensGrew, new ArrayList<>(failures));
       }
-    }
-
-    private synchronized long handOvers() {
-      return micros.getTotalCount();
     }
 
     private void await(StoreClient client) {
@@ -331,9 +234,9 @@ public final class LeaseRuns {
         return;
       }
       synchronized (this) {
-        long now = nanoTime.getAsLong();
+        long now = clock.getAsLong();
         if (released) {
-          micros.recordValue(Math.max(1, TimeUnit.NANOSECONDS.toMicros(now - releasedNanos)));
+          latencies.record(now - releasedNanos);
         }
         tokensGrew &= grant.lease().token() > lastToken;
         lastToken = grant.lease().token();

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
+import dev.stele.client.NodeStatus;
 import dev.stele.client.StoreClient;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/**
- * Opens clients that are fully initialized. After its first requests a client loads Netty, which
- * stalls it for a second or more. A load would report that as a pause of the cluster.
- */
+/** The clients of a load on a running cluster. */
 final class LoadClients {
-  /** More than the 64 that a client makes before it must have loaded Netty. */
+  /**
+   * A new client loads classes for a while, which a load would report as a pause of the cluster.
+   */
   private static final int FIRST_REQUESTS = 70;
 
   private LoadClients() {}
 
   /**
-   * Opens {@code count} clients, or none.
+   * Opens {@code count} clients that are fully initialized, or none.
    *
    * @throws ExecutionException when no node answers
    */
@@ -35,5 +35,13 @@ final class LoadClients {
       throw failure;
     }
     return Stream.concat(Stream.of(first), Stream.generate(opener)).limit(count).toList();
+  }
+
+  /** The status of the leader. */
+  static NodeStatus leader(StoreClient client) throws InterruptedException, ExecutionException {
+    return client.cluster().status().get().nodes().stream()
+        .filter(node -> node.role() == NodeStatus.Role.LEADER)
+        .findFirst()
+        .orElseThrow(() -> new ExecutionException(new IllegalStateException("there is no leader")));
   }
 }

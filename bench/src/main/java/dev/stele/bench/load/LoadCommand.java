@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.LoadCommandOptions;
-import dev.stele.bench.LoadProgress;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.StoreOptions;
@@ -14,8 +12,6 @@ import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import picocli.CommandLine.Mixin;
 
 /** Runs a load and prints its report. */
@@ -39,13 +35,11 @@ abstract class LoadCommand implements Callable<Integer> {
   public final Integer call() throws Exception {
     LoadOptions options = options(load);
     List<StoreClient> clients = LoadClients.open(load.connections(), () -> store.open(terminal));
-    ScheduledExecutorService timer =
-        Executors.newSingleThreadScheduledExecutor(task -> new Thread(task, "bench-timer"));
-    try {
+    try (LoadRunner runner = new LoadRunner()) {
       List<Driver> drivers =
           clients.stream().map(client -> (Driver) new SteleDriver(List.of(client), "")).toList();
       long name = new SecureRandom().nextLong();
-      LoadRun run = new LoadRun(options, drivers, timer, System::nanoTime, name);
+      LoadRun run = new LoadRun(options, drivers, runner, name);
       LoadReport report = report(run);
       terminal.out().print(text(report));
       terminal.out().flush();
@@ -54,7 +48,6 @@ abstract class LoadCommand implements Callable<Integer> {
       }
       return code(report);
     } finally {
-      timer.shutdownNow();
       clients.forEach(StoreClient::close);
     }
   }

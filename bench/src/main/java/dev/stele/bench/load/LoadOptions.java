@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.load.OpenLoop.Schedule;
 import java.time.Duration;
-import java.util.Locale;
 
 /**
  * The settings of a load run.
@@ -43,26 +41,17 @@ public record LoadOptions(
 
   /** Checks the ranges; the exception message is shown to the user. */
   public LoadOptions {
-    within("clients", clients, 1, CLIENTS_MAX);
-    within("keys", keys, clients, KEYS_MAX);
-    within("value bytes", valueBytes, VALUE_BYTES_MIN, VALUE_BYTES_MAX);
-    within("rate", rate, 0, Schedule.RATE_MAX);
-    if (duration.isZero() || duration.isNegative() || warmup.isNegative()) {
-      throw new IllegalArgumentException("the duration must be positive");
-    }
+    Ranges.within("clients", clients, 1, CLIENTS_MAX);
+    Ranges.within("keys", keys, clients, KEYS_MAX);
+    Ranges.within("value bytes", valueBytes, VALUE_BYTES_MIN, VALUE_BYTES_MAX);
+    Ranges.within("rate", rate, 0, Schedule.RATE_MAX);
+    Ranges.durations(warmup, duration);
     if (verify && operation != LoadOperation.PUT) {
       throw new IllegalArgumentException("only writes can be verified");
     }
   }
 
   String key(int index) {
-    return prefix + String.format(Locale.ROOT, "%06d", index);
-  }
-
-  private static void within(String what, int value, int min, int max) {
-    if (value < min || value > max) {
-      throw new IllegalArgumentException(
-          what + " must be between " + min + " and " + max + ", but is " + value);
-    }
+    return Driver.key(prefix, index);
   }
 }

@@ -7,8 +7,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
@@ -22,39 +22,23 @@ import org.jspecify.annotations.Nullable;
  * counts: those that have not started by its end start then.
  */
 public final class LoadRun {
-  /** How long the last operations may take after the end. */
-  static final Duration DRAIN = Duration.ofSeconds(70);
-
-  private static final Duration TICK = Duration.ofSeconds(1);
-
   private final LoadOptions options;
   private final List<Driver> connections;
-  private final ScheduledExecutorService timer;
-  private final LoadClock clock;
+  private final LoadRunner runner;
   private final long run;
-  private final Meter meter;
   private final List<KeyWrites> writes;
 
   /**
    * A run that {@link #run} starts.
    *
    * @param connections shared by the clients; the caller closes them
-   * @param timer used only for delays; the caller closes it
-   * @param clock for measuring and waiting
    * @param run identifies the run in its values, to distinguish them from those of earlier runs
    */
-  public LoadRun(
-      LoadOptions options,
-      List<Driver> connections,
-      ScheduledExecutorService timer,
-      LoadClock clock,
-      long run) {
+  public LoadRun(LoadOptions options, List<Driver> connections, LoadRunner runner, long run) {
     this.options = options;
     this.connections = List.copyOf(connections);
-    this.timer = timer;
-    this.clock = clock;
+    this.runner = runner;
     this.run = run;
-    this.meter = new Meter(options.rate() > 0);
     this.writes = Stream.generate(KeyWrites::new).limit(options.keys()).toList();
   }
 
@@ -70,33 +54,22 @@ public final class LoadRun {
     if (options.operation() != LoadOperation.PUT) {
       verifier.writeAll(run);
     }
-    ClosedLoop loop = loop();
-    loop.start();
-    wait(options.warmup(), progress, true);
-    long from = clock.getAsLong();
-    meter.start(from);
-    wait(options.duration(), progress, false);
-    long to = clock.getAsLong();
-    meter.stop(to);
-    loop.end(to, DRAIN);
+    Meter meter =
+        runner.run(
+            workload(),
+            phase(options.warmup(), progress, true),
+            phase(options.duration(), progress, false));
     LoadReport.Verification verification = options.verify() ? verifier.verify(run, writes) : null;
-    return report((to - from) / 1e9, verification);
+    return report(meter, verification);
   }
 
-  private ClosedLoop loop() {
+  private Workload workload() {
     List<LoadClient> clients = new ArrayList<>(options.clients());
     for (int number = 0; number < options.clients(); number++) {
       Driver connection = connections.get(number % connections.size());
       clients.add(new LoadClient(options, run, writes, connection, number));
     }
-    return new ClosedLoop(
-        clients,
-        connections.get(0)::classify,
-        options.rate() > 0 ? new Pacer.Steady(options.rate(), clock) : Pacer.closedLoop(clock),
-        meter,
-        timer,
-        clock,
-        () -> false);
+    return Workload.of(clients).at(options.rate()).classifiedBy(connections.get(0));
   }
 
   /**
@@ -109,32 +82,32 @@ public final class LoadRun {
   }
 
   private WriteVerifier verifier() {
-    return new WriteVerifier(options, connections, timer, clock);
+    return new WriteVerifier(options, connections, runner);
   }
 
-  private void wait(Duration duration, Consumer<Progress> progress, boolean warmup)
-      throws InterruptedException {
-    long end = clock.getAsLong() + duration.toNanos();
-    long before = meter.operations();
-    long left;
-    while ((left = end - clock.getAsLong()) > 0) {
-      clock.sleep(Math.min(left, TICK.toNanos()));
-      long now = meter.operations();
-      Duration remaining = Duration.ofNanos(Math.max(0, end - clock.getAsLong()));
-      progress.accept(new Progress(warmup, remaining, now - before, meter.failures()));
-      before = now;
-    }
+  private LoadRunner.Phase phase(Duration duration, Consumer<Progress> progress, boolean warmup) {
+    AtomicLong before = new AtomicLong();
+    return meter ->
+        runner
+            .clock()
+            .pass(
+                duration,
+                left -> {
+                  long now = meter.operations();
+                  progress.accept(
+                      new Progress(warmup, left, now - before.getAndSet(now), meter.failures()));
+                });
   }
 
-  private LoadReport report(double seconds, LoadReport.@Nullable Verification verification) {
-    Histogram latency = meter.latencyMicros();
+  private LoadReport report(Meter meter, LoadReport.@Nullable Verification verification) {
+    Histogram latency = meter.latencies().micros();
     boolean any = latency.getTotalCount() > 0;
     return new LoadReport(
         options,
         connections.size(),
-        seconds,
+        meter.seconds(),
         meter.operations(),
-        meter.answeredInTime() / seconds,
+        meter.answeredInTime() / meter.seconds(),
         new LoadReport.Latency(
             latency.getValueAtPercentile(50),
             latency.getValueAtPercentile(90),
@@ -167,7 +140,7 @@ public final class LoadRun {
     }
 
     @Override
-    public CompletableFuture<?> start() {
+    public CompletableFuture<?> start(long dueNanos) {
       int index = key;
       key += options.clients();
       if (key >= options.keys()) {

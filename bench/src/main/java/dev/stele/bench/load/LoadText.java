@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import static dev.stele.bench.ReportLines.line;
-import static dev.stele.bench.ReportLines.millis;
-import static dev.stele.bench.ReportLines.rounded;
+import static dev.stele.bench.load.ReportLines.line;
+import static dev.stele.bench.load.ReportLines.millis;
+import static dev.stele.bench.load.ReportLines.rounded;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;

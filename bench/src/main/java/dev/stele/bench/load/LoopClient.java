@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * One client: it does one operation after the other. It has no thread, and runs on the threads that
  * complete the operations' futures.
  */
-public final class LoopClient {
+final class LoopClient {
   /**
    * What all clients of a loop share.
    *
@@ -20,7 +20,7 @@ public final class LoopClient {
    *     not flooded with requests
    * @param ended whether to stop
    */
-  public record Setting(
+  record Setting(
       Meter meter,
       Function<Throwable, Failure> classify,
       LongSupplier nanoTime,
@@ -34,18 +34,23 @@ public final class LoopClient {
   private final Trampoline turns = new Trampoline(this::turn);
 
   /** A client that {@link #start} starts. */
-  public LoopClient(Setting setting, LoopOperation operation) {
+  LoopClient(Setting setting, LoopOperation operation) {
     this.setting = setting;
     this.operation = operation;
   }
 
   /** Starts the client. */
-  public void start() {
+  void start() {
     turns.next();
   }
 
+  /** Starts the client when its pacer has an operation for it. */
+  void park() {
+    setting.pacer().park(turns::next);
+  }
+
   /** Completes when the loop has ended, and the client's last operation too. */
-  public CompletableFuture<Void> done() {
+  CompletableFuture<Void> done() {
     return done;
   }
 
@@ -56,12 +61,12 @@ public final class LoopClient {
     }
     long from = setting.pacer().take();
     if (from == Pacer.NONE) {
-      setting.pacer().park(turns::next);
+      park();
       return;
     }
     CompletableFuture<?> started;
     try {
-      started = operation.start();
+      started = operation.start(from);
     } catch (RuntimeException failure) {
       started = CompletableFuture.failedFuture(failure);
     }
@@ -73,7 +78,7 @@ public final class LoopClient {
       setting.meter().succeeded(from, setting.nanoTime().getAsLong());
       turns.next();
     } else {
-      setting.meter().failed(from, setting.classify().apply(failure));
+      setting.meter().failed(from, setting.classify().apply(Failure.cause(failure)));
       setting.later().execute(turns::next);
     }
   }

@@ -3,9 +3,13 @@ package dev.stele.bench.load;
 
 import java.util.concurrent.CompletableFuture;
 
-/** What a client repeats; never called before the previous operation has completed. */
+/** What a client repeats; never called before the client's previous operation has completed. */
 @FunctionalInterface
 public interface LoopOperation {
-  /** Starts an operation. */
-  CompletableFuture<?> start();
+  /**
+   * Starts an operation.
+   *
+   * @param dueNanos the time from which its latency counts
+   */
+  CompletableFuture<?> start(long dueNanos);
 }

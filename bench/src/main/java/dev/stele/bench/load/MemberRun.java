@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.load.LeaseRuns.HoldRun.Parallel;
 import dev.stele.client.LeaseState;
 import dev.stele.client.MemberHandle;
 import dev.stele.client.MemberReport;
@@ -19,16 +18,12 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import org.HdrHistogram.ConcurrentHistogram;
-import org.HdrHistogram.Histogram;
 
 /**
  * Registers many members from one process, which report their capacity every second. Their changes
@@ -52,16 +47,12 @@ public final class MemberRun {
   /** An address that is never used. */
   private static final String ADDRESS = "127.0.0.1:1";
 
-  /** The maximum number of registrations and deregistrations in flight. */
-  private static final int UNDER_WAY = 512;
-
-  private static final int DIGITS = 3;
   private static final long ROUND_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final MemberOptions options;
   private final List<StoreClient> clients;
   private final LongSupplier nanoTime;
-  private final Histogram micros = new ConcurrentHistogram(1, TimeUnit.HOURS.toMicros(1), DIGITS);
+  private final Latencies latencies = new Latencies();
   private final LongAdder reports = new LongAdder();
   private final Map<String, LongAdder> outcomes = new ConcurrentSkipListMap<>();
   private int rounds;
@@ -92,15 +83,15 @@ public final class MemberRun {
     long beganNanos = nanoTime.getAsLong();
     List<MemberHandle> members = registerAll();
     double registerSeconds = (nanoTime.getAsLong() - beganNanos) / 1e9;
-    NodeStatus before = Parallel.leader(clients.get(0));
+    NodeStatus before = LoadClients.leader(clients.get(0));
     long measuredNanos = nanoTime.getAsLong();
     reportAll(members, measuredNanos, progress);
     double seconds = (nanoTime.getAsLong() - measuredNanos) / 1e9;
-    NodeStatus after = Parallel.leader(clients.get(0));
+    NodeStatus after = LoadClients.leader(clients.get(0));
     int lost =
         (int) members.stream().filter(member -> member.lease().state() == LeaseState.LOST).count();
     progress.accept("deregistering");
-    Parallel.forEach(members, UNDER_WAY, MemberHandle::deregister);
+    Parallel.send(members.size(), i -> members.get(i).deregister());
     ConcurrentSkipListMap<String, Long> counts = new ConcurrentSkipListMap<>();
     outcomes.forEach((name, count) -> counts.put(name, count.sum()));
     return new MemberRunReport(
@@ -110,8 +101,7 @@ public final class MemberRun {
         rounds,
         lateRounds,
         reports.sum(),
-        new Spread(
-            micros.getValueAtPercentile(50), micros.getValueAtPercentile(99), micros.getMaxValue()),
+        latencies.spread(),
         counts,
         lost,
         after.applied() - before.applied(),
@@ -123,27 +113,17 @@ public final class MemberRun {
   }
 
   private List<MemberHandle> registerAll() throws InterruptedException, ExecutionException {
-    Semaphore room = new Semaphore(UNDER_WAY);
-    List<CompletableFuture<MemberHandle>> asked = new ArrayList<>();
-    for (int i = 0; i < options.members(); i++) {
-      room.acquire();
-      Registration registration =
-          Registration.of(options.prefix() + i, ADDRESS)
-              .withMember(
-                  new Member(
-                      ADDRESS, 0, Map.of(CAPACITY, WRITTEN), Member.Health.HEALTHY, Map.of()))
-              .withTtl(options.ttl());
-      asked.add(
-          client(i)
-              .members()
-              .register(registration)
-              .whenComplete((member, failure) -> room.release()));
-    }
-    List<MemberHandle> members = new ArrayList<>();
-    for (CompletableFuture<MemberHandle> member : asked) {
-      members.add(member.get());
-    }
-    return members;
+    Member member =
+        new Member(ADDRESS, 0, Map.of(CAPACITY, WRITTEN), Member.Health.HEALTHY, Map.of());
+    return Parallel.results(
+        options.members(),
+        i ->
+            client(i)
+                .members()
+                .register(
+                    Registration.of(options.prefix() + i, ADDRESS)
+                        .withMember(member)
+                        .withTtl(options.ttl())));
   }
 
   /**
@@ -154,11 +134,7 @@ public final class MemberRun {
     long endNanos = fromNanos + options.duration().toNanos();
     for (long began = fromNanos; began - endNanos < 0; began = nanoTime.getAsLong()) {
       progress.accept(
-          String.format(
-              Locale.ROOT,
-              "%,d reports, %,d s left",
-              reports.sum(),
-              TimeUnit.NANOSECONDS.toSeconds(endNanos - began)));
+          ReportLines.progress(reports.sum(), "reports", Duration.ofNanos(endNanos - began)));
       round(members);
       rounds++;
       long left = began + ROUND_NANOS - nanoTime.getAsLong();
@@ -197,11 +173,10 @@ public final class MemberRun {
         .handle(
             (answers, failure) -> {
               if (failure != null) {
-                count("failed: " + name(failure), part.size());
+                count("failed: " + Failure.cause(failure).getClass().getSimpleName(), part.size());
                 return false;
               }
-              long tookMicros = TimeUnit.NANOSECONDS.toMicros(nanoTime.getAsLong() - sentNanos);
-              micros.recordValue(Math.max(1, tookMicros));
+              latencies.record(nanoTime.getAsLong() - sentNanos);
               reports.add(answers.size());
               answers.forEach(answer -> count(name(answer), 1));
               return true;
@@ -210,14 +185,6 @@ public final class MemberRun {
 
   private void count(String outcome, long reportsOfIt) {
     outcomes.computeIfAbsent(outcome, name -> new LongAdder()).add(reportsOfIt);
-  }
-
-  private static String name(Throwable failure) {
-    Throwable cause =
-        failure instanceof CompletionException && failure.getCause() != null
-            ? failure.getCause()
-            : failure;
-    return cause.getClass().getSimpleName();
   }
 
   private static String name(ReportOutcome outcome) {
@@ -279,13 +246,8 @@ public final class MemberRun {
 
     /** Checks the ranges; the exception message is shown to the user. */
     public MemberOptions {
-      if (members < 1 || members > MEMBERS_MAX) {
-        throw new IllegalArgumentException(
-            "members must be between 1 and " + MEMBERS_MAX + ", but is " + members);
-      }
-      if (duration.isZero() || duration.isNegative()) {
-        throw new IllegalArgumentException("the duration must be positive");
-      }
+      Ranges.within("members", members, 1, MEMBERS_MAX);
+      Ranges.durations(Duration.ZERO, duration);
     }
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.bench.load.OpenLoop.Schedule;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
@@ -9,7 +8,7 @@ import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /** Decides when the next operation begins. Thread-safe. */
-public abstract class Pacer {
+abstract class Pacer {
   /** No operation is due. */
   static final long NONE = Long.MIN_VALUE;
 
@@ -27,7 +26,7 @@ public abstract class Pacer {
   }
 
   /** As fast as operations complete: a latency counts from the call. */
-  public static Pacer closedLoop(LongSupplier nanoTime) {
+  static Pacer closedLoop(LongSupplier nanoTime) {
     return new Pacer() {
       @Override
       long take() {
@@ -45,17 +44,29 @@ public abstract class Pacer {
    * At a steady rate, as far as clients are free. An operation that waits for a client is late, and
    * its latency counts from when it was due.
    */
-  public static final class Steady extends Pacer {
-    private final Schedule schedule;
+  static final class Steady extends Pacer {
+
     private final LongSupplier nanoTime;
     private final AtomicLong issued = new AtomicLong();
     private final Queue<Runnable> parked = new ConcurrentLinkedQueue<>();
+    private volatile Schedule schedule;
     private volatile long last = Long.MAX_VALUE;
 
     /** A schedule that begins now. */
-    public Steady(int rate, LongSupplier nanoTime) {
+    Steady(int rate, LongSupplier nanoTime) {
       this.schedule = new Schedule(nanoTime.getAsLong(), rate);
       this.nanoTime = nanoTime;
+    }
+
+    /**
+     * Moves the beginning of the schedule shortly ahead, so that the ticks come when operations are
+     * due. A later tick would add to every latency.
+     *
+     * @return the time until the first tick
+     */
+    long restart() {
+      schedule = new Schedule(nanoTime.getAsLong() + tickNanos(), schedule.rate());
+      return schedule.beganNanos() - nanoTime.getAsLong();
     }
 
     @Override
@@ -103,7 +114,7 @@ public abstract class Pacer {
      * Runs waiting clients for the operations that are due. Has to be called every {@link
      * #tickNanos}.
      */
-    public void tick() {
+    void tick() {
       Runnable client;
       while (issued.get() < schedule.dueBy(nanoTime.getAsLong())
           && (client = parked.poll()) != null) {
@@ -120,7 +131,7 @@ public abstract class Pacer {
     }
 
     /** How often {@link #tick} is needed. */
-    public long tickNanos() {
+    long tickNanos() {
       return schedule.tickNanos();
     }
   }

@@ -9,12 +9,12 @@ import dev.stele.client.FactKey;
 import dev.stele.client.HistoryOptions;
 import dev.stele.client.Keys;
 import dev.stele.client.LeaseRef;
+import dev.stele.client.ListOptions;
 import dev.stele.client.Operation;
 import dev.stele.client.PutOptions;
 import dev.stele.client.ReadMode;
 import dev.stele.client.Selector;
 import dev.stele.client.StoreClient;
-import dev.stele.client.TxnResult;
 import dev.stele.client.Watch;
 import dev.stele.client.WatchBatch;
 import dev.stele.client.WatchEvent;
@@ -35,7 +35,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Stele through its client library. Calls take the clients in turn. Values are documents of kind
@@ -146,22 +145,17 @@ public class SteleDriver implements Driver {
         .when(Compare.exists(raw(guard)))
         .then(Operation.put(raw(first), body), Operation.put(raw(second), body))
         .commit()
-        .thenApply(SteleDriver::requireSuccess);
+        .thenAccept(result -> Driver.requireFound(result.succeeded(), guard));
   }
 
-  private static @Nullable Void requireSuccess(TxnResult result) {
-    if (!result.succeeded()) {
-      throw new NoSuchElementException("the guard does not exist");
-    }
-    return null;
+  @Override
+  public CompletableFuture<?> page(String below) {
+    return next().facts().raw().list(Selector.prefix(prefix + below), ListOptions.defaults());
   }
 
   @Override
   public CompletableFuture<Void> fillPool(String pool, int items) {
-    List<String> names =
-        IntStream.range(0, items)
-            .mapToObj(item -> String.format(Locale.ROOT, "%06d", item))
-            .toList();
+    List<String> names = IntStream.range(0, items).mapToObj(item -> Driver.key("", item)).toList();
     return next()
         .claims()
         .define(pool, Pool.listed())
@@ -182,24 +176,19 @@ public class SteleDriver implements Driver {
   }
 
   private static Optional<String> noneIdle(Throwable failure) {
-    Throwable cause = cause(failure);
+    Throwable cause = Failure.cause(failure);
     if (cause instanceof PoolExhaustedException) {
       return Optional.empty();
     }
     throw new CompletionException(cause);
   }
 
-  private static Throwable cause(Throwable failure) {
-    Throwable cause = failure.getCause();
-    return failure instanceof CompletionException && cause != null ? cause(cause) : failure;
-  }
-
   @Override
-  public AutoCloseable watch(String below, Consumer<byte[]> changes) {
+  public Cancellable watch(String below, Consumer<byte[]> changes) {
     Listener listener = new Listener(changes);
     Watch watch = next().watch(Selector.prefix(prefix + below)).putsOnly().start(listener);
     listener.live.join();
-    return watch;
+    return watch::close;
   }
 
   private record Listener(Consumer<byte[]> changes, CompletableFuture<Void> live)
@@ -228,7 +217,7 @@ public class SteleDriver implements Driver {
 
   @Override
   public Failure classify(Throwable failure) {
-    Throwable cause = cause(failure);
+    Throwable cause = Failure.cause(failure);
     if (cause instanceof SteleException known) {
       return new Failure(known.reason().name(), known.mayHaveHappened());
     }

@@ -10,24 +10,18 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
-import org.HdrHistogram.ConcurrentHistogram;
-import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /** Watches of one kind, distributed over their own streams. Thread-safe. */
 final class WatchGroup implements FeedSink, AutoCloseable {
-  private static final long DELAY_MAX_MICROS = TimeUnit.HOURS.toMicros(1);
-  private static final int DIGITS = 3;
 
   private final List<SeenEvents> watches;
   private final List<FeedStream> streams = new ArrayList<>();
   private final CountDownLatch begun;
   private final LongSupplier nanoTime;
-  private final Histogram delayMicros = new ConcurrentHistogram(1, DELAY_MAX_MICROS, DIGITS);
-  private final LongAdder measured = new LongAdder();
+  private final Latencies delays = new Latencies();
   private final ConcurrentLinkedQueue<String> endings = new ConcurrentLinkedQueue<>();
   private volatile boolean measuring;
 
@@ -61,8 +55,8 @@ final class WatchGroup implements FeedSink, AutoCloseable {
     streams.forEach(FeedStream::stall);
   }
 
-  void goOn() {
-    streams.forEach(FeedStream::goOn);
+  void resume() {
+    streams.forEach(FeedStream::resume);
   }
 
   @Override
@@ -74,10 +68,7 @@ final class WatchGroup implements FeedSink, AutoCloseable {
   public void written(int id, long revision, ByteBuffer value) {
     watches.get(id).saw(revision);
     if (measuring) {
-      measured.increment();
-      long nanos = nanoTime.getAsLong() - value.getLong(value.position());
-      long micros = TimeUnit.NANOSECONDS.toMicros(nanos);
-      delayMicros.recordValue(Math.max(1, Math.min(DELAY_MAX_MICROS, micros)));
+      delays.record(nanoTime.getAsLong() - value.getLong(value.position()));
     }
   }
 
@@ -90,14 +81,9 @@ final class WatchGroup implements FeedSink, AutoCloseable {
     return watches;
   }
 
-  /** Events of the measured time. */
-  long measured() {
-    return measured.sum();
-  }
-
-  /** The time from when a write was due until its event arrived. */
-  Histogram delayMicros() {
-    return delayMicros.copy();
+  /** The time from when a write was due until its event arrived, in the measured time. */
+  Latencies delays() {
+    return delays;
   }
 
   /** Why watches ended; empty in a good run. */

@@ -2,7 +2,6 @@
 package dev.stele.bench.load;
 
 import java.time.Duration;
-import java.util.Locale;
 
 /**
  * The settings of a watch run.
@@ -53,33 +52,24 @@ public record WatchOptions(
 
   /** Checks the ranges; the exception message is shown to the user. */
   public WatchOptions {
-    within("watchers", watchers, 1, WATCHERS_MAX);
-    within("stalled", stalled, 0, WATCHERS_MAX);
-    within("connections", streams, 1, STREAMS_MAX);
-    within("rate", rate, 1, RATE_MAX);
-    within("keys", keys, ownKeys ? watchers : 1, KEYS_MAX);
-    within("value bytes", valueBytes, VALUE_BYTES_MIN, VALUE_BYTES_MAX);
-    if (duration.isZero() || duration.isNegative() || warmup.isNegative()) {
-      throw new IllegalArgumentException("the duration must be positive");
-    }
+    Ranges.within("watchers", watchers, 1, WATCHERS_MAX);
+    Ranges.within("stalled", stalled, 0, WATCHERS_MAX);
+    Ranges.within("connections", streams, 1, STREAMS_MAX);
+    Ranges.within("rate", rate, 1, RATE_MAX);
+    Ranges.within("keys", keys, ownKeys ? watchers : 1, KEYS_MAX);
+    Ranges.within("value bytes", valueBytes, VALUE_BYTES_MIN, VALUE_BYTES_MAX);
+    Ranges.durations(warmup, duration);
     if (fromRevision < 0) {
       throw new IllegalArgumentException("from must not be negative, but is " + fromRevision);
     }
   }
 
   String key(int index) {
-    return prefix + String.format(Locale.ROOT, "%06d", index);
+    return Driver.key(prefix, index);
   }
 
   /** The keys of the watch {@code number}. */
   Selection selection(int number) {
     return ownKeys ? Selection.key(key(number % keys)) : Selection.prefix(prefix);
-  }
-
-  private static void within(String what, int value, int min, int max) {
-    if (value < min || value > max) {
-      throw new IllegalArgumentException(
-          what + " must be between " + min + " and " + max + ", but is " + value);
-    }
   }
 }

@@ -12,7 +12,7 @@ import java.util.Optional;
  * @param events in the measured time
  * @param delay from when a write was due until its event arrived
  * @param writes all acknowledged writes
- * @param failedWrites all other writes
+ * @param failedWrites writes of the measured time that failed
  * @param errors their reasons, with the number of each
  * @param write from when a write was due to its acknowledgement
  * @param incomplete watches that at the end had fewer events than writes were acknowledged

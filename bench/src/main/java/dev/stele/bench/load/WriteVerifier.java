@@ -13,9 +13,7 @@ import java.util.NoSuchElementException;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.IntFunction;
-import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -38,18 +36,12 @@ final class WriteVerifier {
 
   private final LoadOptions options;
   private final List<Driver> connections;
-  private final ScheduledExecutorService timer;
-  private final LongSupplier nanoTime;
+  private final LoadRunner runner;
 
-  WriteVerifier(
-      LoadOptions options,
-      List<Driver> connections,
-      ScheduledExecutorService timer,
-      LongSupplier nanoTime) {
+  WriteVerifier(LoadOptions options, List<Driver> connections, LoadRunner runner) {
     this.options = options;
     this.connections = connections;
-    this.timer = timer;
-    this.nanoTime = nanoTime;
+    this.runner = runner;
   }
 
   /**
@@ -60,7 +52,7 @@ final class WriteVerifier {
   void writeAll(long run) throws InterruptedException, IOException {
     byte[] value = ValueHeader.value(run, 0, options.valueBytes());
     List<@Nullable Long> revisions =
-        each(ClosedLoop.SWEEP_CLIENTS, index -> connection(index).put(options.key(index), value));
+        each(LoadRunner.SWEEP_CLIENTS, index -> connection(index).put(options.key(index), value));
     long missing = revisions.stream().filter(revision -> revision == null).count();
     if (missing > 0) {
       throw new IOException(missing + " keys could not be written in " + RETRY.toSeconds() + " s");
@@ -70,7 +62,7 @@ final class WriteVerifier {
   /** Compares the history of every key with the responses that its client received. */
   Verification verify(long run, List<KeyWrites> writes) throws InterruptedException, IOException {
     Map<Integer, String> lastFailures = new ConcurrentHashMap<>();
-    List<KeyWrites.@Nullable Look> looks =
+    List<KeyWrites.@Nullable HistoryCheck> looks =
         each(
             HISTORIES_AT_ONCE,
             index ->
@@ -80,14 +72,14 @@ final class WriteVerifier {
                             lastFailures.compute(
                                 index,
                                 (key, before) ->
-                                    failure == null ? null : ClosedLoop.reason(failure))));
+                                    failure == null ? null : Failure.of(failure).reason())));
     Map<KeyWrites.Verdict, Integer> counts = new EnumMap<>(KeyWrites.Verdict.class);
     List<String> examples = new ArrayList<>();
     int unread = 0;
     long unknownDone = 0;
     long unknownNotDone = 0;
     for (int index = 0; index < writes.size(); index++) {
-      KeyWrites.Look look = looks.get(index);
+      KeyWrites.HistoryCheck look = looks.get(index);
       String trouble = null;
       if (look == null) {
         unread++;
@@ -124,7 +116,7 @@ final class WriteVerifier {
    */
   long deleteWritten(long run) throws InterruptedException, IOException {
     List<@Nullable Boolean> looked =
-        each(ClosedLoop.SWEEP_CLIENTS, index -> deleteWritten(index, run));
+        each(LoadRunner.SWEEP_CLIENTS, index -> deleteWritten(index, run));
     return looked.stream().filter(done -> done == null).count();
   }
 
@@ -145,17 +137,14 @@ final class WriteVerifier {
   }
 
   private static CompletableFuture<Boolean> absent(Throwable failure) {
-    boolean absent =
-        failure instanceof NoSuchElementException
-            || failure.getCause() instanceof NoSuchElementException;
-    return absent
+    return Failure.cause(failure) instanceof NoSuchElementException
         ? CompletableFuture.completedFuture(false)
         : CompletableFuture.failedFuture(failure);
   }
 
   /** Each attempt starts over: one that failed halfway has already seen some changes. */
-  private CompletableFuture<KeyWrites.Look> look(int index, long run, KeyWrites written) {
-    KeyWrites.Look look = written.look(run);
+  private CompletableFuture<KeyWrites.HistoryCheck> look(int index, long run, KeyWrites written) {
+    KeyWrites.HistoryCheck look = written.look(run);
     return connection(index).history(options.key(index), look::visit).thenApply(all -> look);
   }
 
@@ -178,7 +167,7 @@ final class WriteVerifier {
       IntFunction<CompletableFuture<?>> one =
           number ->
               call.apply(open[number]).thenAccept(result -> results.set(open[number], result));
-      int done = ClosedLoop.forEach(0, open.length, atOnce, one, RETRY, timer, nanoTime);
+      int done = runner.forEach(0, open.length, atOnce, one, RETRY);
       if (done == 0 || done == open.length) {
         return results;
       }
@@ -224,19 +213,19 @@ final class WriteVerifier {
     }
 
     /** Begins a check of the key's history, after all writes have ended. */
-    Look look(long run) {
-      return new Look(run);
+    HistoryCheck look(long run) {
+      return new HistoryCheck(run);
     }
 
     /** Receives the key's changes, newest first, and then gives the verdict. */
-    final class Look {
+    final class HistoryCheck {
       private final long run;
       private final BitSet seen = new BitSet();
       private boolean twice;
       private boolean beforeThisRun;
       private boolean foreign;
 
-      private Look(long run) {
+      private HistoryCheck(long run) {
         this.run = run;
       }
 

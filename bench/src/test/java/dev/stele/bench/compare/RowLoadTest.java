@@ -2,28 +2,22 @@
 package dev.stele.bench.compare;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.stele.bench.compare.FakeContender.FakeCluster;
-import dev.stele.bench.compare.Results.Measured;
-import dev.stele.bench.compare.Runner.Bench.Load;
-import dev.stele.bench.compare.Runner.Bench.Session;
 import dev.stele.bench.load.LoadClock;
-import dev.stele.bench.load.NothingYetException;
+import dev.stele.bench.load.LoadRunner;
 import dev.stele.bench.load.SteppedClock;
+import dev.stele.bench.system.Client;
+import dev.stele.bench.system.Security;
+import dev.stele.bench.system.Servers;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -34,21 +28,21 @@ final class RowLoadTest {
           Duration.ofMillis(50),
           Duration.ofMillis(100),
           Duration.ofMillis(20),
-          Duration.ofSeconds(1),
-          2,
+          Duration.ofMillis(300),
           500);
 
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
-  private final FakeContender contender = new FakeContender("fake");
-  private FakeCluster cluster;
-  private Session session;
-  private RowLoad bench;
+  private final FakeCluster cluster = new FakeCluster();
+  private RowLoad load = load(new SteppedClock(timer, cluster.answers));
 
-  @BeforeEach
-  void start() throws IOException {
-    cluster = (FakeCluster) contender.start(Path.of("unused"), 24_000);
-    session = new Session(cluster, cluster);
-    bench = new RowLoad(SHORT, timer, new SteppedClock(timer, cluster.answers));
+  private RowLoad load(LoadClock clock) {
+    return new RowLoad(cluster, new LoadRunner(timer, clock), SHORT);
+  }
+
+  private static Plan.Step step(Row row) {
+    Servers servers = new Servers.Missing("fake", "");
+    return new Plan.Step(
+        new Contender("fake", servers, Security.NONE, Client.LIBRARY, List.of()), row);
   }
 
   @AfterEach
@@ -58,20 +52,20 @@ final class RowLoadTest {
   }
 
   private Measured measure(Row row) throws IOException, InterruptedException {
-    return bench.measure(session, row);
+    return load.measure(step(row));
   }
 
   @ParameterizedTest
   @EnumSource(
       value = Row.class,
       mode = EnumSource.Mode.MATCH_NONE,
-      names = "(FIRST|LIGHT|KUBE|GC)_.*")
+      names = "(FIRST|LIGHT|KUBE|TLS|GC)_.*")
   void everyRowHasAResult(Row row) throws Exception {
-    bench.warmUp(List.of(new Load(session, List.of(Row.PUT_64))), Duration.ofMillis(100));
+    load.warmUp(List.of(step(Row.PUT_64)));
     Measured measured = measure(row);
     assertThat(measured.value()).as("%s", measured).isNotNegative();
     assertThat(measured.errors()).as("%s", measured).isZero();
-    if (!row.isFault() && row != Row.MEMORY) {
+    if (row.stage() == Row.Stage.LOAD && row != Row.MEMORY) {
       assertThat(measured.value()).isPositive();
       assertThat(measured.perSecond()).isPositive();
       assertThat(measured.latency().p99Micros())
@@ -88,7 +82,7 @@ final class RowLoadTest {
     assertThat(fills).isGreaterThan(1);
     assertThat(measured.operations()).isBetween((fills - 1) * 40L, fills * 40L);
     assertThat(measured.seconds()).isGreaterThanOrEqualTo(0.099);
-    assertThat(cluster.released).hasSize(fills * Row.CLAIMS.clients()).doesNotHaveDuplicates();
+    assertThat(cluster.released).hasSize(fills * Row.CLAIMS.clients).doesNotHaveDuplicates();
     assertThat(cluster.among).containsExactly(1);
   }
 
@@ -107,7 +101,7 @@ final class RowLoadTest {
             return open;
           }
         };
-    bench = new RowLoad(SHORT, timer, clock);
+    load = load(clock);
     Measured measured = measure(Row.CLAIMS);
     assertThat(measured.operations()).isEqualTo(40);
     assertThat(measured.seconds()).isGreaterThanOrEqualTo(0.099);
@@ -131,23 +125,29 @@ final class RowLoadTest {
   @Test
   void emptyPoolGivesNoResult() {
     cluster.poolItems = 0;
-    assertThatThrownBy(() -> bench.measure(session, Row.CLAIMS))
+    assertThatThrownBy(() -> measure(Row.CLAIMS))
         .isInstanceOf(IOException.class)
         .hasMessage("the pool was empty from the beginning");
-    assertThat(cluster.released).hasSize(Row.CLAIMS.clients());
   }
 
   @Test
-  void theLeaderIsKilledAndStartedAgainEachTime() throws Exception {
+  void failoverKillsAndRestartsTheLeader() throws Exception {
     Measured measured = measure(Row.FAILOVER);
-    assertThat(cluster.faults).containsExactly("kill 1", "start 1", "kill 1", "start 1");
-    assertThat(measured.operations()).isEqualTo(2);
+    assertThat(cluster.faults).containsExactly("kill 1", "start 1");
+    assertThat(measured.value()).isPositive();
   }
 
   @Test
-  void theFormerLeaderIsStartedAgainAlsoWhenNoNewClientCanRun() {
-    assertThatThrownBy(() -> measure(Row.FIRST_TERM)).hasMessage("no other process can use it");
-    assertThat(cluster.faults).containsExactly("kill 1", "start 1");
+  void followerRowsGetAClientOfTheirOwn() throws Exception {
+    for (Row row : List.of(Row.PUT_1, Row.FOLLOWER_PUT_1, Row.FOLLOWER_PUT_64, Row.PUT_64)) {
+      measure(row);
+    }
+    assertThat(cluster.followers).containsExactly(false, true);
+  }
+
+  @Test
+  void watchDelayIsMeasuredForTheLongerTime() throws Exception {
+    assertThat(measure(Row.WATCH_DELAY).seconds()).isBetween(0.3, 0.31);
   }
 
   @Test
@@ -161,7 +161,7 @@ final class RowLoadTest {
   @Test
   void storeThatRejectsEverythingGivesAReasonAndNoResult() {
     cluster.refusing = true;
-    assertThatThrownBy(() -> bench.measure(session, Row.PUT_64))
+    assertThatThrownBy(() -> measure(Row.PUT_64))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("no operation succeeded")
         .hasMessageContaining("IllegalStateException: refused");
@@ -169,61 +169,14 @@ final class RowLoadTest {
 
   @Test
   void theWarmUpWritesAllKeysThatReadsNeed() throws Exception {
-    bench.warmUp(List.of(new Load(session, List.of(Row.GET_64))), Duration.ofMillis(200));
-    assertThat(cluster.puts).hasValue(Operations.KEYS);
-  }
-
-  @Test
-  void eachLoadIsWarmedUpAlsoWhenAnotherOneDoesNothing() throws Exception {
-    FakeCluster refusing = (FakeCluster) contender.start(Path.of("unused"), 24_000);
-    refusing.refusing = true;
-    bench = new RowLoad(SHORT, timer, new SteppedClock(timer, cluster.answers, refusing.answers));
-    Load failing = new Load(new Session(cluster, refusing), List.of(Row.PUT_64));
-    Load working = new Load(session, List.of(Row.PUT_1));
-    try {
-      assertThatThrownBy(() -> bench.warmUp(List.of(working, failing), Duration.ofMillis(400)))
-          .isInstanceOf(IOException.class)
-          .hasMessageStartingWith("put, 64 clients: no operation succeeded");
-      assertThat(refusing.puts).hasPositiveValue();
-      assertThat(cluster.puts).hasValueGreaterThan(Operations.KEYS);
-    } finally {
-      refusing.close();
-    }
-  }
-
-  @Test
-  void loadTooSlowForItsWarmUpShareDoesNotFail() throws Exception {
-    Load load = new Load(session, List.of(Row.GET_64));
-    bench.warmUp(List.of(load), Duration.ofMillis(50));
-    cluster.readMillis = 1_000;
-    LoadClock hasty =
-        new SteppedClock() {
-          @Override
-          public void sleep(long nanos) {}
-        };
-    bench = new RowLoad(SHORT, timer, hasty);
-    assertThatThrownBy(() -> bench.measure(session, Row.GET_64))
-        .isInstanceOf(NothingYetException.class);
-    assertThatCode(() -> bench.warmUp(List.of(load), Duration.ofMillis(50)))
-        .doesNotThrowAnyException();
-  }
-
-  @Test
-  void aWarmUpThatHangsTimesOut() {
-    AtomicLong nanos = new AtomicLong();
-    // Every look at this clock takes a second.
-    RowLoad slow = new RowLoad(SHORT, timer, () -> nanos.addAndGet(TimeUnit.SECONDS.toNanos(1)));
-    Load load = new Load(session, List.of(Row.PUT_64, Row.PUT_1));
-    assertThatThrownBy(() -> slow.warmUp(List.of(load), Duration.ofMillis(50)))
-        .isInstanceOf(IOException.class)
-        .hasMessageContaining("timed out");
+    load.warmUp(List.of(step(Row.GET_64)));
     assertThat(cluster.puts).hasValue(Operations.KEYS);
   }
 
   @Test
   void theLongestPauseExcludesTheWarmUpAndConcurrentPhases() throws Exception {
     cluster.log = "[1.0s][info][gc] GC(0) Pause Full (System.gc()) 30M->9M(240M) 500.000ms";
-    bench.warmUp(List.of(new Load(session, List.of(Row.PUT_1))), Duration.ofMillis(50));
+    load.warmUp(List.of(step(Row.PUT_1)));
     assertThatThrownBy(() -> measure(Row.GC_PAUSE)).hasMessageContaining("no GC pause");
     cluster.log =
         """
@@ -238,8 +191,8 @@ final class RowLoadTest {
 
   @Test
   void kubernetesReadsCreateTheirObjectsOnce() throws Exception {
-    assertThat(measure(Row.KUBE_LIST).operations()).isEqualTo(30_000);
-    assertThat(measure(Row.KUBE_CACHE).operations()).isEqualTo(30_000);
+    assertThat(measure(Row.KUBE_LIST).operations()).isEqualTo(50_000);
+    assertThat(measure(Row.KUBE_CACHE).operations()).isEqualTo(50_000);
     assertThat(cluster.puts).hasValue(11_000);
   }
 
@@ -257,7 +210,7 @@ final class RowLoadTest {
   }
 
   @Test
-  void aFailedCleanupDoesNotHideAnInterruption() {
+  void interruptionEndsTheClaimsRow() {
     LoadClock interrupted =
         new SteppedClock() {
           @Override
@@ -266,7 +219,7 @@ final class RowLoadTest {
             throw new InterruptedException();
           }
         };
-    bench = new RowLoad(SHORT, timer, interrupted);
+    load = load(interrupted);
     assertThatThrownBy(() -> measure(Row.CLAIMS)).isInstanceOf(InterruptedException.class);
   }
 }

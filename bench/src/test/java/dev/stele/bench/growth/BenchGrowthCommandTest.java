@@ -4,7 +4,8 @@ package dev.stele.bench.growth;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.stele.bench.BenchCommand;
-import dev.stele.bench.growth.Finding.Figure;
+import dev.stele.bench.compare.Measured;
+import dev.stele.bench.load.Spread;
 import dev.stele.cli.CliRun;
 import dev.stele.cli.CliRun.Result;
 import dev.stele.cli.output.Json;
@@ -19,7 +20,15 @@ import org.junit.jupiter.api.io.TempDir;
 final class BenchGrowthCommandTest {
   private static final List<Finding> FINDINGS =
       List.of(
-          new Finding(Measure.PUT, 3, 10_000, 0, Optional.of(new Figure(9_000, 5, 20, "")), ""),
+          new Finding(
+              Measure.PUT,
+              3,
+              10_000,
+              0,
+              Optional.of(
+                  new Measured(
+                      9_000, new Spread(5_000, 20_000, 0), 0, 0, 0, Measured.Cpu.NONE, "")),
+              ""),
           new Finding(Measure.WATCH, 3, 10_000, 100, Optional.empty(), "no event arrived"));
 
   @TempDir private Path folder;
@@ -36,7 +45,7 @@ final class BenchGrowthCommandTest {
   @Test
   void textOutputIsATable() {
     assertThat(BenchGrowthCommand.table(FINDINGS).lines())
-        .anyMatch(line -> line.matches("put +3 +10,000 +– +9,000 +ops/s +5.00 +20.00 +"))
+        .anyMatch(line -> line.matches("put +3 +10,000 +– +9,000 +ops/s +5.00 +20.0 +"))
         .anyMatch(
             line -> line.matches("watch +3 +10,000 +100 +– +events/s +– +– +no event arrived"));
   }

@@ -77,7 +77,7 @@ final class FakeStore implements Driver, WatchFeed {
     }
 
     @Override
-    public void goOn() {
+    public void resume() {
       synchronized (FakeStore.this) {
         stalled = false;
         tell();

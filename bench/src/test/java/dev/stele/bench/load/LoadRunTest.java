@@ -52,13 +52,13 @@ final class LoadRunTest {
   @Test
   void synchronousDriverDoesNotOverflowTheStack() throws Exception {
     int calls =
-        ClosedLoop.forEach(
-            0,
-            100_000,
-            number -> CompletableFuture.completedFuture(null),
-            Duration.ofMinutes(1),
-            timer,
-            System::nanoTime);
+        new LoadRunner(timer, clock)
+            .forEach(
+                0,
+                100_000,
+                1,
+                number -> CompletableFuture.completedFuture(null),
+                Duration.ofMinutes(1));
     // Nested turns would have ended a stack of this size long before.
     assertThat(calls).isEqualTo(100_000);
   }
@@ -120,7 +120,7 @@ final class LoadRunTest {
         .isTrue();
     LoadOptions options = options(LoadOperation.PUT, 4, 8, true);
     LoadReport report =
-        new LoadRun(options, List.of(driver), timer, clock, RUN + 1)
+        new LoadRun(options, List.of(driver), new LoadRunner(timer, clock), RUN + 1)
             .run(progress -> driver.put("config/bench/000000", new byte[64]).join());
     assertThat(report.verification().foreign()).isEqualTo(1);
   }
@@ -147,7 +147,11 @@ final class LoadRunTest {
     driver.put("config/bench/letter", new byte[64]).join();
     for (LoadOperation operation : LoadOperation.values()) {
       LoadRun run =
-          new LoadRun(options(operation, 4, 300, false), List.of(driver), timer, clock, RUN);
+          new LoadRun(
+              options(operation, 4, 300, false),
+              List.of(driver),
+              new LoadRunner(timer, clock),
+              RUN);
       run.run(progress -> {});
       driver.put("config/bench/000007", new byte[64]).join();
       assertThat(run.cleanUp()).isZero();
@@ -215,8 +219,7 @@ final class LoadRunTest {
     new LoadRun(
             options(LoadOperation.PUT, 1, 1, false),
             List.of(new FakeDriver(pool, Fault.NONE)),
-            timer,
-            clock,
+            new LoadRunner(timer, clock),
             RUN)
         .run(told::add);
     assertThat(told).extracting(Progress::warmup).contains(true, false);
@@ -228,7 +231,8 @@ final class LoadRunTest {
   }
 
   private LoadReport run(FakeDriver driver, LoadOptions options) throws Exception {
-    return new LoadRun(options, List.of(driver), timer, clock, RUN).run(progress -> {});
+    return new LoadRun(options, List.of(driver), new LoadRunner(timer, clock), RUN)
+        .run(progress -> {});
   }
 
   private static LoadOptions options(

@@ -4,7 +4,6 @@ package dev.stele.bench.load;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import dev.stele.bench.load.OpenLoop.Schedule;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -50,19 +49,6 @@ final class ScheduleTest {
   }
 
   @Test
-  void openLoopCatchesUpAndReturnsScheduledTimes() {
-    List<Long> due = new ArrayList<>();
-    long began = nanos.get();
-    OpenLoop loop =
-        new OpenLoop(100, nanos::get, (number, dueNanos) -> due.add((dueNanos - began) / MILLI));
-    loop.startWhatIsDue();
-    nanos.addAndGet(35 * MILLI);
-    loop.startWhatIsDue();
-    loop.startWhatIsDue();
-    assertThat(due).containsExactly(0L, 10L, 20L, 30L);
-  }
-
-  @Test
   void stallShowsInLatencyOfAllOperationsDueDuringIt() {
     Histogram latencies = stalled(new Pacer.Steady(1_000, nanos::get));
     // One call took 100 ms; the 99 that were due behind it waited for 99, 98, … 1 ms.
@@ -97,7 +83,7 @@ final class ScheduleTest {
 
   /** One client, whose first call takes 100 ms and whose others take no time. */
   private Histogram stalled(Pacer pacer) {
-    Meter meter = new Meter();
+    Meter meter = new Meter(false);
     meter.start(nanos.get());
     AtomicBoolean ended = new AtomicBoolean();
     CompletableFuture<Void> slow = new CompletableFuture<>();
@@ -115,7 +101,7 @@ final class ScheduleTest {
     LoopClient client =
         new LoopClient(
             setting,
-            () -> {
+            due -> {
               long number = calls.incrementAndGet();
               ended.set(number == 200);
               return number == 1 ? slow : CompletableFuture.completedFuture(null);
@@ -128,6 +114,6 @@ final class ScheduleTest {
       steady.tick();
     }
     assertThat(client.done()).isCompleted();
-    return meter.latencyMicros();
+    return meter.latencies().micros();
   }
 }

@@ -91,7 +91,8 @@ final class WatchRunTest {
   }
 
   private WatchRun watchRun(WatchOptions options, Duration drain) {
-    return new WatchRun(options, store, store, timer, new SteppedClock(timer), drain);
+    return new WatchRun(
+        options, store, store, new LoadRunner(timer, new SteppedClock(timer)), drain);
   }
 
   private static WatchOptions options(int watchers, int stalled, boolean ownKeys, long from) {

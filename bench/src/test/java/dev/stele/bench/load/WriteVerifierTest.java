@@ -85,7 +85,7 @@ final class WriteVerifierTest {
           @Override
           public void close() {}
         };
-    return new WriteVerifier(OPTIONS, List.of(store), timer, System::nanoTime)
+    return new WriteVerifier(OPTIONS, List.of(store), new LoadRunner(timer, System::nanoTime))
         .verify(1, Stream.generate(KeyWrites::new).limit(KEYS).toList());
   }
 }

@@ -1,9 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-/**
- * The systems of the comparison, each with its processes on loopback and its client. The clients
- * are equally simple, for a fair comparison.
- */
-@NullMarked
-package dev.stele.bench.compare.system;
-
-import org.jspecify.annotations.NullMarked;
