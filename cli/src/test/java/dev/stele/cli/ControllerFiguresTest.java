@@ -45,7 +45,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Measures what docs/internals/performance.md reports about controllers, and prints it. */
+/** Measures informer caches, reconciliation and controller failover, and prints the results. */
 @Tag("long")
 final class ControllerFiguresTest {
   private static final FactKind<String> THING = Kinds.json("thing");
