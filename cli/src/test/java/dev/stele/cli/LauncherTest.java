@@ -7,9 +7,13 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import javax.crypto.Cipher;
+import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -66,12 +70,61 @@ final class LauncherTest {
   }
 
   @Test
-  void nodeUsesOnlyTheC1CompilerByDefault() throws Exception {
-    assertThat(flags("server")).contains("-XX:TieredStopAtLevel=1");
+  void nodeCompilesCryptographyWithC2AndTheRestWithC1() throws Exception {
+    installDirectives();
+    ProcessBuilder jvm = new ProcessBuilder(System.getProperty("java.home") + "/bin/java");
+    jvm.command().addAll(flags("server").stream().takeWhile(flag -> !flag.equals("-cp")).toList());
+    jvm.command().addAll(List.of("-Xbatch", "-XX:+PrintCompilation", "-cp", "target/test-classes"));
+    jvm.command().add(Encryption.class.getName());
+    Process process = jvm.redirectErrorStream(true).start();
+    String log = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+
+    assertThat(process.waitFor()).isZero();
+    List<String> compiled = log.lines().toList();
+    assertThat(compiled)
+        .anyMatch(line -> line.matches(".* b +4 +com.sun.crypto.provider.GHASH::.*"));
+    assertThat(compiled).anyMatch(line -> line.matches(".* b +4 +.*SHA2::implCompress .*"));
+    assertThat(compiled).anyMatch(line -> line.matches(".* b +1 +java.lang.String::hashCode .*"));
+    assertThat(compiled)
+        .noneMatch(line -> line.matches(".* b +[234] +java.lang.String::hashCode .*"));
+  }
+
+  /** The launcher's thresholds would keep every method interpreted. */
+  @Test
+  void tierOptionOfTheUserReplacesTheDirectives() throws Exception {
+    installDirectives();
+    variables.put("STELE_JAVA_OPTS", "-XX:TieredStopAtLevel=1");
+
+    assertThat(flags("server")).noneMatch(flag -> flag.startsWith("-XX:Tier3"));
   }
 
   @Test
-  void aNodeUnderHeavyLoadIsCompiledThoroughly() throws Exception {
+  void initialHeapNeverExceedsTheUsersMaximum() throws Exception {
+    variables.put("STELE_JAVA_OPTS", "-Xmx64m");
+
+    assertThat(flags("server")).noneMatch(flag -> flag.startsWith("-Xms"));
+  }
+
+  private void installDirectives() throws IOException {
+    Path directives = Path.of("config", "compiler-directives.json");
+    Files.createDirectories(folder.resolve("config"));
+    Files.copy(Path.of("..").resolve(directives), folder.resolve(directives));
+  }
+
+  /** Does what TLS does. */
+  static final class Encryption {
+    public static void main(String[] arguments) throws GeneralSecurityException {
+      Cipher cipher = Cipher.getInstance("AES/GCM/NoPadding");
+      for (int i = 0; i < 100; i++) {
+        byte[] key = MessageDigest.getInstance("SHA-256").digest(new byte[i]);
+        cipher.init(Cipher.ENCRYPT_MODE, new SecretKeySpec(key, "AES"));
+        cipher.doFinal(new byte[1_024]);
+      }
+    }
+  }
+
+  @Test
+  void nodeUnderHeavyLoadUsesC2Everywhere() throws Exception {
     variables.put("STELE_SERVER_LOAD", "heavy");
     assertThat(flags("server")).noneMatch(flag -> flag.startsWith("-XX:TieredStopAtLevel"));
   }
