@@ -57,6 +57,14 @@ public interface Leadership {
         long commitIndex) {
       this(role, term, leader, ready, contactAgeMillis, commitIndex, contactAgeMillis);
     }
+
+    /**
+     * Whether calls that need a leader must fail. A brief election does not count: the clients of a
+     * dead leader reconnect during it, and Kubernetes lists everything again after a refused watch.
+     */
+    public boolean isLeaderless() {
+      return contactAgeMillis > 3_000;
+    }
   }
 
   /** Confirms that this node is still the leader. Any thread. */

@@ -68,6 +68,11 @@ public final class Call extends StageClock {
     return batchable;
   }
 
+  /** {@link Request#needsLeader} of the client's request. */
+  boolean needsLeader() {
+    return root.request.needsLeader();
+  }
+
   /** Where this call records its stages. */
   public StageClock stages() {
     return root;

@@ -188,6 +188,10 @@ public final class LeaderCall<R> implements Runnable {
    */
   void findLeaderAgain(String why) {
     call.stages().enter(Stage.FORWARD);
+    if (call.needsLeader() && context.leadership().standing().isLeaderless()) {
+      fail(Reason.NO_QUORUM, why);
+      return;
+    }
     retry.schedule(call, this, lookEvery, why).ifPresent(reason -> fail(Reason.NO_QUORUM, reason));
   }
 

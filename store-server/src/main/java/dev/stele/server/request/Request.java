@@ -12,6 +12,11 @@ public interface Request {
   /** The approximate size in bytes. */
   long bytes();
 
+  /** Whether the client prefers an error to waiting while this node has no leader. */
+  default boolean needsLeader() {
+    return false;
+  }
+
   /**
    * Sends the request of {@code call} to {@code node}, marked as forwarded and with its caller.
    * Never blocks. The future always completes, and never exceptionally.

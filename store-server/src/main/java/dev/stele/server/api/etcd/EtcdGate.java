@@ -26,19 +26,11 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import io.grpc.Status;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /** Holds back or refuses etcd calls until the store can serve them, and honors hasleader. */
 public final class EtcdGate implements ServerInterceptor {
-  /** Whether the current call asked to be refused, or ended, while there is no leader. */
-  public static final Context.Key<Boolean> NEEDS_LEADER =
-      Context.keyWithDefault("etcd-needs-leader", false);
-
-  /** A node that has not heard from its leader for this long has none. */
-  private static final Duration MAX_CONTACT_AGE = Duration.ofSeconds(3);
-
   private static final Metadata.Key<String> HAS_LEADER =
       Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
 
@@ -54,24 +46,14 @@ public final class EtcdGate implements ServerInterceptor {
 
   /** The leader, unless this node knows none or has lost contact with it. */
   public static Optional<String> leader(Leadership.Standing standing) {
-    return standing
-        .leader()
-        .filter(id -> standing.contactAgeMillis() <= MAX_CONTACT_AGE.toMillis());
-  }
-
-  /**
-   * Whether calls with hasleader must fail. A brief election does not count: the clients of a dead
-   * leader reconnect during it, and Kubernetes lists everything again after a refused watch.
-   */
-  public static boolean isLeaderless(Leadership.Standing standing) {
-    return standing.contactAgeMillis() > MAX_CONTACT_AGE.toMillis();
+    return standing.leader().filter(id -> !standing.isLeaderless());
   }
 
   @Override
   public <Q, R> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
     boolean needsLeader = "true".equals(headers.get(HAS_LEADER));
-    if (needsLeader && isLeaderless(context.leadership().standing())) {
+    if (needsLeader && context.leadership().standing().isLeaderless()) {
       return refuse(call, EtcdError.NO_LEADER.failure());
     }
     return WaitingCall.after(
@@ -83,7 +65,7 @@ public final class EtcdGate implements ServerInterceptor {
           }
           return needsLeader
               ? Contexts.interceptCall(
-                  Context.current().withValue(NEEDS_LEADER, true), call, headers, next)
+                  Context.current().withValue(CallRuntime.NEEDS_LEADER, true), call, headers, next)
               : next.startCall(call, headers);
         });
   }

@@ -62,7 +62,7 @@ final class EtcdKeepAlives implements StreamMethod<LeaseKeepAliveRequest> {
   /** Used only on the event loop of its connection. */
   private final class Renewals implements RequestListener<LeaseKeepAliveRequest> {
     private final Source source = CallRuntime.SOURCE.get();
-    private final boolean needsLeader = EtcdGate.NEEDS_LEADER.get();
+    private final boolean needsLeader = CallRuntime.NEEDS_LEADER.get();
     private final ResponseStream responses;
     private final Queue<CompletableFuture<CallResult<LeaseKeepAliveResponse>>> unanswered =
         new ArrayDeque<>();
@@ -103,8 +103,7 @@ final class EtcdKeepAlives implements StreamMethod<LeaseKeepAliveRequest> {
           responses.send(List.of(Bytes.wrap(given.message().toByteArray())));
           responses.answered(1);
         } else if (result instanceof CallResult.Failed<LeaseKeepAliveResponse> failed) {
-          boolean isLeaderless =
-              needsLeader && EtcdGate.isLeaderless(context.leadership().standing());
+          boolean isLeaderless = needsLeader && context.leadership().standing().isLeaderless();
           responses.fail(isLeaderless ? EtcdError.NO_LEADER.failure() : failed.failure());
         }
       }

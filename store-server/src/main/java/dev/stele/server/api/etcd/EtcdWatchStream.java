@@ -57,7 +57,7 @@ final class EtcdWatchStream implements RequestListener<WatchRequest>, WatchSink 
   private final EtcdHeaders headers;
   private final long progressMillis;
   private final Source source = CallRuntime.SOURCE.get();
-  private final boolean needsLeader = EtcdGate.NEEDS_LEADER.get();
+  private final boolean needsLeader = CallRuntime.NEEDS_LEADER.get();
   private final ResponseStream responses;
   private final WatchOutbox outbox;
   private final Map<Long, Watch> byId = new HashMap<>();

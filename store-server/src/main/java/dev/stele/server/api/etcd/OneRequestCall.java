@@ -26,7 +26,7 @@ import java.util.function.Supplier;
  */
 public abstract class OneRequestCall<Q extends Message> implements RequestListener<Q> {
   public final Source source = CallRuntime.SOURCE.get();
-  public final boolean needsLeader = EtcdGate.NEEDS_LEADER.get();
+  public final boolean needsLeader = CallRuntime.NEEDS_LEADER.get();
   public final ResponseStream responses;
   final CallRuntime runtime;
   private boolean begun;

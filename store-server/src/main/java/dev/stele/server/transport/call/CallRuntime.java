@@ -21,6 +21,10 @@ public record CallRuntime(
   /** Set for every call before its handler runs. */
   public static final Context.Key<Source> SOURCE = Context.key("stele-source");
 
+  /** Whether the current call asked to be refused, or ended, while there is no leader. */
+  public static final Context.Key<Boolean> NEEDS_LEADER =
+      Context.keyWithDefault("stele-needs-leader", false);
+
   /** The account of the current call. */
   public static final Context.Key<Account> MEMORY =
       Context.keyWithDefault("stele-memory", Account.UNTRACKED);

@@ -202,6 +202,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
     private final CallControl control;
     private final byte[] request;
     private final Call call;
+    private final boolean needsLeader = CallRuntime.NEEDS_LEADER.get();
     private volatile @Nullable PieceWriter writer;
     private boolean timed = true;
 
@@ -224,6 +225,11 @@ public final class UnaryCall<Q extends Message, R extends Message>
       this.control = control;
       this.request = request;
       call = new Call(source, this, deadlineNanos, runtime.ticker());
+    }
+
+    @Override
+    public boolean needsLeader() {
+      return needsLeader;
     }
 
     void begin(long beganNanos, @Nullable String traceparent) {

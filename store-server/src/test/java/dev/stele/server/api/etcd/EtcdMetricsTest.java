@@ -119,13 +119,12 @@ final class EtcdMetricsTest {
                   .containsEntry("etcd_server_has_leader", 0.0)
                   .containsEntry("etcd_server_is_leader", 0.0));
       etcd.with("hasleader", "true");
-      // A put that arrives just after the leader was lost waits for the next one until its
-      // deadline.
+      // This put arrives before the node counts as leaderless, and must not wait for its deadline.
       PutRequest put = PutRequest.newBuilder().setKey(EtcdCaller.bytes("a")).build();
-      eventually(
-          () ->
-              assertThatThrownBy(() -> etcd.kv().withDeadlineAfter(1, TimeUnit.SECONDS).put(put))
-                  .hasMessageContaining("UNAVAILABLE: etcdserver: no leader"));
+      long began = System.nanoTime();
+      assertThatThrownBy(() -> etcd.kv().withDeadlineAfter(60, TimeUnit.SECONDS).put(put))
+          .hasMessageContaining("UNAVAILABLE: etcdserver: no leader");
+      assertThat(Duration.ofNanos(System.nanoTime() - began)).isLessThan(Duration.ofSeconds(30));
       awaitPositive(
           cluster,
           "etcd_server_proposals_failed_total",

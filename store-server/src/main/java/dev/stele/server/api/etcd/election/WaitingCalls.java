@@ -2,7 +2,6 @@
 package dev.stele.server.api.etcd.election;
 
 import dev.stele.server.api.etcd.EtcdError;
-import dev.stele.server.api.etcd.EtcdGate;
 import dev.stele.server.api.etcd.EtcdStreams;
 import dev.stele.server.api.etcd.OneRequestCall;
 import dev.stele.server.core.model.KeyRange;
@@ -71,7 +70,7 @@ public final class WaitingCalls {
 
   /** Runs {@code step} again soon if {@code failure} is transient. Otherwise fails the call. */
   void retryOrFail(OneRequestCall<?> call, Failure failure, Runnable step) {
-    if (call.needsLeader && EtcdGate.isLeaderless(context.leadership().standing())) {
+    if (call.needsLeader && context.leadership().standing().isLeaderless()) {
       call.fail(EtcdError.NO_LEADER.failure());
     } else if (!retry(call, failure, step)) {
       call.fail(failure);
