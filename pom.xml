@@ -81,6 +81,7 @@
     <grpc.version>1.85.1</grpc.version>
     <protobuf.version>4.36.2</protobuf.version>
     <google-common-protos.version>2.79.0</google-common-protos.version>
+    <jagged.version>1.0.0</jagged.version>
     <zstd-jni.version>1.5.7-28</zstd-jni.version>
     <!-- Of later ones not every part is published. -->
     <aws-sdk.version>2.59.7</aws-sdk.version>
@@ -302,6 +303,11 @@
       </dependency>
 
       <!-- Libraries -->
+      <dependency>
+        <groupId>com.exceptionfactory.jagged</groupId>
+        <artifactId>jagged-x25519</artifactId>
+        <version>${jagged.version}</version>
+      </dependency>
       <dependency>
         <groupId>com.github.luben</groupId>
         <artifactId>zstd-jni</artifactId>

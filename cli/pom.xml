@@ -29,6 +29,12 @@
       <artifactId>stele-client</artifactId>
       <classifier>plain</classifier>
     </dependency>
+    <!-- For encrypted snapshots. -->
+    <dependency>
+      <groupId>com.exceptionfactory.jagged</groupId>
+      <artifactId>jagged-x25519</artifactId>
+      <scope>runtime</scope>
+    </dependency>
     <!-- For snapshots in an object store. -->
     <dependency>
       <groupId>software.amazon.awssdk</groupId>

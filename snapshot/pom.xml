@@ -42,6 +42,12 @@
       <artifactId>s3</artifactId>
       <optional>true</optional>
     </dependency>
+    <!-- Only for encrypted snapshots. -->
+    <dependency>
+      <groupId>com.exceptionfactory.jagged</groupId>
+      <artifactId>jagged-x25519</artifactId>
+      <optional>true</optional>
+    </dependency>
 
     <dependency>
       <groupId>org.junit.jupiter</groupId>

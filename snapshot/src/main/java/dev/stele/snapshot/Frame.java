@@ -153,6 +153,12 @@ record Frame(long offset, long snapshot, Type type, int number, int plainLength,
       if (preface.length == 0) {
         throw new SnapshotException(Problem.EMPTY, 0, "the file is empty");
       }
+      if (Identities.isEncrypted(preface)) {
+        throw new SnapshotException(
+            Problem.ENCRYPTED,
+            0,
+            "the file is encrypted with age, and no identity was given: add --identity FILE");
+      }
       int magic = Math.min(preface.length, SnapshotWriter.MAGIC.length);
       if (!Arrays.equals(preface, 0, magic, SnapshotWriter.MAGIC, 0, magic)) {
         throw new SnapshotException(Problem.FOREIGN, 0, "not a Stele snapshot");

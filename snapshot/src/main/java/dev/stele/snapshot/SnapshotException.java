@@ -11,7 +11,7 @@ public final class SnapshotException extends IOException {
   private final long offset;
 
   public SnapshotException(Problem problem, long offset, String message) {
-    super(message + ", at byte " + offset);
+    super(problem == Problem.ENCRYPTED ? message : message + ", at byte " + offset);
     this.problem = problem;
     this.offset = offset;
   }
@@ -29,7 +29,9 @@ public final class SnapshotException extends IOException {
     /** Some bytes have changed since the file was written. */
     DAMAGED,
     /** A part of the file is missing, out of order, or from another snapshot. */
-    MIXED
+    MIXED,
+    /** The file is encrypted, and no matching {@link Identities identity} was given. */
+    ENCRYPTED
   }
 
   public Problem problem() {

@@ -6,6 +6,7 @@ import dev.stele.snapshot.Frame.FrameReader;
 import dev.stele.snapshot.SnapshotException.Problem;
 import dev.stele.snapshot.Verification.Damage;
 import java.io.BufferedInputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -23,6 +24,7 @@ public final class SnapshotVerifier {
   private static final int BUFFER_BYTES = 256 << 10;
 
   private final Path file;
+  private final Identities identities;
   private final LongConsumer progress;
   private final List<Damage> damages = new ArrayList<>();
   private Optional<SnapshotHeader> header = Optional.empty();
@@ -37,7 +39,8 @@ public final class SnapshotVerifier {
   /** Whether the last block could not be read, so that any block may come next. */
   private boolean torn;
 
-  private SnapshotVerifier(Path file, LongConsumer progress) {
+  private SnapshotVerifier(Path file, Identities identities, LongConsumer progress) {
+    this.identities = identities;
     this.file = file;
     this.progress = progress;
   }
@@ -50,7 +53,13 @@ public final class SnapshotVerifier {
    *     exception
    */
   public static Verification verify(Path file, LongConsumer progress) throws IOException {
-    SnapshotVerifier verifier = new SnapshotVerifier(file, progress);
+    return verify(file, Identities.NONE, progress);
+  }
+
+  /** The same for a file that may be encrypted. Nothing after a damaged age chunk is checked. */
+  public static Verification verify(Path file, Identities identities, LongConsumer progress)
+      throws IOException {
+    SnapshotVerifier verifier = new SnapshotVerifier(file, identities, progress);
     verifier.run();
     return new Verification(
         verifier.header, verifier.facts, Files.size(file), verifier.sha256, verifier.damages);
@@ -58,7 +67,7 @@ public final class SnapshotVerifier {
 
   private void run() throws IOException {
     long from;
-    try (InputStream stream = Files.newInputStream(file)) {
+    try (InputStream stream = identities.open(file)) {
       FrameReader in = new FrameReader(new BufferedInputStream(stream, BUFFER_BYTES), 0);
       begin(in);
       from = blocks(in);
@@ -164,15 +173,17 @@ public final class SnapshotVerifier {
     if (from >= Files.size(file)) {
       return 0;
     }
-    try (InputStream stream = Files.newInputStream(file)) {
+    try (InputStream stream = identities.open(file)) {
       stream.skipNBytes(from);
       long distance = distance(new BufferedInputStream(stream, BUFFER_BYTES));
       return distance < 0 ? 0 : readOnAt(from + distance);
+    } catch (SnapshotException | EOFException plaintextEnds) {
+      return 0;
     }
   }
 
   private long readOnAt(long at) throws IOException {
-    try (InputStream stream = Files.newInputStream(file)) {
+    try (InputStream stream = identities.open(file)) {
       stream.skipNBytes(at);
       return blocks(new FrameReader(new BufferedInputStream(stream, BUFFER_BYTES), at));
     }

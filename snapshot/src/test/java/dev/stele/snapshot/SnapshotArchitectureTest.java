@@ -14,6 +14,15 @@ final class SnapshotArchitectureTest {
   private static final String OBJECT_STORES = "dev.stele.snapshot.place.s3..";
 
   @ArchTest
+  static final ArchRule only_one_class_needs_the_optional_age_library =
+      noClasses()
+          .that()
+          .doNotBelongToAnyOf(Age.class)
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage("com.exceptionfactory..");
+
+  @ArchTest
   static final ArchRule only_places_in_object_stores_need_the_sdk =
       noClasses()
           .that()

@@ -10,6 +10,7 @@ import dev.stele.cli.OutputCommand;
 import dev.stele.cli.Require;
 import dev.stele.cli.StoreOptions;
 import dev.stele.cli.auth.FirstGrants;
+import dev.stele.cli.command.snapshot.IdentityOption;
 import dev.stele.cli.command.snapshot.RestoreWithProgress;
 import dev.stele.cli.command.snapshot.SnapshotRestoreCommand;
 import dev.stele.cli.dev.DevCluster.DevDirectory;
@@ -33,6 +34,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code stele dev}. */
@@ -110,6 +112,8 @@ public final class DevCommand extends OutputCommand {
               + " snapshot restore --help'.")
   private @Nullable Path restore;
 
+  @Mixin private IdentityOption identity = new IdentityOption();
+
   @Option(names = "--stop", description = "Stop the cluster's processes.")
   private boolean stop;
 
@@ -185,7 +189,7 @@ public final class DevCommand extends OutputCommand {
       return null;
     }
     Path snapshot = FileArguments.readable(terminal(), "--restore", restore, Long.MAX_VALUE);
-    RestoreWithProgress.check(snapshot);
+    RestoreWithProgress.check(snapshot, identity.read(terminal()));
     return snapshot;
   }
 
@@ -367,7 +371,7 @@ public final class DevCommand extends OutputCommand {
   /** Restores every node's data from a snapshot. */
   private void restoreNodes(DevPlan plan, Path snapshot) throws IOException {
     plan.saveNodes();
-    RestoreWithProgress restorer = new RestoreWithProgress(terminal());
+    RestoreWithProgress restorer = new RestoreWithProgress(terminal(), identity.read(terminal()));
     Optional<String> permissions = Optional.empty();
     for (DevNode node : plan.all()) {
       StoreConfig config = ConfigLoader.load(ConfigSources.none().withFile(node.config())).config();

@@ -9,6 +9,7 @@ import dev.stele.cli.etcd.ImportFile.Imported;
 import dev.stele.client.error.Reason;
 import dev.stele.proto.etcd.KeyValue;
 import dev.stele.snapshot.FileAccess;
+import dev.stele.snapshot.Recipients;
 import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -33,16 +34,18 @@ final class EtcdImport {
   private final EtcdSource source;
   private final LocalCopy copy;
   private final Terminal terminal;
+  private final Recipients recipients;
 
   /** A client wrote while the file was being written, which abandons that file. */
   private static final class WritesResumedException extends IOException {
     private static final long serialVersionUID = 1;
   }
 
-  EtcdImport(EtcdSource source, LocalCopy copy, Terminal terminal) {
+  EtcdImport(EtcdSource source, LocalCopy copy, Terminal terminal, Recipients recipients) {
     this.source = source;
     this.copy = copy;
     this.terminal = terminal;
+    this.recipients = recipients;
   }
 
   /** Creates {@code file}, which exists only if this returns. */
@@ -111,14 +114,15 @@ final class EtcdImport {
     return WholeFile.write(
         file,
         Optional.of(FileAccess.OWNER_ONLY),
-        out -> {
-          try {
-            return write(out, feed);
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new InterruptedIOException("the import was interrupted");
-          }
-        });
+        recipients.encrypting(
+            out -> {
+              try {
+                return write(out, feed);
+              } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new InterruptedIOException("the import was interrupted");
+              }
+            }));
   }
 
   private Imported write(OutputStream out, ChangeFeed feed)

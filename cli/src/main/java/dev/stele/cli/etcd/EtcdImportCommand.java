@@ -6,6 +6,7 @@ import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.OutputCommand;
+import dev.stele.cli.command.snapshot.RecipientOption;
 import dev.stele.cli.etcd.ImportFile.Imported;
 import dev.stele.cli.output.Json;
 import dev.stele.snapshot.WholeFile;
@@ -68,12 +69,15 @@ public final class EtcdImportCommand extends OutputCommand {
       description = "Fail if writes continue this long after the first copy (default: 30m).")
   private Duration wait = Duration.ofMinutes(30);
 
+  @Mixin private RecipientOption recipients = new RecipientOption();
+
   @Override
   public Integer call() throws IOException, InterruptedException {
     if (snapshot == null ? !etcd.hasUrl() : etcd.isUsed()) {
       throw CliException.badInput(
           "--from", "give either --from with its connection options, or --from-snapshot");
     }
+    recipients.parse();
     Path target = target();
     Imported imported = snapshot == null ? copy(target) : convert(snapshot, target);
     if (imported.keysWithMissingLease() > 0) {
@@ -88,7 +92,8 @@ public final class EtcdImportCommand extends OutputCommand {
   private Imported copy(Path target) throws IOException, InterruptedException {
     try (EtcdSource source = etcd.connect(terminal())) {
       try (LocalCopy copy = new LocalCopy(target.getParent(), LocalCopy.BUFFER_BYTES)) {
-        return new EtcdImport(source, copy, terminal()).run(target, quietPeriod, wait);
+        return new EtcdImport(source, copy, terminal(), recipients.parse())
+            .run(target, quietPeriod, wait);
       } catch (IOException e) {
         throw CliException.file(target, e);
       }
@@ -98,7 +103,7 @@ public final class EtcdImportCommand extends OutputCommand {
   private Imported convert(Path given, Path target) throws InterruptedException {
     Path source = FileArguments.readable(terminal(), "--from-snapshot", given, Long.MAX_VALUE);
     try {
-      return SnapshotImport.run(terminal(), source, target);
+      return SnapshotImport.run(terminal(), source, target, recipients.parse());
     } catch (IOException e) {
       throw CliException.file(target, e);
     }

@@ -8,6 +8,7 @@ import dev.stele.server.api.etcd.member.PeerUrl;
 import dev.stele.server.api.etcd.snapshot.EtcdSnapshotReader;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.common.DurableFiles;
+import dev.stele.snapshot.Recipients;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -92,7 +93,7 @@ final class RestoredDirectory {
       // Every member must derive the same ids from its own copy.
       String seed = "restored at " + database.revision() + " with " + members;
       UUID cluster = UUID.nameUUIDFromBytes(seed.getBytes(StandardCharsets.UTF_8));
-      SnapshotImport.convert(terminal, database, cluster, progress, target);
+      SnapshotImport.convert(terminal, database, cluster, progress, target, Recipients.NONE);
       PeerUrl own = settings.peerUrl();
       return EtcdMember.founder(own, members.size() == 1 ? List.of(own) : members, seed);
     }

@@ -9,6 +9,7 @@ import dev.stele.proto.etcd.KeyValue;
 import dev.stele.server.api.etcd.snapshot.EtcdSnapshotReader;
 import dev.stele.server.api.etcd.snapshot.KeyEntry;
 import dev.stele.snapshot.FileAccess;
+import dev.stele.snapshot.Recipients;
 import dev.stele.snapshot.SnapshotException;
 import dev.stele.snapshot.WholeFile;
 import java.io.IOException;
@@ -31,14 +32,19 @@ final class SnapshotImport {
   private SnapshotImport() {}
 
   /** Creates {@code target}, which exists only if this returns. */
-  static Imported run(Terminal terminal, Path source, Path target)
+  static Imported run(Terminal terminal, Path source, Path target, Recipients recipients)
       throws IOException, InterruptedException {
     try (FileChannel file = FileChannel.open(source);
         FactProgress progress = new FactProgress(terminal);
         EtcdSnapshotReader snapshot =
             EtcdSnapshotReader.open(file, target.getParent(), shown(progress))) {
       return convert(
-          terminal, snapshot, UUID.nameUUIDFromBytes(snapshot.checksum()), progress, target);
+          terminal,
+          snapshot,
+          UUID.nameUUIDFromBytes(snapshot.checksum()),
+          progress,
+          target,
+          recipients);
     } catch (SnapshotException e) {
       throw CliException.badInput("--from-snapshot", String.valueOf(e.getMessage()))
           .withAdvice("No file was created. Use a complete file from 'etcdctl snapshot save'.");
@@ -51,7 +57,8 @@ final class SnapshotImport {
       EtcdSnapshotReader snapshot,
       UUID cluster,
       FactProgress progress,
-      Path target)
+      Path target,
+      Recipients recipients)
       throws IOException, InterruptedException {
     long keys =
         ImportLimits.require(
@@ -61,15 +68,16 @@ final class SnapshotImport {
         WholeFile.write(
             target,
             Optional.of(FileAccess.OWNER_ONLY),
-            out ->
-                write(
-                    snapshot,
-                    cluster,
-                    entries(
+            recipients.encrypting(
+                out ->
+                    write(
                         snapshot,
-                        progress,
-                        "converted %,d of " + String.format(Locale.ROOT, "%,d keys", keys)),
-                    out));
+                        cluster,
+                        entries(
+                            snapshot,
+                            progress,
+                            "converted %,d of " + String.format(Locale.ROOT, "%,d keys", keys)),
+                        out)));
     if (snapshot.users() > 0) {
       terminal.note(
           "warning: the snapshot has "

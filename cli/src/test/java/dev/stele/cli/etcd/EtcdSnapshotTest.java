@@ -123,6 +123,14 @@ final class EtcdSnapshotTest {
     }
     Path converted = convert(fromEtcd, "one.snapshot");
     assertThat(convert(fromEtcd, "two.snapshot")).hasSameBinaryContentAs(converted);
+    Path encrypted = folder.resolve("three.age");
+    new ImportRun(encrypted)
+        .with(
+            "--from-snapshot",
+            fromEtcd.toString(),
+            "--recipient",
+            "age1dhy37s6hnnrk8jzh7lwzlvmcy4eg34hhgwvu842kntmq34mwnpuqdj57wp");
+    assertThat(encrypted).content(StandardCharsets.ISO_8859_1).startsWith("age-encryption.org/v1");
 
     List<KeyValue> written;
     long revision;

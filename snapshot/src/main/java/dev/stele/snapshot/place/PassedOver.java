@@ -23,7 +23,7 @@ public record PassedOver(Optional<PublishedSnapshot> snapshot, Why why, String m
     MISTAKEN,
     /** The caller's filter rejected it. */
     UNWANTED,
-    /** The place failed. */
+    /** The place failed, or the file is encrypted and no identity matches. */
     UNREADABLE,
     /** The download was too slow. */
     SLOW

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot.place;
 
+import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.place.s3.S3Location;
 import dev.stele.snapshot.place.s3.S3Place;
 import java.net.URI;
@@ -14,6 +15,11 @@ public final class SnapshotPlaces {
   private static final Pattern SCHEME = Pattern.compile("([A-Za-z][A-Za-z0-9+.-]+):.*");
 
   private SnapshotPlaces() {}
+
+  /** Returns {@code place} with its encrypted snapshots readable. Closing the result closes it. */
+  public static SnapshotPlace decrypting(SnapshotPlace place, Identities identities) {
+    return new DecryptingPlace(place, identities);
+  }
 
   /**
    * Opens a directory ({@code /backups/stele}, {@code file:/backups/stele}) or a bucket ({@code

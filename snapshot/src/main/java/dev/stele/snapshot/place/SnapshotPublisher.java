@@ -340,7 +340,7 @@ public final class SnapshotPublisher {
     }
 
     private Content check() throws IOException {
-      try (SnapshotReader reader = SnapshotReader.open(file)) {
+      try (SnapshotReader reader = new SnapshotReader(source.identities().open(file))) {
         return VerifyingStream.read(reader);
       }
     }
@@ -369,7 +369,11 @@ public final class SnapshotPublisher {
       try {
         Content there =
             VerifyingStream.copy(
-                place, snapshot, OutputStream.nullOutputStream(), header -> true, nanoTime);
+                new DecryptingPlace(place, source.identities()),
+                snapshot,
+                OutputStream.nullOutputStream(),
+                header -> true,
+                nanoTime);
         if (!there.equals(taken)) {
           throw new IOException("it differs from the uploaded snapshot");
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.snapshot.place;
 
+import dev.stele.snapshot.Identities;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -11,4 +12,11 @@ public interface SnapshotSource {
 
   /** Writes a snapshot to {@code file}, and replaces the file if it exists. */
   void saveTo(Path file) throws IOException;
+
+  /**
+   * What decrypts the file that {@link #saveTo} wrote last, so that the publisher can verify it.
+   */
+  default Identities identities() {
+    return Identities.NONE;
+  }
 }

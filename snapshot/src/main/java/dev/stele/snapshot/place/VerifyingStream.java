@@ -146,7 +146,11 @@ final class VerifyingStream extends FilterInputStream {
 
     private static Why reason(IOException failure) {
       if (failure instanceof SnapshotException wrong) {
-        return wrong.problem() == SnapshotException.Problem.NEWER ? Why.NEWER_FORMAT : Why.DAMAGED;
+        return switch (wrong.problem()) {
+          case NEWER -> Why.NEWER_FORMAT;
+          case ENCRYPTED -> Why.UNREADABLE;
+          default -> Why.DAMAGED;
+        };
       }
       return failure instanceof NoSuchFileException ? Why.MISSING : Why.UNREADABLE;
     }

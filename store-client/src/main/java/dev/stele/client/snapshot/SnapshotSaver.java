@@ -12,6 +12,7 @@ import dev.stele.client.StoreClient;
 import dev.stele.client.error.CompactedException;
 import dev.stele.client.error.ForbiddenException;
 import dev.stele.client.error.SteleException;
+import dev.stele.snapshot.Recipients;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
 import dev.stele.snapshot.SnapshotLease;
@@ -58,18 +59,21 @@ public final class SnapshotSaver {
   private final List<String> kinds;
   private final LongConsumer progress;
   private final Supplier<Instant> wallClock;
+  private final Recipients recipients;
 
   private SnapshotSaver(
       StoreClient store,
       ReadMode mode,
       List<String> kinds,
       LongConsumer progress,
-      Supplier<Instant> wallClock) {
+      Supplier<Instant> wallClock,
+      Recipients recipients) {
     this.store = store;
     this.mode = mode;
     this.kinds = kinds;
     this.progress = progress;
     this.wallClock = wallClock;
+    this.recipients = recipients;
   }
 
   /**
@@ -77,7 +81,8 @@ public final class SnapshotSaver {
    * caller needs the role {@code backup} or {@code admin} in mode {@code enforce}.
    */
   public static SnapshotSaver of(StoreClient store) {
-    return new SnapshotSaver(store, ReadMode.linearizable(), List.of(), facts -> {}, Instant::now);
+    return new SnapshotSaver(
+        store, ReadMode.linearizable(), List.of(), facts -> {}, Instant::now, Recipients.NONE);
   }
 
   /**
@@ -85,7 +90,7 @@ public final class SnapshotSaver {
    * have acknowledged may be missing.
    */
   public SnapshotSaver local() {
-    return new SnapshotSaver(store, ReadMode.local(), kinds, progress, wallClock);
+    return new SnapshotSaver(store, ReadMode.local(), kinds, progress, wallClock, recipients);
   }
 
   /** Saves only these kinds; none: all of them. */
@@ -93,17 +98,22 @@ public final class SnapshotSaver {
     // Sort in key order, which includes the slash after the kind.
     List<String> sorted =
         Stream.of(names).distinct().sorted(Comparator.comparing(name -> name + "/")).toList();
-    return new SnapshotSaver(store, mode, sorted, progress, wallClock);
+    return new SnapshotSaver(store, mode, sorted, progress, wallClock, recipients);
   }
 
   /** Periodically reports the number of written facts to {@code listener}. */
   public SnapshotSaver progress(LongConsumer listener) {
-    return new SnapshotSaver(store, mode, kinds, listener, wallClock);
+    return new SnapshotSaver(store, mode, kinds, listener, wallClock, recipients);
+  }
+
+  /** Encrypts the snapshot as it is written. The returned summary describes the plaintext. */
+  public SnapshotSaver encryptedTo(Recipients keys) {
+    return new SnapshotSaver(store, mode, kinds, progress, wallClock, keys);
   }
 
   /** Uses another clock for {@link SnapshotHeader#takenAt}. */
   public SnapshotSaver wallClock(Supplier<Instant> clock) {
-    return new SnapshotSaver(store, mode, kinds, progress, clock);
+    return new SnapshotSaver(store, mode, kinds, progress, clock, recipients);
   }
 
   /**
@@ -134,7 +144,7 @@ public final class SnapshotSaver {
    */
   public Saved save(OutputStream out) throws IOException {
     try {
-      return copy(out);
+      return recipients.encrypting(this::copy).writeTo(out);
     } catch (ForbiddenException refused) {
       String message = String.valueOf(refused.getMessage());
       if (!kinds.isEmpty() || !message.contains(" may not ")) {

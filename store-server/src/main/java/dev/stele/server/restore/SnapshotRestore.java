@@ -38,6 +38,7 @@ import dev.stele.server.request.RefusedException;
 import dev.stele.server.storage.RocksStateStore;
 import dev.stele.server.storage.StorageSettings;
 import dev.stele.server.storage.StoreBuilder;
+import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.SnapshotException;
 import dev.stele.snapshot.SnapshotFact;
 import dev.stele.snapshot.SnapshotHeader;
@@ -88,7 +89,13 @@ public final class SnapshotRestore implements AutoCloseable {
    *     level, or if {@code epoch} is not later than its own
    */
   public static SnapshotRestore open(Path file, OptionalLong epoch) throws IOException {
-    SnapshotReader reader = SnapshotReader.open(file);
+    return open(file, Identities.NONE, epoch);
+  }
+
+  /** The same for a file that may be encrypted. */
+  public static SnapshotRestore open(Path file, Identities identities, OptionalLong epoch)
+      throws IOException {
+    SnapshotReader reader = new SnapshotReader(identities.open(file));
     try {
       SnapshotHeader header = reader.header();
       requireRestorable(header);

@@ -13,6 +13,7 @@ import dev.stele.cli.command.TlsCheck;
 import dev.stele.cli.command.replica.ReplicaOutput.FileTarget;
 import dev.stele.cli.command.replica.ReplicaOutput.ReplicaJson;
 import dev.stele.cli.command.replica.ReplicaOutput.StreamTarget;
+import dev.stele.cli.command.snapshot.IdentityOption;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.Printable;
 import dev.stele.client.Keys;
@@ -23,6 +24,7 @@ import dev.stele.client.replica.Replica;
 import dev.stele.client.replica.ReplicaBuilder;
 import dev.stele.client.replica.ReplicaView;
 import dev.stele.client.replica.Verdict;
+import dev.stele.snapshot.Identities;
 import dev.stele.snapshot.WholeFile;
 import dev.stele.snapshot.place.SnapshotPlace;
 import dev.stele.snapshot.place.SnapshotPlaces;
@@ -43,6 +45,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code stele replica run}. */
@@ -122,6 +125,8 @@ public final class ReplicaRunCommand extends StoreCommand {
           "Start from the newest snapshot published in this directory or"
               + " s3://bucket/prefix, instead of loading all facts from the store.")
   private @Nullable String from;
+
+  @Mixin private IdentityOption identity = new IdentityOption();
 
   @Option(
       names = "--cache",
@@ -242,8 +247,9 @@ public final class ReplicaRunCommand extends StoreCommand {
   }
 
   private @Nullable SnapshotPlace place() {
+    Identities identities = identity.read(terminal());
     try {
-      return from == null ? null : SnapshotPlaces.open(from);
+      return from == null ? null : SnapshotPlaces.decrypting(SnapshotPlaces.open(from), identities);
     } catch (IllegalArgumentException | IllegalStateException none) {
       throw CliException.badInput("--from", String.valueOf(none.getMessage()));
     }

@@ -7,6 +7,7 @@ import dev.stele.server.boot.DataRestore;
 import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.restore.SnapshotRestore;
 import dev.stele.server.restore.SnapshotRestore.Restored;
+import dev.stele.snapshot.Identities;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,9 +16,15 @@ import java.util.OptionalLong;
 /** Restores a node from a file, and shows the progress. */
 public final class RestoreWithProgress {
   private final Terminal terminal;
+  private final Identities identities;
 
   public RestoreWithProgress(Terminal terminal) {
+    this(terminal, Identities.NONE);
+  }
+
+  public RestoreWithProgress(Terminal terminal, Identities identities) {
     this.terminal = terminal;
+    this.identities = identities;
   }
 
   /**
@@ -25,8 +32,8 @@ public final class RestoreWithProgress {
    *
    * @throws IOException if that shows that the file cannot be restored
    */
-  public static void check(Path file) throws IOException {
-    SnapshotRestore.open(file, OptionalLong.empty()).close();
+  public static void check(Path file, Identities identities) throws IOException {
+    SnapshotRestore.open(file, identities, OptionalLong.empty()).close();
   }
 
   /**
@@ -39,7 +46,7 @@ public final class RestoreWithProgress {
     long size = Math.max(1, Files.size(file));
     ProgressLine progress = new ProgressLine(terminal.err(), terminal.interactive());
     String node = config.node().id();
-    try (SnapshotRestore snapshot = SnapshotRestore.open(file, epoch)) {
+    try (SnapshotRestore snapshot = SnapshotRestore.open(file, identities, epoch)) {
       return DataRestore.run(
           snapshot,
           config,

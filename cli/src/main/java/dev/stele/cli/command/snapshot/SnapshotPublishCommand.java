@@ -15,6 +15,8 @@ import dev.stele.client.error.Reason;
 import dev.stele.client.error.SteleException;
 import dev.stele.client.error.WrongEpochException;
 import dev.stele.client.snapshot.SnapshotSaver;
+import dev.stele.snapshot.Identities;
+import dev.stele.snapshot.Recipients;
 import dev.stele.snapshot.place.PublisherEvent;
 import dev.stele.snapshot.place.PublisherEvent.Published;
 import dev.stele.snapshot.place.PublisherLock;
@@ -115,11 +117,14 @@ public final class SnapshotPublishCommand extends StoreCommand {
               + " endpoints.")
   private @Nullable String lease;
 
+  @Mixin private RecipientOption recipients = new RecipientOption();
+
   private @Nullable PublisherPlan plan;
 
   @Override
   protected void prepare() {
     plan = new PublisherPlan(every(), afterRevisions(), retention());
+    recipients.parse();
     place.open(terminal()).close();
   }
 
@@ -163,7 +168,7 @@ public final class SnapshotPublishCommand extends StoreCommand {
       try (PublisherLease lock = new PublisherLease(client, name)) {
         SnapshotPublisher publisher =
             new SnapshotPublisher(
-                new StoreSource(client, kinds),
+                new StoreSource(client, kinds, recipients.parse()),
                 opened,
                 lock,
                 Objects.requireNonNull(plan),
@@ -275,12 +280,15 @@ public final class SnapshotPublishCommand extends StoreCommand {
 
     private final StoreClient store;
     private final SnapshotSaver saver;
+    private final Recipients recipients;
+    private Identities temporary = Identities.NONE;
 
     /**
      * @param kinds the kinds to include; empty for all
      */
-    StoreSource(StoreClient store, List<String> kinds) {
+    StoreSource(StoreClient store, List<String> kinds, Recipients recipients) {
       this.store = store;
+      this.recipients = recipients;
       this.saver = SnapshotSaver.of(store).kinds(kinds.toArray(String[]::new));
     }
 
@@ -304,10 +312,17 @@ public final class SnapshotPublishCommand extends StoreCommand {
     public void saveTo(Path file) throws IOException {
       try {
         WorkFile.repair(file.getParent());
-        saver.saveTo(file);
+        Recipients.Verifiable keys = recipients.withTemporaryKey();
+        temporary = keys.identity();
+        saver.encryptedTo(keys.recipients()).saveTo(file);
       } catch (SteleException e) {
         throw noticed(e);
       }
+    }
+
+    @Override
+    public Identities identities() {
+      return temporary;
     }
 
     /** After a restore, the next attempt must see the new history. */

@@ -13,6 +13,7 @@ import dev.stele.server.common.NodeTls;
 import dev.stele.server.core.model.ClusterIdentity;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.restore.SnapshotRestore.Restored;
+import dev.stele.snapshot.Identities;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HexFormat;
@@ -70,12 +71,15 @@ public final class SnapshotRestoreCommand extends OutputCommand {
               + " that was restored from this same snapshot has been lost too.")
   private @Nullable Long epoch;
 
+  @Mixin private IdentityOption identity = new IdentityOption();
+
   @Override
   public Integer call() throws IOException {
     StoreConfig node = node();
     OptionalLong wanted = epoch == null ? OptionalLong.empty() : OptionalLong.of(epoch);
+    Identities identities = identity.read(terminal());
     Path snapshot = FileArguments.readable(terminal(), "FILE", file, Long.MAX_VALUE);
-    Restored restored = new RestoreWithProgress(terminal()).run(snapshot, wanted, node);
+    Restored restored = new RestoreWithProgress(terminal(), identities).run(snapshot, wanted, node);
     if (isJson()) {
       print(json(node, restored));
     } else {

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -35,7 +36,7 @@ import picocli.CommandLine.Parameters;
     },
     footer = {
       "  stele snapshot save backup.snapshot",
-      "  stele snapshot save - | gpg --encrypt --recipient backups >backup.gpg",
+      "  stele snapshot save backup.snapshot.age --recipient \"$(cat backup.pub)\"",
       "  stele snapshot save desired.snapshot --kind desired --kind endpoint",
       "  stele snapshot save rescued.snapshot --local --endpoints 10.0.0.2:7400"
     })
@@ -56,8 +57,11 @@ public final class SnapshotSaveCommand extends StoreCommand {
               + " that the node has not received are missing.")
   private boolean local;
 
+  @Mixin private RecipientOption recipients = new RecipientOption();
+
   @Override
   protected void prepare() {
+    recipients.parse();
     FileArguments.checkBinaryOutput(terminal(), "FILE", file);
   }
 
@@ -81,10 +85,11 @@ public final class SnapshotSaveCommand extends StoreCommand {
       report.println(
           String.format(
               Locale.ROOT,
-              "saved %,d facts at revision %d, %,d bytes: %s",
+              "saved %,d facts at revision %d, %,d bytes%s: %s",
               saved.summary().facts(),
               saved.header().revision(),
               saved.summary().bytes(),
+              recipients.parse().isEmpty() ? "" : " before encryption",
               file));
     }
     return ExitCode.OK;
@@ -96,6 +101,7 @@ public final class SnapshotSaveCommand extends StoreCommand {
       SnapshotSaver all = SnapshotSaver.of(client);
       SnapshotSaver saver =
           (local ? all.local() : all)
+              .encryptedTo(recipients.parse())
               .kinds(kinds.toArray(String[]::new))
               .progress(
                   facts -> progress.show(String.format(Locale.ROOT, "saved %,d facts", facts)));

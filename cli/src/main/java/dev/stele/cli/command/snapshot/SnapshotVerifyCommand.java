@@ -8,6 +8,9 @@ import dev.stele.cli.FileArguments;
 import dev.stele.cli.OutputCommand;
 import dev.stele.cli.output.Json;
 import dev.stele.cli.output.ProgressLine;
+import dev.stele.snapshot.Identities;
+import dev.stele.snapshot.SnapshotException;
+import dev.stele.snapshot.SnapshotException.Problem;
 import dev.stele.snapshot.SnapshotHeader;
 import dev.stele.snapshot.SnapshotVerifier;
 import dev.stele.snapshot.Verification;
@@ -17,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** {@code stele snapshot verify}. */
@@ -37,19 +41,28 @@ public final class SnapshotVerifyCommand extends OutputCommand {
   @Parameters(paramLabel = "FILE", description = "The snapshot, or - for standard input.")
   private Path file = Path.of("");
 
+  @Mixin private IdentityOption identity = new IdentityOption();
+
   @Override
   public Integer call() throws IOException {
+    Identities identities = identity.read(terminal());
     Path path = FileArguments.readable(terminal(), "FILE", file, Long.MAX_VALUE);
-    Verification verified = verify(path, Math.max(1, Files.size(path)));
+    Verification verified = verify(path, identities, Math.max(1, Files.size(path)));
+    for (Damage damage : verified.damages()) {
+      if (damage.problem() == Problem.ENCRYPTED) {
+        // The file may well be sound, so this is no verdict.
+        throw new SnapshotException(damage.problem(), damage.offset(), damage.message());
+      }
+    }
     show(json(verified), () -> print(verified));
     return verified.isSound() ? ExitCode.OK : ExitCode.REFUSED;
   }
 
-  private Verification verify(Path path, long size) throws IOException {
+  private Verification verify(Path path, Identities identities, long size) throws IOException {
     ProgressLine progress = new ProgressLine(terminal().err(), terminal().interactive());
     try {
       return SnapshotVerifier.verify(
-          path, bytes -> progress.show("verified " + (bytes * 100 / size) + " %"));
+          path, identities, bytes -> progress.show("verified " + (bytes * 100 / size) + " %"));
     } finally {
       progress.end();
     }

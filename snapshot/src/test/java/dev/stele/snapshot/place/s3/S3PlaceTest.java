@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.adobe.testing.s3mock.S3MockApplication;
+import dev.stele.snapshot.Recipients;
 import dev.stele.snapshot.SampleSnapshots;
+import dev.stele.snapshot.WholeFile;
 import dev.stele.snapshot.place.Fetched;
 import dev.stele.snapshot.place.PassedOver;
 import dev.stele.snapshot.place.PassedOver.Why;
@@ -13,6 +15,7 @@ import dev.stele.snapshot.place.Patience;
 import dev.stele.snapshot.place.PublishedSnapshot;
 import dev.stele.snapshot.place.SnapshotCatalogue;
 import dev.stele.snapshot.place.SnapshotPlace;
+import dev.stele.snapshot.place.SnapshotPlaces;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -132,6 +135,22 @@ final class S3PlaceTest {
     place.delete(published(7));
     assertThat(place.list()).containsExactly(published(12), published(1));
     assertThatThrownBy(() -> place.read(published(7))).isInstanceOf(NoSuchFileException.class);
+  }
+
+  @Test
+  void anEncryptedSnapshotIsFetchedOnlyWithItsIdentity() throws IOException {
+    Recipients.Verifiable keys =
+        Recipients.of(List.of("age1lmy8yzjt680ep89h9a3vce7aesuhhr0mnu5z48e2sthquqn88uxqwhynfv"))
+            .withTemporaryKey();
+    Path plain = sample(7);
+    Path file = temporary.resolve("encrypted");
+    WholeFile.write(file, keys.recipients().encrypting(out -> Files.copy(plain, out)));
+    place.publish(published(7), file);
+
+    assertThat(fetched(place)).isEmpty();
+    assertThat(passedOver).singleElement().asString().contains("is encrypted");
+    assertThat(fetched(SnapshotPlaces.decrypting(place, keys.identity()))).contains(7L);
+    assertThat(temporary.resolve("copy")).hasSameBinaryContentAs(plain);
   }
 
   @Test
