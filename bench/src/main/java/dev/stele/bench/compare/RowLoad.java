@@ -14,8 +14,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /** Generates and measures the load of each row on one cluster. Used by one thread. */
 final class RowLoad implements Comparison.Load {
@@ -65,8 +67,12 @@ final class RowLoad implements Comparison.Load {
             .filter(step -> warmupWeight(step) > 0)
             .sorted(Comparator.comparingInt(step -> -step.row().clients))
             .toList();
-    if (!loads.isEmpty()) {
-      Operations.fill(runner, driver(loads.get(0)), Operations.PREFIX, 0, Operations.KEYS);
+    Set<Boolean> filled = new HashSet<>();
+    for (Plan.Step step : loads) {
+      // On Stele, etcd's protocol has keys of its own.
+      if (filled.add(step.contender().client() == Client.ETCD)) {
+        Operations.fill(runner, driver(step), Operations.PREFIX, 0, Operations.KEYS);
+      }
     }
     int whole = loads.stream().mapToInt(RowLoad::warmupWeight).sum();
     for (Plan.Step step : loads) {
@@ -100,7 +106,7 @@ final class RowLoad implements Comparison.Load {
         Operations.fill(runner, driver(step), "restart/", 0, times.restartKeys());
         yield FaultRows.restart(cluster);
       }
-      default -> load(step, times.settle(), times.measured(row)).requireOperations();
+      default -> load(step, times.settle(row), times.measured(row)).requireOperations();
     };
   }
 

@@ -50,6 +50,11 @@ record Times(Duration warmup, Duration row, Duration settle, Duration paced, int
         keys == null ? restartKeys : Ranges.within("restart-keys", keys, 1, 1_000_000));
   }
 
+  /** The load generator compiles its watch code only slowly at a low rate. */
+  Duration settle(Row of) {
+    return of == Row.WATCH_DELAY ? paced.dividedBy(10) : settle;
+  }
+
   Duration measured(Row of) {
     return switch (of) {
       case WATCH_DELAY -> paced;

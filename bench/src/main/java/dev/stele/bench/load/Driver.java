@@ -127,7 +127,7 @@ public interface Driver extends AutoCloseable {
   /** Throws a {@link NoSuchElementException} unless the key was found. */
   static void requireFound(boolean found, String key) {
     if (!found) {
-      throw new NoSuchElementException("no such key: " + key);
+      throw new NoSuchElementException("no such key");
     }
   }
 

@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -72,6 +73,19 @@ final class RowLoadTest {
           .isPositive()
           .isGreaterThanOrEqualTo(measured.latency().p50Micros());
     }
+  }
+
+  @Test
+  void warmUpWritesTheKeysOfEachProtocolOnce() throws Exception {
+    Servers servers = new Servers.Missing("fake", "");
+
+    load.warmUp(
+        Stream.of(Client.values())
+            .map(client -> new Contender("fake", servers, Security.NONE, client, List.of()))
+            .map(contender -> new Plan.Step(contender, Row.GET_64))
+            .toList());
+
+    assertThat(cluster.puts).hasValue(2 * Operations.KEYS);
   }
 
   @Test
