@@ -22,7 +22,16 @@ import picocli.CommandLine.Command;
         "Puts and gets run in a closed loop: each client has one operation in flight, and"
             + " starts the next when it completes. With --rate, it starts each on a fixed"
             + " schedule.",
-    synopsisSubcommandLabel = "COMMAND")
+    subcommands = {
+      BenchPutCommand.class,
+      BenchGetCommand.class,
+      BenchWatchCommand.class,
+      BenchLeaseCommand.class,
+      BenchMemberCommand.class,
+      BenchJsonCommand.class,
+      BenchCompareCommand.class,
+      BenchGrowthCommand.class
+    })
 public final class BenchCommand {
   private BenchCommand() {}
 
@@ -33,16 +42,6 @@ public final class BenchCommand {
 
   /** All subcommands. */
   public static CommandLine commands(Terminal terminal) {
-    return CommandRunner.root()
-        .addSubcommand(
-            new CommandLine(new BenchCommand())
-                .addSubcommand(new BenchPutCommand(terminal))
-                .addSubcommand(new BenchGetCommand(terminal))
-                .addSubcommand(new BenchWatchCommand(terminal))
-                .addSubcommand(new BenchLeaseCommand(terminal))
-                .addSubcommand(new BenchMemberCommand(terminal))
-                .addSubcommand(new BenchJsonCommand(terminal))
-                .addSubcommand(new BenchCompareCommand(terminal))
-                .addSubcommand(new BenchGrowthCommand(terminal)));
+    return CommandRunner.root().addSubcommand(new BenchCommand());
   }
 }

@@ -2,20 +2,18 @@
 package dev.stele.jepsen;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Table;
-import dev.stele.jepsen.JepsenCommand.JepsenInsideCommand;
 import dev.stele.jepsen.aging.AgingRun;
 import dev.stele.jepsen.aging.Resource;
 import dev.stele.jepsen.aging.Trend;
 import dev.stele.jepsen.sandbox.Sandbox;
+import dev.stele.jepsen.sandbox.Sandbox.SandboxException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -40,16 +38,11 @@ import picocli.CommandLine.Option;
       "2:bad input, or a required program is missing; nothing was done",
       "3:a node, the load, the node replacement or the restore failed"
     },
-    footerHeading = "%nExamples:%n",
     footer = {"  stele jepsen aging", "  stele jepsen aging --duration 1m --mutant files-unmerged"})
-public final class JepsenAgingCommand implements Callable<Integer> {
+public final class JepsenAgingCommand extends SandboxCommand {
   private static final int STABLE = 0;
   private static final int GROWING = 1;
   private static final int FAILED = 3;
-  private static final Duration SHORTEST = Duration.ofSeconds(30);
-  private static final Duration LONGEST = Duration.ofHours(24);
-
-  private final Terminal terminal;
 
   @Option(
       names = "--duration",
@@ -69,63 +62,53 @@ public final class JepsenAgingCommand implements Callable<Integer> {
       description = "The directory for logs and samples (default: jepsen-aging).")
   private Path out = Path.of("jepsen-aging");
 
-  /** For this terminal. */
-  public JepsenAgingCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
-  public Integer call() throws IOException, InterruptedException {
-    if (duration.compareTo(SHORTEST) < 0 || duration.compareTo(LONGEST) > 0) {
-      throw CliException.badInput(
-          "--duration", "must be between 30s and 24h, but is " + duration.toSeconds() + "s");
-    }
+  int run() throws IOException, InterruptedException, SandboxException {
+    requireInRange("--duration", duration, 30);
     if (mutant != null && !AgingRun.MUTANTS.contains(mutant)) {
       throw CliException.badInput(
           "--mutant", "must be one of " + AgingRun.MUTANTS + ", but is '" + mutant + "'");
     }
-    Path folder = terminal.resolve(out).toAbsolutePath();
-    Path launcher = JepsenRunCommand.launcher(terminal);
+    Path folder = terminal().resolve(out).toAbsolutePath();
+    Path launcher = launcher();
     Files.createDirectories(folder);
-    return Sandbox.isInside(terminal.environment())
+    return Sandbox.isInside(terminal().environment())
         ? run(launcher, folder)
         : runInSandbox(launcher, folder);
   }
 
-  private int runInSandbox(Path launcher, Path folder) throws IOException, InterruptedException {
+  private int runInSandbox(Path launcher, Path folder)
+      throws IOException, InterruptedException, SandboxException {
     List<String> command = new ArrayList<>(List.of(launcher.toString(), "jepsen", "aging"));
     command.addAll(List.of("--duration", duration.toSeconds() + "s", "--out", folder.toString()));
     if (mutant != null) {
       command.addAll(List.of("--mutant", mutant));
     }
-    return JepsenInsideCommand.runIn(Sandbox.best(), command);
+    return Sandbox.best().run(command, true);
   }
 
   private int run(Path launcher, Path folder) throws InterruptedException {
-    JepsenInsideCommand.endWithInput(terminal);
+    endWithInput();
     List<String> mutants = mutant == null ? List.of() : List.of(mutant);
     try {
-      AgingRun run = AgingRun.start(launcher, folder, terminal.environment(), mutants, this::say);
+      AgingRun run =
+          AgingRun.start(launcher, folder, terminal().environment(), mutants, this::note);
       List<Trend> trends = run.age(duration);
-      terminal.out().print(table(trends));
-      terminal.out().flush();
+      terminal().out().print(table(trends));
+      terminal().out().flush();
       List<String> growing =
           trends.stream().filter(Trend::keepsGrowing).map(each -> each.resource().label()).toList();
       if (!growing.isEmpty()) {
-        say("keeps growing: " + String.join(", ", growing) + "; see the samples in " + folder);
+        note("keeps growing: " + String.join(", ", growing) + "; see the samples in " + folder);
         return GROWING;
       }
       run.replaceNode();
       run.restoreBackup();
       return STABLE;
     } catch (IOException | CompletionException e) {
-      say("the aging run failed: " + e.getMessage() + "; see the logs in " + folder);
+      note("the aging run failed: " + e.getMessage() + "; see the logs in " + folder);
       return FAILED;
     }
-  }
-
-  private void say(String line) {
-    JepsenRunCommand.say(terminal, line);
   }
 
   private static String table(List<Trend> trends) {

@@ -4,9 +4,8 @@ package dev.stele.jepsen;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.cli.output.Printable;
 import dev.stele.cli.output.ProgressLine;
 import dev.stele.jepsen.check.Checker.Checkers;
@@ -21,11 +20,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -44,20 +41,15 @@ import picocli.CommandLine.Parameters;
       "2:a file is not a history, or is truncated; the others were checked",
       "3:inconclusive: no anomaly, but not everything could be checked"
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele jepsen check jepsen-report",
       "  stele jepsen check history.jsonl",
       "  stele jepsen check history.jsonl --model register -o json | jq .files[].verdict"
     })
-public final class JepsenCheckCommand implements Callable<Integer> {
+public final class JepsenCheckCommand extends OutputCommand {
   private static final int VALID = 0;
   private static final int ANOMALIES = 1;
   private static final int UNKNOWN = 3;
-
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
 
   @Parameters(
       paramLabel = "FILE",
@@ -77,11 +69,6 @@ public final class JepsenCheckCommand implements Callable<Integer> {
       description = "The timeout per checker and history (default: 5m).")
   private Duration time = Limits.defaults().time();
 
-  /** For this terminal. */
-  public JepsenCheckCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   /** A file and its verdicts. */
   private record Checked(Path file, CheckResult result, Verdict verdict) {}
 
@@ -90,14 +77,14 @@ public final class JepsenCheckCommand implements Callable<Integer> {
     Limits limits = new Limits(time, Limits.defaults().memoryBytes());
     List<Checked> checked = new ArrayList<>();
     List<String> unusable = new ArrayList<>();
-    ProgressLine progress = new ProgressLine(terminal.err(), terminal.interactive());
+    ProgressLine progress = new ProgressLine(terminal().err(), terminal().interactive());
     for (Path file : histories(unusable)) {
       progress.show("checking " + Printable.of(file.toString()));
       try {
-        CheckResult result = check(terminal.resolve(file), limits);
+        CheckResult result = check(terminal().resolve(file), limits);
         progress.end();
         checked.add(new Checked(file, result, result.overall()));
-        if (!output.isJson()) {
+        if (!isJson()) {
           print(checked.get(checked.size() - 1));
         }
       } catch (HistoryException e) {
@@ -106,8 +93,8 @@ public final class JepsenCheckCommand implements Callable<Integer> {
         progress.end();
       }
     }
-    if (output.isJson()) {
-      terminal.out().println(Json.write(json(checked)));
+    if (isJson()) {
+      print(json(checked));
     }
     if (!unusable.isEmpty()) {
       throw CliException.badInput("FILE", String.join("\n", unusable));
@@ -119,7 +106,7 @@ public final class JepsenCheckCommand implements Callable<Integer> {
   private List<Path> histories(List<String> unusable) throws IOException {
     List<Path> all = new ArrayList<>();
     for (Path named : files) {
-      Path folder = terminal.resolve(named);
+      Path folder = terminal().resolve(named);
       if (Files.isDirectory(folder)) {
         List<Path> inside = HistoryFiles.in(folder);
         inside.forEach(file -> all.add(named.resolve(folder.relativize(file))));
@@ -148,7 +135,7 @@ public final class JepsenCheckCommand implements Callable<Integer> {
   }
 
   private void print(Checked checked) {
-    terminal
+    terminal()
         .out()
         .printf(
             Locale.ROOT,
@@ -173,7 +160,7 @@ public final class JepsenCheckCommand implements Callable<Integer> {
   }
 
   private void line(String text) {
-    text.lines().forEach(part -> terminal.out().println("  " + Printable.of(part)));
+    text.lines().forEach(part -> print("  " + Printable.of(part)));
   }
 
   private static String word(Verdict verdict) {

@@ -2,10 +2,9 @@
 package dev.stele.jepsen;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
-import dev.stele.jepsen.JepsenCommand.JepsenInsideCommand;
 import dev.stele.jepsen.liveness.LivenessRun;
 import dev.stele.jepsen.sandbox.Sandbox;
+import dev.stele.jepsen.sandbox.Sandbox.SandboxException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -14,7 +13,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
@@ -40,16 +38,11 @@ import picocli.CommandLine.Option;
       "2:bad input; nothing was done",
       "3:the run proves nothing, for example because a node did not start"
     },
-    footerHeading = "%nExamples:%n",
     footer = {"  stele jepsen liveness", "  stele jepsen liveness --duration 30m --seed 7"})
-public final class JepsenLivenessCommand implements Callable<Integer> {
+public final class JepsenLivenessCommand extends SandboxCommand {
   private static final int PASSED = 0;
   private static final int VIOLATED = 1;
   private static final int INVALID = 3;
-  private static final Duration SHORTEST = Duration.ofSeconds(1);
-  private static final Duration LONGEST = Duration.ofHours(24);
-
-  private final Terminal terminal;
 
   @Option(
       names = "--duration",
@@ -81,30 +74,24 @@ public final class JepsenLivenessCommand implements Callable<Integer> {
       description = "The directory for the results (default: jepsen-liveness).")
   private Path out = Path.of("jepsen-liveness");
 
-  /** For this terminal. */
-  public JepsenLivenessCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
-  public Integer call() throws IOException, InterruptedException {
-    requireInRange("--duration", duration);
-    requireInRange("--bound", bound);
-    if (server != null && !Files.isExecutable(terminal.resolve(server))) {
+  int run() throws IOException, InterruptedException, SandboxException {
+    requireInRange("--duration", duration, 1);
+    requireInRange("--bound", bound, 1);
+    if (server != null && !Files.isExecutable(terminal().resolve(server))) {
       throw CliException.badInput(
           "--server",
           "must be the 'stele' script of a build, but " + server + " is not executable");
     }
-    Path launcher = JepsenRunCommand.launcher(terminal);
-    Path nodes = server == null ? launcher : terminal.resolve(server).toAbsolutePath();
-    Path folder = Files.createDirectories(terminal.resolve(out).toAbsolutePath());
-    if (Sandbox.isInside(terminal.environment())) {
-      JepsenInsideCommand.endWithInput(terminal);
+    Path launcher = launcher();
+    Path nodes = server == null ? launcher : terminal().resolve(server).toAbsolutePath();
+    Path folder = Files.createDirectories(terminal().resolve(out).toAbsolutePath());
+    if (Sandbox.isInside(terminal().environment())) {
+      endWithInput();
       return run(nodes, Files.createTempDirectory(folder, "seed-" + seed + "-"));
     }
     // Its proxies can delay traffic on any kernel, and need no privileges.
-    return JepsenInsideCommand.runIn(
-        Sandbox.LOOPBACK,
+    return Sandbox.LOOPBACK.run(
         List.of(
             launcher.toString(),
             "jepsen",
@@ -113,14 +100,8 @@ public final class JepsenLivenessCommand implements Callable<Integer> {
             "--bound=" + bound.toSeconds() + "s",
             "--seed=" + seed,
             "--server=" + nodes,
-            "--out=" + folder));
-  }
-
-  private static void requireInRange(String option, Duration value) {
-    if (value.compareTo(SHORTEST) < 0 || value.compareTo(LONGEST) > 0) {
-      throw CliException.badInput(
-          option, "must be between 1s and 24h, but is " + value.toSeconds() + "s");
-    }
+            "--out=" + folder),
+        true);
   }
 
   private int run(Path nodes, Path folder) throws IOException, InterruptedException {
@@ -129,12 +110,12 @@ public final class JepsenLivenessCommand implements Callable<Integer> {
       Consumer<String> history =
           line -> {
             report.println(Instant.now().truncatedTo(ChronoUnit.MILLIS) + " " + line);
-            JepsenRunCommand.say(terminal, line);
+            note(line);
           };
       history.accept("seed " + seed + ", results in " + folder);
       try {
         List<String> violations =
-            new LivenessRun(nodes, folder, terminal.environment(), history)
+            new LivenessRun(nodes, folder, terminal().environment(), history)
                 .run(seed, duration, bound);
         violations.forEach(violation -> history.accept("FAILED: " + violation));
         if (!violations.isEmpty()) {

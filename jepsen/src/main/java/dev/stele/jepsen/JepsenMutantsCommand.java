@@ -2,7 +2,6 @@
 package dev.stele.jepsen;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Table;
 import dev.stele.jepsen.Report.MutantReport;
 import dev.stele.jepsen.mutants.Mutant;
@@ -19,7 +18,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
@@ -45,17 +43,14 @@ import picocli.CommandLine.Option;
       "2:invalid input, or a prerequisite is missing; nothing was done",
       "3:a mutant was not detected, or had no effect"
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele jepsen mutants",
       "  stele jepsen mutants --only read-unconfirmed,vote-forgotten --seeds 1"
     })
-public final class JepsenMutantsCommand implements Callable<Integer> {
+public final class JepsenMutantsCommand extends SandboxCommand {
   private static final int FOUND = 0;
   private static final int ANOMALIES = 1;
   private static final int MISSED = 3;
-
-  private final Terminal terminal;
 
   @Option(
       names = "--only",
@@ -80,55 +75,42 @@ public final class JepsenMutantsCommand implements Callable<Integer> {
   @Option(names = "--resume", description = "Skip the runs that --out already has for this build.")
   private boolean resume;
 
-  /** For this terminal. */
-  public JepsenMutantsCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
-  public Integer call() throws IOException, InterruptedException {
+  int run() throws IOException, InterruptedException, SandboxException {
     if (seeds < 1 || seeds > 100) {
       throw CliException.badInput("--seeds", "must be between 1 and 100, but is " + seeds);
     }
     List<Mutant> mutants = mutants();
-    Path folder = terminal.resolve(out);
-    Path launcher = JepsenRunCommand.launcher(terminal);
+    Path folder = terminal().resolve(out);
+    Path launcher = launcher();
     String command =
         "stele jepsen mutants" + (only == null ? "" : " --only " + only) + " --seeds " + seeds;
     Map<String, String> about = JepsenRunCommand.about(command, launcher);
     MutantRun run =
-        new MutantRun(
-            folder,
-            List.of(launcher.toString(), "jepsen", "inside"),
-            resume,
-            line -> JepsenRunCommand.say(terminal, line));
+        new MutantRun(folder, List.of(launcher.toString(), "jepsen", "inside"), resume, this::note);
     List<Long> all = LongStream.rangeClosed(1, seeds).boxed().toList();
     List<MutantResult> results = new ArrayList<>();
-    List<CellResult> unmutated;
-    try {
-      for (Mutant mutant : mutants) {
-        JepsenRunCommand.say(
-            terminal,
-            String.format(
-                Locale.ROOT,
-                "mutant %d of %d, %s: %s",
-                results.size() + 1,
-                mutants.size(),
-                mutant.id(),
-                mutant.about()));
-        results.add(run.run(mutant, all));
-        write(run.folder(mutant), results.get(results.size() - 1).cells(), about);
-      }
-      JepsenRunCommand.say(terminal, "repeating the runs without mutants");
-      unmutated = run.runUnmutated(mutants, all);
-      write(run.unmutated(), unmutated, about);
-    } catch (SandboxException missing) {
-      throw CliException.prerequisiteMissing(String.valueOf(missing.getMessage()));
+
+    for (Mutant mutant : mutants) {
+      note(
+          String.format(
+              Locale.ROOT,
+              "mutant %d of %d, %s: %s",
+              results.size() + 1,
+              mutants.size(),
+              mutant.id(),
+              mutant.about()));
+      results.add(run.run(mutant, all));
+      write(run.folder(mutant), results.get(results.size() - 1).cells(), about);
     }
+    note("repeating the runs without mutants");
+    List<CellResult> unmutated = run.runUnmutated(mutants, all);
+    write(run.unmutated(), unmutated, about);
+
     Path report = folder.resolve("mutants.html");
     Files.writeString(report, MutantReport.of(results, unmutated, about));
-    terminal.out().print(table(results));
-    JepsenRunCommand.say(terminal, "written to " + report);
+    terminal().out().print(table(results));
+    note("written to " + report);
     return code(results, unmutated);
   }
 

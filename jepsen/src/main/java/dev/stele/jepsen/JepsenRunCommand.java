@@ -2,7 +2,6 @@
 package dev.stele.jepsen;
 
 import dev.stele.cli.CliException;
-import dev.stele.cli.Terminal;
 import dev.stele.jepsen.faults.Fault.Faults;
 import dev.stele.jepsen.run.Campaign;
 import dev.stele.jepsen.run.CellPlan;
@@ -23,7 +22,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -50,21 +48,18 @@ import picocli.CommandLine.Option;
       "2:invalid input, or a prerequisite is missing; nothing was done",
       "3:inconclusive: no anomaly, but not every test run is valid"
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele jepsen run --smoke",
       "  stele jepsen run --workload register --fault kill --duration 30s --seed 7",
       "  stele jepsen run --protocol etcd --fault kill,pause,partition",
       "  stele jepsen run --long --out campaign    # resumes after an interruption"
     })
-public final class JepsenRunCommand implements Callable<Integer> {
+public final class JepsenRunCommand extends SandboxCommand {
   private static final int VALID = 0;
   private static final int ANOMALIES = 1;
   private static final int NO_PASS = 3;
 
   private static final int SEEDS = 1_000_000;
-
-  private final Terminal terminal;
 
   @Option(names = "--smoke", description = "One short round of the faults, for CI.")
   private boolean smoke;
@@ -144,44 +139,33 @@ public final class JepsenRunCommand implements Callable<Integer> {
       description = "The output directory (default: jepsen-report).")
   private Path out = Path.of("jepsen-report");
 
-  /** For this terminal. */
-  public JepsenRunCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
-  public Integer call() throws IOException, InterruptedException {
+  int run() throws IOException, InterruptedException, SandboxException {
     Sandbox sandbox = loopback ? Sandbox.LOOPBACK : Sandbox.best();
     List<CellPlan> cells = cells(sandbox);
     sayWhatIsMissing(sandbox);
-    Path folder = terminal.resolve(out);
-    Path launcher = launcher(terminal);
+    Path folder = terminal().resolve(out);
+    Path launcher = launcher();
     Campaign campaign =
         new Campaign(
             folder,
             sandbox,
             List.of(launcher.toString(), "jepsen", "inside", folder.toString()),
-            line -> say(terminal, line));
+            this::note);
     Path report = folder.resolve("report.html");
     Map<String, String> about = about(again(cells.get(0).seed()), launcher);
-    List<CellResult> results;
-    try {
-      results =
-          all
-              ? campaign.resume(cells, soFar -> Files.writeString(report, Report.of(soFar, about)))
-              : campaign.run(cells);
-    } catch (SandboxException missing) {
-      throw CliException.prerequisiteMissing(String.valueOf(missing.getMessage()));
-    }
+    List<CellResult> results =
+        all
+            ? campaign.resume(cells, soFar -> Files.writeString(report, Report.of(soFar, about)))
+            : campaign.run(cells);
     Files.writeString(report, Report.of(results, about));
-    say(terminal, "written to " + report);
+    note("written to " + report);
     return code(results);
   }
 
   private void sayWhatIsMissing(Sandbox sandbox) {
     if (sandbox == Sandbox.LOOPBACK) {
-      say(
-          terminal,
+      note(
           (loopback ? "" : "this user cannot create namespaces: ")
               + "nodes run on loopback, with proxies between them");
     }
@@ -191,7 +175,7 @@ public final class JepsenRunCommand implements Callable<Integer> {
             .map(Faults::id)
             .toList();
     if (faults == null && (smoke || all) && !missing.isEmpty()) {
-      say(terminal, "skipped, because they need more privileges: " + String.join(", ", missing));
+      note("skipped, because they need more privileges: " + String.join(", ", missing));
     }
   }
 
@@ -276,19 +260,5 @@ public final class JepsenRunCommand implements Callable<Integer> {
     }
     boolean valid = results.stream().allMatch(it -> it.verdict() == CellResult.Verdict.VALID);
     return valid ? VALID : NO_PASS;
-  }
-
-  static Path launcher(Terminal terminal) {
-    String launcher = terminal.environment().get("STELE_LAUNCHER");
-    if (launcher == null) {
-      throw CliException.badInput(
-          "STELE_LAUNCHER", "is not set: run this command through the 'stele' launcher script");
-    }
-    return Path.of(launcher);
-  }
-
-  static void say(Terminal terminal, String line) {
-    terminal.err().println("stele: " + line);
-    terminal.err().flush();
   }
 }

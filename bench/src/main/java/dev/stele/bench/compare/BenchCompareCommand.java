@@ -9,10 +9,8 @@ import dev.stele.bench.system.Servers;
 import dev.stele.bench.system.SteleServers;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.ShutdownHook;
-import dev.stele.cli.Terminal;
-import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,7 +18,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -51,7 +48,6 @@ import picocli.CommandLine.Spec;
       "",
       "Exits with code 3 if nothing could be measured."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele bench compare",
       "  stele bench compare --quick",
@@ -61,15 +57,11 @@ import picocli.CommandLine.Spec;
       "  stele bench compare --only put-64,get-64"
           + " --contenders stele,stele-tls,stele-permissions,etcd,etcd-tls"
     })
-public final class BenchCompareCommand implements Callable<Integer> {
+public final class BenchCompareCommand extends OutputCommand {
   private static final int FULL_ROUNDS = 3;
   private static final int QUICK_ROUNDS = 1;
 
-  private final Terminal terminal;
-
   @Spec private @Nullable CommandSpec spec;
-
-  @Mixin private OutputOption output = new OutputOption();
 
   @Mixin private OutOption out = new OutOption();
 
@@ -141,11 +133,6 @@ public final class BenchCompareCommand implements Callable<Integer> {
       description = "Replace the generated results on this page of the manual, and its chart.")
   private @Nullable Path page;
 
-  /** For this terminal. */
-  public BenchCompareCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   /** The values of {@code --only}. */
   static final class RowIds extends ArrayList<String> {
     private static final long serialVersionUID = 1L;
@@ -157,7 +144,7 @@ public final class BenchCompareCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException {
-    Path directory = out.resolve(terminal);
+    Path directory = out.resolve(terminal());
     Ports ports = out.ports();
     List<Contender> contenders = contenders();
     Plan plan =
@@ -173,7 +160,7 @@ public final class BenchCompareCommand implements Callable<Integer> {
                     contenders,
                     directory.resolve("data"),
                     only.length == 0));
-    if (page != null && !Report.isPage(terminal.resolve(page))) {
+    if (page != null && !Report.isPage(terminal().resolve(page))) {
       throw CliException.badInput(
           "--page", page + " has no generated results; name docs/internals/performance.md");
     }
@@ -183,15 +170,15 @@ public final class BenchCompareCommand implements Callable<Integer> {
 
   private int run(Plan plan, Ports ports, Path directory) throws IOException {
     Machine machine = Machine.inspect(plan.directory());
-    say(machine.text());
+    note(machine.text());
     for (Contender contender : plan.contenders()) {
-      contender.servers().missing().ifPresent(why -> say(contender.name() + ": skipped: " + why));
+      contender.servers().missing().ifPresent(why -> note(contender.name() + ": skipped: " + why));
     }
     Results results;
     try (LoadRunner runner = new LoadRunner()) {
       results =
           new Comparison(
-                  plan, cluster -> new RowLoad(cluster, runner, plan.times()), ports, this::say)
+                  plan, cluster -> new RowLoad(cluster, runner, plan.times()), ports, this::note)
               .run(machine, partial -> save(partial, directory));
     }
     Report report = new Report(results, commandLine());
@@ -199,20 +186,18 @@ public final class BenchCompareCommand implements Callable<Integer> {
     try {
       BarChart.png(results, directory.resolve("chart.png"));
     } catch (IOException failure) {
-      say("cannot draw chart.png: " + failure.getMessage());
+      note("cannot draw chart.png: " + failure.getMessage());
     }
-    say("written to " + directory);
-    terminal
-        .out()
-        .print(output.isJson() ? Json.write(report.json(directory)) + "\n" : report.table());
-    terminal.out().flush();
+    note("written to " + directory);
+    show(report.json(directory), report.table().stripTrailing());
+    terminal().out().flush();
     if (results.samples().stream().noneMatch(sample -> sample.measured().isPresent())) {
       return ExitCode.UNAVAILABLE;
     }
     if (page != null && results.partial()) {
       throw CliException.unavailable(page + " was not updated, because the run is incomplete");
     } else if (page != null) {
-      report.updatePage(terminal.resolve(page));
+      report.updatePage(terminal().resolve(page));
     }
     return ExitCode.OK;
   }
@@ -221,7 +206,7 @@ public final class BenchCompareCommand implements Callable<Integer> {
     try {
       new Report(partial, commandLine()).write(directory);
     } catch (IOException failure) {
-      say("cannot write the partial results: " + failure);
+      note("cannot write the partial results: " + failure);
     }
   }
 
@@ -236,11 +221,11 @@ public final class BenchCompareCommand implements Callable<Integer> {
   }
 
   private List<Contender> contenders() throws IOException {
-    Map<String, String> environment = terminal.environment();
+    Map<String, String> environment = terminal().environment();
     List<String> names = new ArrayList<>(chosen.length == 0 ? Contender.DEFAULT : List.of(chosen));
     Servers other = new Servers.Missing(Contender.BASELINE, "name its checkout with --baseline");
     if (baseline != null) {
-      Path checkout = terminal.resolve(baseline);
+      Path checkout = terminal().resolve(baseline);
       if (!Files.isDirectory(checkout.resolve("cli/target/stele/lib"))) {
         throw CliException.badInput(
             "--baseline",
@@ -271,10 +256,5 @@ public final class BenchCompareCommand implements Callable<Integer> {
     return spec == null
         ? "stele bench compare"
         : "stele " + String.join(" ", spec.root().commandLine().getParseResult().originalArgs());
-  }
-
-  private void say(String line) {
-    terminal.err().println("stele: " + line);
-    terminal.err().flush();
   }
 }

@@ -8,16 +8,14 @@ import dev.stele.bench.load.Ranges;
 import dev.stele.bench.system.Ports;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
+import dev.stele.cli.OutputCommand;
 import dev.stele.cli.ShutdownHook;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
@@ -36,18 +34,13 @@ import picocli.CommandLine.Option;
       "",
       "Writes growth.csv to --out. Exits with code 3 if nothing could be measured."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele bench growth",
       "  stele bench growth --facts 10000,100000 --nodes - --watchers -",
       "  stele bench growth --facts - --nodes 1,3,5,7 --watchers - -o json"
     })
-public final class BenchGrowthCommand implements Callable<Integer> {
+public final class BenchGrowthCommand extends OutputCommand {
   private static final String NONE = "-";
-
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
 
   @Mixin private OutOption out = new OutOption();
 
@@ -86,11 +79,6 @@ public final class BenchGrowthCommand implements Callable<Integer> {
       description = "The duration of each measurement (default: 5s).")
   private Duration duration = Duration.ofSeconds(5);
 
-  /** For this terminal. */
-  public BenchGrowthCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() throws IOException {
     GrowthPlan plan =
@@ -103,25 +91,25 @@ public final class BenchGrowthCommand implements Callable<Integer> {
                     warmup,
                     duration));
     Ports ports = out.ports();
-    String launcher = terminal.environment().get("STELE_LAUNCHER");
+    String launcher = terminal().environment().get("STELE_LAUNCHER");
     if (launcher == null) {
       throw CliException.badInput(
           "STELE_LAUNCHER", "is not set: run this command through the 'stele' launcher script");
     }
-    Path directory = out.resolve(terminal);
+    Path directory = out.resolve(terminal());
     Files.createDirectories(directory);
     return ShutdownHook.run(() -> run(plan, Path.of(launcher), ports, directory));
   }
 
   private int run(GrowthPlan plan, Path launcher, Ports ports, Path directory) throws IOException {
     List<Finding> findings =
-        new GrowthRun(plan, launcher, terminal.environment(), directory, ports, this::say).run();
+        new GrowthRun(plan, launcher, terminal().environment(), directory, ports, this::note).run();
     Files.writeString(
         directory.resolve("growth.csv"),
         findings.stream().map(Finding::csv).collect(Collectors.joining("", Finding.CSV_HEAD, "")));
-    say("written to " + directory);
-    terminal.out().print(output.isJson() ? Json.write(json(findings)) + "\n" : table(findings));
-    terminal.out().flush();
+    note("written to " + directory);
+    show(json(findings), table(findings).stripTrailing());
+    terminal().out().flush();
     boolean any = findings.stream().anyMatch(finding -> finding.measured().isPresent());
     return any ? ExitCode.OK : ExitCode.UNAVAILABLE;
   }
@@ -145,10 +133,5 @@ public final class BenchGrowthCommand implements Callable<Integer> {
     } catch (NumberFormatException wrong) {
       throw CliException.badInput(option, "'" + text + "' is not a list of numbers");
     }
-  }
-
-  private void say(String line) {
-    terminal.err().println("stele: " + line);
-    terminal.err().flush();
   }
 }

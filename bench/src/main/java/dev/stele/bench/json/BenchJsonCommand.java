@@ -3,9 +3,9 @@ package dev.stele.bench.json;
 
 import com.google.protobuf.ByteString;
 import dev.stele.bench.load.ReportLines;
+import dev.stele.cli.CliCommand;
 import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.Terminal;
 import dev.stele.proto.v1.DeleteRequest;
 import dev.stele.proto.v1.FactsGrpc;
 import io.grpc.ManagedChannel;
@@ -17,7 +17,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Random;
-import java.util.concurrent.Callable;
 import org.HdrHistogram.Histogram;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -30,12 +29,10 @@ import picocli.CommandLine.Option;
         "One client puts and gets a 256-byte document at one node, without TLS. It alternates"
             + " between the protocols in every round, so other load on the machine affects both"
             + " alike.",
-    footerHeading = "%nExamples:%n",
     footer = "  stele bench json --grpc 127.0.0.1:7410 --url http://127.0.0.1:7414")
-public final class BenchJsonCommand implements Callable<Integer> {
+public final class BenchJsonCommand extends CliCommand {
   private static final int DOCUMENT_BYTES = 256;
 
-  private final Terminal terminal;
   private final Random random = new Random(1);
 
   @Option(
@@ -62,10 +59,6 @@ public final class BenchJsonCommand implements Callable<Integer> {
       description = "The measurement time (default: 30s).")
   private Duration duration = Duration.ofSeconds(30);
 
-  public BenchJsonCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   /** The latencies of one protocol, in nanoseconds. */
   private record Side(Caller caller, Histogram puts, Histogram gets) {
     Side(Caller caller) {
@@ -86,8 +79,8 @@ public final class BenchJsonCommand implements Callable<Integer> {
       String node = sameNode(grpc, json);
       run(grpc, json, warmUp);
       List<Side> sides = run(grpc, json, duration);
-      terminal.out().print(report(node, sides.get(0), sides.get(1)));
-      terminal.out().flush();
+      terminal().out().print(report(node, sides.get(0), sides.get(1)));
+      terminal().out().flush();
       var unused =
           grpc.timed()
               .delete(

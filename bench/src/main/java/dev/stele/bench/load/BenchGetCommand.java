@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.cli.Terminal;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -10,7 +9,6 @@ import picocli.CommandLine.Option;
     name = "get",
     header = "Measure read throughput and latency.",
     description = "Writes the keys first, then reads them.",
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele bench get --clients 512 --connections 4 --duration 30s",
       "  stele bench get --clients 64 --local"
@@ -18,11 +16,6 @@ import picocli.CommandLine.Option;
 public final class BenchGetCommand extends LoadCommand {
   @Option(names = "--local", description = "Use local reads instead of linearizable ones.")
   private boolean local;
-
-  /** For this terminal. */
-  public BenchGetCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   LoadOptions options(LoadCommandOptions common) {

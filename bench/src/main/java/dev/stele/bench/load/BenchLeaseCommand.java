@@ -12,15 +12,8 @@ import dev.stele.bench.load.LeaseRuns.HoldRun.HoldOptions;
 import dev.stele.bench.load.LeaseRuns.HoldRun.HoldReport;
 import dev.stele.bench.load.LeaseRuns.WaitRun;
 import dev.stele.bench.load.LeaseRuns.WaitRun.WaitReport;
-import dev.stele.cli.ExitCode;
-import dev.stele.cli.StoreOptions;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
-import dev.stele.client.StoreClient;
 import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -37,19 +30,12 @@ import picocli.CommandLine.Option;
           + " it immediately and queues again. The delay runs from just before a release is"
           + " sent until the next waiter learns that it holds the lease."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele bench lease --leases 10000 --ttl 10s --duration 30s",
       "  stele bench lease --waiters 100 --duration 10s -o json"
     })
-public final class BenchLeaseCommand implements Callable<Integer> {
+public final class BenchLeaseCommand extends ClusterLoadCommand {
   private static final String PREFIX = "bench/";
-
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
-
-  @Mixin private StoreOptions store = new StoreOptions();
 
   @Mixin private SharedOptions shared = new SharedOptions();
 
@@ -73,24 +59,22 @@ public final class BenchLeaseCommand implements Callable<Integer> {
       description = "The TTL of each lease (default: 10s).")
   private Duration ttl = Duration.ofSeconds(10);
 
-  /** For this terminal. */
-  public BenchLeaseCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() throws Exception {
     HoldOptions options = options();
     int connections = shared.connections(1, LoadCommandOptions.CONNECTIONS_MAX);
-    List<StoreClient> clients = LoadClients.open(connections, () -> store.open(terminal));
-    LoadProgress progress = new LoadProgress(terminal);
-    try {
-      return waiters == null
-          ? report(new HoldRun(options, clients, System::nanoTime).run(progress::show), progress)
-          : report(new WaitRun(options, clients, System::nanoTime).run(progress::show), progress);
-    } finally {
-      clients.forEach(StoreClient::close);
+    if (waiters == null) {
+      HoldReport held =
+          run(
+              connections,
+              (clients, progress) -> new HoldRun(options, clients, System::nanoTime).run(progress));
+      return report(LeaseText.json(held), LeaseText.table(held), held.lost() == 0);
     }
+    WaitReport waited =
+        run(
+            connections,
+            (clients, progress) -> new WaitRun(options, clients, System::nanoTime).run(progress));
+    return report(LeaseText.json(waited), LeaseText.table(waited), waited.holds());
   }
 
   private HoldOptions options() {
@@ -98,23 +82,6 @@ public final class BenchLeaseCommand implements Callable<Integer> {
         () ->
             new HoldOptions(
                 waiters == null ? leases : waiters, ttl, shared.duration(), shared.prefix(PREFIX)));
-  }
-
-  private int report(HoldReport report, LoadProgress progress) {
-    progress.end();
-    print(output.isJson() ? Json.write(LeaseText.json(report)) + "\n" : LeaseText.table(report));
-    return report.lost() == 0 ? ExitCode.OK : ExitCode.REFUSED;
-  }
-
-  private int report(WaitReport report, LoadProgress progress) {
-    progress.end();
-    print(output.isJson() ? Json.write(LeaseText.json(report)) + "\n" : LeaseText.table(report));
-    return report.holds() ? ExitCode.OK : ExitCode.REFUSED;
-  }
-
-  private void print(String text) {
-    terminal.out().print(text);
-    terminal.out().flush();
   }
 
   /** The reports of lease runs, as tables and as JSON. */

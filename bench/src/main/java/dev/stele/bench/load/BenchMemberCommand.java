@@ -8,15 +8,8 @@ import static dev.stele.bench.load.ReportLines.spread;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stele.bench.load.MemberRun.MemberOptions;
 import dev.stele.bench.load.MemberRun.MemberRunReport;
-import dev.stele.cli.ExitCode;
-import dev.stele.cli.StoreOptions;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
-import dev.stele.client.StoreClient;
 import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -31,19 +24,12 @@ import picocli.CommandLine.Option;
           + " report is written to the log or a member is lost. No other program should write"
           + " meanwhile. The members are deregistered at the end."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele bench member --members 10000 --for 30s",
       "  stele bench member --members 1000 --ttl 5s --duration 10s -o json"
     })
-public final class BenchMemberCommand implements Callable<Integer> {
+public final class BenchMemberCommand extends ClusterLoadCommand {
   private static final String PREFIX = "bench/";
-
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
-
-  @Mixin private StoreOptions store = new StoreOptions();
 
   @Mixin private SharedOptions shared = new SharedOptions();
 
@@ -61,40 +47,20 @@ public final class BenchMemberCommand implements Callable<Integer> {
       description = "The TTL of each member's lease (default: 10s).")
   private Duration ttl = Duration.ofSeconds(10);
 
-  /** For this terminal. */
-  public BenchMemberCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() throws Exception {
     MemberOptions options = options();
     int connections = shared.connections(1, LoadCommandOptions.CONNECTIONS_MAX);
-    List<StoreClient> clients = LoadClients.open(connections, () -> store.open(terminal));
-    LoadProgress progress = new LoadProgress(terminal);
-    try {
-      return report(
-          new MemberRun(options, clients, System::nanoTime).run(progress::show), progress);
-    } finally {
-      clients.forEach(StoreClient::close);
-    }
+    MemberRunReport report =
+        run(
+            connections,
+            (clients, progress) -> new MemberRun(options, clients, System::nanoTime).run(progress));
+    return report(MemberText.json(report), MemberText.table(report), report.holds());
   }
 
   private MemberOptions options() {
     return Ranges.checked(
         () -> new MemberOptions(members, ttl, shared.duration(), shared.prefix(PREFIX)));
-  }
-
-  private int report(MemberRunReport report, LoadProgress progress) {
-    progress.end();
-    terminal
-        .out()
-        .print(
-            output.isJson()
-                ? Json.write(MemberText.json(report)) + "\n"
-                : MemberText.table(report));
-    terminal.out().flush();
-    return report.holds() ? ExitCode.OK : ExitCode.REFUSED;
   }
 
   /** The report of a member run, as a table and as JSON. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.cli.Terminal;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -14,7 +13,6 @@ import picocli.CommandLine.Option;
           + " reads every key's history at the end, and exits with code 1 unless it has every"
           + " acknowledged write exactly once and no rejected write."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele bench put --clients 512 --connections 4 --duration 30s",
       "  stele bench put --clients 64 --verify -o json",
@@ -25,11 +23,6 @@ public final class BenchPutCommand extends LoadCommand {
       names = "--verify",
       description = "Verify every write against its key's history at the end.")
   private boolean verify;
-
-  /** For this terminal. */
-  public BenchPutCommand(Terminal terminal) {
-    super(terminal);
-  }
 
   @Override
   LoadOptions options(LoadCommandOptions common) {

@@ -7,18 +7,12 @@ import static dev.stele.bench.load.ReportLines.spread;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stele.cli.CliException;
-import dev.stele.cli.ExitCode;
-import dev.stele.cli.StoreOptions;
-import dev.stele.cli.Terminal;
 import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.client.NodeStatus;
 import dev.stele.client.StoreClient;
-import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -35,20 +29,13 @@ import picocli.CommandLine.Option;
       "With --stalled, that many additional watches read nothing until the writes end,"
           + " and then catch up."
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  stele bench watch --watchers 1000 --connections 100 --rate 200",
       "  stele bench watch --watchers 10000 --own-keys --keys 10000 --rate 1000 --connections 100"
     })
-public final class BenchWatchCommand implements Callable<Integer> {
+public final class BenchWatchCommand extends ClusterLoadCommand {
   private static final int DEFAULT_CONNECTIONS = 10;
   private static final int DEFAULT_KEYS = 1_000;
-
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
-
-  @Mixin private StoreOptions store = new StoreOptions();
 
   @Mixin private FactOptions facts = new FactOptions();
 
@@ -89,31 +76,18 @@ public final class BenchWatchCommand implements Callable<Integer> {
       description = "The node to watch (default: the first follower).")
   private @Nullable String node;
 
-  /** For this terminal. */
-  public BenchWatchCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
-
   @Override
   public Integer call() throws Exception {
     WatchOptions options = options();
+    WatchReport report = run(1, (clients, progress) -> watch(options, clients, progress));
+    return report(WatchText.json(report), WatchText.table(report), report.holds());
+  }
+
+  private WatchReport watch(
+      WatchOptions options, List<StoreClient> clients, Consumer<String> progress) throws Exception {
     try (LoadRunner runner = new LoadRunner();
-        StoreClient client = LoadClients.open(1, () -> store.open(terminal)).get(0);
-        GrpcFeed feed = new GrpcFeed(node(client))) {
-      Driver driver = new SteleDriver(List.of(client), "");
-      LoadProgress progress = new LoadProgress(terminal);
-      WatchReport report = new WatchRun(options, feed, driver, runner).run(progress::show);
-      progress.end();
-      terminal
-          .out()
-          .print(
-              output.isJson()
-                  ? Json.write(WatchText.json(report)) + "\n"
-                  : WatchText.table(report));
-      terminal.out().flush();
-      return report.holds() ? ExitCode.OK : ExitCode.REFUSED;
-    } catch (IOException late) {
-      throw CliException.unavailable(String.valueOf(late.getMessage()));
+        GrpcFeed feed = new GrpcFeed(node(clients.get(0)))) {
+      return new WatchRun(options, feed, new SteleDriver(clients, ""), runner).run(progress);
     }
   }
 

@@ -125,7 +125,7 @@ public interface Driver extends AutoCloseable {
   }
 
   /** Throws a {@link NoSuchElementException} unless the key was found. */
-  static void requireFound(boolean found, String key) {
+  static void requireFound(boolean found) {
     if (!found) {
       throw new NoSuchElementException("no such key");
     }

@@ -1,32 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.bench.load;
 
-import dev.stele.cli.CliException;
 import dev.stele.cli.ExitCode;
-import dev.stele.cli.StoreOptions;
-import dev.stele.cli.Terminal;
-import dev.stele.cli.output.Json;
-import dev.stele.cli.output.OutputOption;
 import dev.stele.client.StoreClient;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.List;
-import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import picocli.CommandLine.Mixin;
 
 /** Runs a load and prints its report. */
-abstract class LoadCommand implements Callable<Integer> {
-  private final Terminal terminal;
-
-  @Mixin private OutputOption output = new OutputOption();
-
-  @Mixin private StoreOptions store = new StoreOptions();
+abstract class LoadCommand extends ClusterLoadCommand {
 
   @Mixin private LoadCommandOptions load = new LoadCommandOptions();
-
-  LoadCommand(Terminal terminal) {
-    this.terminal = terminal;
-  }
 
   /** The load to run, from the common options. */
   abstract LoadOptions options(LoadCommandOptions common);
@@ -34,37 +20,24 @@ abstract class LoadCommand implements Callable<Integer> {
   @Override
   public final Integer call() throws Exception {
     LoadOptions options = options(load);
-    List<StoreClient> clients = LoadClients.open(load.connections(), () -> store.open(terminal));
+    return run(load.connections(), (clients, progress) -> run(options, clients, progress));
+  }
+
+  private int run(LoadOptions options, List<StoreClient> clients, Consumer<String> progress)
+      throws IOException, InterruptedException {
     try (LoadRunner runner = new LoadRunner()) {
       List<Driver> drivers =
           clients.stream().map(client -> (Driver) new SteleDriver(List.of(client), "")).toList();
-      long name = new SecureRandom().nextLong();
-      LoadRun run = new LoadRun(options, drivers, runner, name);
-      LoadReport report = report(run);
-      terminal.out().print(text(report));
-      terminal.out().flush();
+      LoadRun run = new LoadRun(options, drivers, runner, new SecureRandom().nextLong());
+      LoadReport report = run.run(step -> progress.accept(step.text()));
+      progress.accept("");
+      boolean passed = report.verification() == null || report.verification().holds();
+      int code = report(LoadText.json(report), LoadText.table(report), passed);
       if (!load.keep()) {
         cleanUp(run);
       }
-      return code(report);
-    } finally {
-      clients.forEach(StoreClient::close);
+      return passed && report.operations() == 0 ? ExitCode.UNAVAILABLE : code;
     }
-  }
-
-  private LoadReport report(LoadRun run) throws InterruptedException {
-    LoadProgress progress = new LoadProgress(terminal);
-    try {
-      return run.run(progress::show);
-    } catch (IOException late) {
-      throw CliException.unavailable(String.valueOf(late.getMessage()));
-    } finally {
-      progress.end();
-    }
-  }
-
-  private String text(LoadReport report) {
-    return output.isJson() ? Json.write(LoadText.json(report)) + "\n" : LoadText.table(report);
   }
 
   /** Deletes what the load wrote. A failure is only a warning. */
@@ -77,17 +50,6 @@ abstract class LoadCommand implements Callable<Integer> {
     } catch (IOException late) {
       why = String.valueOf(late.getMessage());
     }
-    terminal
-        .err()
-        .println(
-            "stele: facts that this command wrote under " + load.prefix() + " may remain: " + why);
-  }
-
-  private static int code(LoadReport report) {
-    LoadReport.Verification verification = report.verification();
-    if (verification != null && !verification.holds()) {
-      return ExitCode.REFUSED;
-    }
-    return report.operations() == 0 ? ExitCode.UNAVAILABLE : ExitCode.OK;
+    note("facts that this command wrote under " + load.prefix() + " may remain: " + why);
   }
 }

@@ -145,7 +145,7 @@ public class SteleDriver implements Driver {
         .when(Compare.exists(raw(guard)))
         .then(Operation.put(raw(first), body), Operation.put(raw(second), body))
         .commit()
-        .thenAccept(result -> Driver.requireFound(result.succeeded(), guard));
+        .thenAccept(result -> Driver.requireFound(result.succeeded()));
   }
 
   @Override

@@ -116,7 +116,7 @@ final class EtcdDriver implements Driver {
     return range(RangeRequest.newBuilder().setKey(bytes(key)).setSerializable(!linearizable))
         .thenApply(
             range -> {
-              Driver.requireFound(range.getKvsCount() > 0, key);
+              Driver.requireFound(range.getKvsCount() > 0);
               KeyValue pair = range.getKvs(0);
               return new Found(
                   pair.getModRevision(), ByteBuffer.wrap(pair.getValue().toByteArray()));
@@ -134,7 +134,7 @@ final class EtcdDriver implements Driver {
                     .setCreateRevision(0))
             .addSuccess(operation(putOf(first, value)))
             .addSuccess(operation(putOf(second, value))))
-        .thenAccept(succeeded -> Driver.requireFound(succeeded, guard));
+        .thenAccept(succeeded -> Driver.requireFound(succeeded));
   }
 
   @Override

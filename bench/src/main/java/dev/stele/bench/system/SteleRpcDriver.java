@@ -81,7 +81,7 @@ final class SteleRpcDriver implements SteleLeases.LeaseDriver {
         .call(FactsGrpc.getGetMethod(), request)
         .thenApply(
             got -> {
-              Driver.requireFound(got.hasFact(), key);
+              Driver.requireFound(got.hasFact());
               return new Found(
                   got.getFact().getModRevision(), ByteBuffer.wrap(value(got.getFact())));
             });
@@ -98,7 +98,7 @@ final class SteleRpcDriver implements SteleLeases.LeaseDriver {
             .build();
     return channels
         .call(FactsGrpc.getTxnMethod(), request)
-        .thenAccept(txn -> Driver.requireFound(txn.getSucceeded(), guard));
+        .thenAccept(txn -> Driver.requireFound(txn.getSucceeded()));
   }
 
   @Override

@@ -8,7 +8,6 @@ import dev.stele.jepsen.sandbox.Sandbox.SandboxException;
 import dev.stele.jepsen.sandbox.Sandbox.Tools;
 import java.io.File;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,8 +27,6 @@ import java.util.zip.ZipFile;
 
 /** Executes test runs in sandboxes, and collects their results. */
 public final class Campaign {
-  private static final String QUICKLY = "-XX:TieredStopAtLevel=1";
-
   /** In shorter runs the optimising compiler costs more than it saves. */
   private static final Duration WORTH_COMPILING = Duration.ofMinutes(2);
 
@@ -144,21 +141,8 @@ public final class Campaign {
       throws IOException, InterruptedException, SandboxException {
     List<String> command = new ArrayList<>(inside);
     cells.forEach(cell -> command.add(cell.word()));
-    ProcessBuilder builder = sandbox.around(command);
-    builder.environment().put("STELE_NO_BUILD", "1");
-    if (cells.get(0).duration().compareTo(WORTH_COMPILING) < 0) {
-      builder
-          .environment()
-          .merge(Sandbox.JAVA_OPTIONS, QUICKLY, (given, quickly) -> quickly + " " + given);
-    }
     Files.createDirectories(folder);
-    Process process = builder.start();
-    // Nothing is written to this stream. It closes when this process exits, which ends the sandbox.
-    try (OutputStream alive = process.getOutputStream()) {
-      return process.waitFor();
-    } finally {
-      process.destroy();
-    }
+    return sandbox.run(command, cells.get(0).duration().compareTo(WORTH_COMPILING) < 0);
   }
 
   private static CellResult cutShort(CellPlan cell, int code) {

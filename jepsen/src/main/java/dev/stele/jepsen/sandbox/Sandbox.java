@@ -3,6 +3,7 @@ package dev.stele.jepsen.sandbox;
 
 import java.io.File;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,6 +91,29 @@ public enum Sandbox {
     }
     unshare.addAll(AS_ROOT);
     return unshare;
+  }
+
+  /**
+   * Runs {@code command} in a sandbox, and returns its exit code.
+   *
+   * @param light whether the load is too light or too short for the optimizing compiler to pay off
+   */
+  public int run(List<String> command, boolean light)
+      throws IOException, InterruptedException, SandboxException {
+    ProcessBuilder builder = around(command);
+    builder.environment().put("STELE_NO_BUILD", "1");
+    if (light) {
+      builder
+          .environment()
+          .merge(JAVA_OPTIONS, "-XX:TieredStopAtLevel=1", (given, more) -> more + " " + given);
+    }
+    Process process = builder.start();
+    // The sandbox ends when this stream is closed, even if this process is killed.
+    try (OutputStream alive = process.getOutputStream()) {
+      return process.waitFor();
+    } finally {
+      process.destroy();
+    }
   }
 
   /**
