@@ -40,7 +40,6 @@ public final class BenchCommand {
     CommandRunner.main(args, BenchCommand::commands);
   }
 
-  /** All subcommands. */
   public static CommandLine commands(Terminal terminal) {
     return CommandRunner.root().addSubcommand(new BenchCommand());
   }

@@ -69,7 +69,6 @@ public final class JepsenCheckCommand extends OutputCommand {
       description = "The timeout per checker and history (default: 5m).")
   private Duration time = Limits.defaults().time();
 
-  /** A file and its verdicts. */
   private record Checked(Path file, CheckResult result, Verdict verdict) {}
 
   @Override
@@ -206,7 +205,6 @@ public final class JepsenCheckCommand extends OutputCommand {
     return node;
   }
 
-  /** The histories in a folder. */
   static final class HistoryFiles {
     /** The folder in which a run keeps its histories, beside reports and logs. */
     private static final Path HISTORIES = Path.of("histories");

@@ -48,7 +48,6 @@ public final class JepsenCommand {
     CommandRunner.main(args, JepsenCommand::commands);
   }
 
-  /** All subcommands. */
   public static CommandLine commands(Terminal terminal) {
     return CommandRunner.root().addSubcommand(new JepsenCommand());
   }

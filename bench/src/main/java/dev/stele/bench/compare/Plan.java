@@ -111,7 +111,6 @@ record Plan(
         .toList();
   }
 
-  /** The rows of a contender. */
   List<Row> rows(Contender contender) {
     List<Contender> earlierClients =
         contenders.stream()

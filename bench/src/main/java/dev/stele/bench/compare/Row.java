@@ -52,7 +52,6 @@ public enum Row {
     AFTER_LOAD
   }
 
-  /** The type of measurement. */
   enum Kind {
     NEW_CLUSTER,
     NEW_LEADER,

@@ -27,10 +27,8 @@ public record GrowthPlan(
   /** The maximum number of facts: keys have six digits. */
   public static final int FACTS_MAX = 1_000_000;
 
-  /** The maximum cluster size. */
   public static final int NODES_MAX = 9;
 
-  /** The maximum number of watchers. */
   public static final int WATCHERS_MAX = 20_000;
 
   /** Checks the ranges; the exception message is shown to the user. */

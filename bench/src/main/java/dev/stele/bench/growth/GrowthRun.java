@@ -85,7 +85,6 @@ final class GrowthRun {
     void run(GrowthLoad load) throws IOException, InterruptedException;
   }
 
-  /** Takes one measurement. */
   private interface Measurement {
     Measured take() throws IOException, InterruptedException;
   }

@@ -3,7 +3,6 @@ package dev.stele.bench.growth;
 
 import java.util.Locale;
 
-/** What is measured. */
 public enum Measure {
   PUT("ops/s"),
   GET("ops/s"),
@@ -24,7 +23,6 @@ public enum Measure {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** The unit of its result. */
   public String unit() {
     return unit;
   }

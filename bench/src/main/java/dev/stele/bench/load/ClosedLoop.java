@@ -12,6 +12,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The running clients of a {@link Workload}. Each starts its next operation when the last one
@@ -28,7 +29,7 @@ final class ClosedLoop implements AutoCloseable {
   private static final long FAILURE_PAUSE_MILLIS = 20;
 
   private final ScheduledExecutorService timer;
-  private final Pacer pacer;
+  private final @Nullable Pacer pacer;
   private final Meter meter;
   private final List<LoopClient> clients = new ArrayList<>();
   private final List<ScheduledFuture<?>> timers = new ArrayList<>();
@@ -39,10 +40,7 @@ final class ClosedLoop implements AutoCloseable {
       Workload workload, Meter meter, ScheduledExecutorService timer, LongSupplier nanoTime) {
     this.timer = timer;
     this.meter = meter;
-    this.pacer =
-        workload.rate() > 0
-            ? new Pacer.Steady(workload.rate(), nanoTime)
-            : Pacer.closedLoop(nanoTime);
+    this.pacer = workload.rate() > 0 ? new Pacer(workload.rate(), nanoTime) : null;
     LoopClient.Setting setting =
         new LoopClient.Setting(
             meter,
@@ -50,16 +48,20 @@ final class ClosedLoop implements AutoCloseable {
             nanoTime,
             pacer,
             CompletableFuture.delayedExecutor(FAILURE_PAUSE_MILLIS, TimeUnit.MILLISECONDS, timer),
-            () -> closed || (ended && pacer.isWorkedOff()) || workload.finished().getAsBoolean());
+            () -> isOver() || workload.finished().getAsBoolean());
     workload.clients().forEach(operation -> clients.add(new LoopClient(setting, operation)));
   }
 
+  private boolean isOver() {
+    return closed || (ended && (pacer == null || pacer.isWorkedOff()));
+  }
+
   void start() {
-    if (pacer instanceof Pacer.Steady steady) {
-      clients.forEach(LoopClient::park);
+    if (pacer != null) {
+      clients.forEach(client -> client.park(pacer));
       timers.add(
           timer.scheduleAtFixedRate(
-              () -> tick(steady), steady.restart(), steady.tickNanos(), TimeUnit.NANOSECONDS));
+              () -> tick(pacer), pacer.restart(), pacer.tickNanos(), TimeUnit.NANOSECONDS));
     } else {
       // Not on this thread: a driver that completes synchronously would never return it.
       clients.forEach(client -> timer.execute(client::start));
@@ -67,11 +69,11 @@ final class ClosedLoop implements AutoCloseable {
   }
 
   /** Keeps running after the end, for clients that start to wait at that same moment. */
-  private void tick(Pacer.Steady steady) {
+  private void tick(Pacer pacer) {
     if (ended) {
-      steady.wakeAll();
+      pacer.wakeAll();
     } else {
-      steady.tick();
+      pacer.tick();
     }
   }
 
@@ -82,11 +84,11 @@ final class ClosedLoop implements AutoCloseable {
    * @throws IOException when an operation does not complete
    */
   void end(long nowNanos) throws IOException, InterruptedException {
-    if (pacer instanceof Pacer.Steady steady) {
-      steady.end(nowNanos);
+    if (pacer != null) {
+      pacer.end(nowNanos);
       timers.add(
           timer.schedule(
-              () -> steady.giveUp(due -> meter.failed(due, NOT_BEGUN)),
+              () -> pacer.giveUp(due -> meter.failed(due, NOT_BEGUN)),
               BACKLOG.toMillis(),
               TimeUnit.MILLISECONDS));
     }

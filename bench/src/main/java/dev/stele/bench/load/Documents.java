@@ -10,14 +10,12 @@ public final class Documents {
 
   private Documents() {}
 
-  /** The body that holds {@code value}. */
   public static byte[] body(byte[] value) {
     return Kinds.CONFIG
         .codec()
         .encode(ConfigDocument.withChecksum(CONTENT_TYPE, value, new byte[0]));
   }
 
-  /** The value in a body. */
   public static byte[] value(byte[] body) {
     return Kinds.CONFIG.codec().decode(body).document();
   }

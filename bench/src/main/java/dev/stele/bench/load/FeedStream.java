@@ -11,10 +11,8 @@ public interface FeedStream extends AutoCloseable {
    */
   void watch(int id, Selection selection, long fromRevision);
 
-  /** Stops reading. */
   void stall();
 
-  /** Resumes reading. */
   void resume();
 
   @Override

@@ -37,10 +37,7 @@ public final class LeaseRuns {
     private volatile boolean measuring;
 
     /**
-     * A run that {@link #run} starts.
-     *
      * @param clients that share the leases; the caller closes them
-     * @param clock a monotonic clock
      */
     public HoldRun(HoldOptions options, List<StoreClient> clients, LoadClock clock) {
       this.options = options;
@@ -117,7 +114,6 @@ public final class LeaseRuns {
      * @param prefix what their names begin with
      */
     public record HoldOptions(int leases, Duration ttl, Duration duration, String prefix) {
-      /** The greatest number of leases or waiters. */
       public static final int LEASES_MAX = 100_000;
 
       /** Checks the ranges; the exception message is shown to the user. */
@@ -179,7 +175,6 @@ public final class LeaseRuns {
      * A run that {@link #run} starts; {@link HoldOptions#leases} is the number of waiters.
      *
      * @param clients that share the waiters; the caller closes them
-     * @param clock a monotonic clock
      */
     public WaitRun(HoldOptions options, List<StoreClient> clients, LoadClock clock) {
       this.options = options;
@@ -281,7 +276,6 @@ public final class LeaseRuns {
         return handOvers / seconds;
       }
 
-      /** Whether the run passed. */
       public boolean holds() {
         return tokensGrew && failures.isEmpty();
       }

@@ -37,7 +37,6 @@ final class LoadClients {
     return Stream.concat(Stream.of(first), Stream.generate(opener)).limit(count).toList();
   }
 
-  /** The status of the leader. */
   static NodeStatus leader(StoreClient client) throws InterruptedException, ExecutionException {
     return client.cluster().status().get().nodes().stream()
         .filter(node -> node.role() == NodeStatus.Role.LEADER)

@@ -15,7 +15,6 @@ public interface LoadClock extends LongSupplier {
     return sooner.await(nanos, TimeUnit.NANOSECONDS);
   }
 
-  /** Waits until the time is over. */
   default void sleep(long nanos) throws InterruptedException {
     boolean unusedOpen = await(new CountDownLatch(1), nanos);
   }

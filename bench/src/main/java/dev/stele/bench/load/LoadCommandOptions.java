@@ -5,7 +5,6 @@ import picocli.CommandLine.Option;
 
 /** The options of puts and gets. */
 public final class LoadCommandOptions extends FactOptions {
-  /** The maximum number of connections. */
   public static final int CONNECTIONS_MAX = 256;
 
   private static final int DEFAULT_KEYS = 1_000;

@@ -27,7 +27,6 @@ public record LoadOptions(
     String prefix,
     boolean verify,
     int rate) {
-  /** The greatest number of clients. */
   public static final int CLIENTS_MAX = 10_000;
 
   /** The maximum number of keys: a kind's default limit. */

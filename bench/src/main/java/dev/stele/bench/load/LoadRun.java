@@ -29,8 +29,6 @@ public final class LoadRun {
   private final List<KeyWrites> writes;
 
   /**
-   * A run that {@link #run} starts.
-   *
    * @param connections shared by the clients; the caller closes them
    * @param run identifies the run in its values, to distinguish them from those of earlier runs
    */

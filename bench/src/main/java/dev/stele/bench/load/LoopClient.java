@@ -16,6 +16,7 @@ final class LoopClient {
   /**
    * What all clients of a loop share.
    *
+   * @param pacer null to run as fast as operations complete
    * @param later runs the next step after a failure, with a delay, so that a store that is down is
    *     not flooded with requests
    * @param ended whether to stop
@@ -24,7 +25,7 @@ final class LoopClient {
       Meter meter,
       Function<Throwable, Failure> classify,
       LongSupplier nanoTime,
-      Pacer pacer,
+      @Nullable Pacer pacer,
       Executor later,
       BooleanSupplier ended) {}
 
@@ -33,20 +34,18 @@ final class LoopClient {
   private final CompletableFuture<Void> done = new CompletableFuture<>();
   private final Trampoline turns = new Trampoline(this::turn);
 
-  /** A client that {@link #start} starts. */
   LoopClient(Setting setting, LoopOperation operation) {
     this.setting = setting;
     this.operation = operation;
   }
 
-  /** Starts the client. */
   void start() {
     turns.next();
   }
 
-  /** Starts the client when its pacer has an operation for it. */
-  void park() {
-    setting.pacer().park(turns::next);
+  /** Starts the client when the pacer has an operation for it. */
+  void park(Pacer pacer) {
+    pacer.park(turns::next);
   }
 
   /** Completes when the loop has ended, and the client's last operation too. */
@@ -59,9 +58,10 @@ final class LoopClient {
       done.complete(null);
       return;
     }
-    long from = setting.pacer().take();
-    if (from == Pacer.NONE) {
-      park();
+    Pacer pacer = setting.pacer();
+    long from = pacer == null ? setting.nanoTime().getAsLong() : pacer.take();
+    if (pacer != null && from == Pacer.NONE) {
+      park(pacer);
       return;
     }
     CompletableFuture<?> started;

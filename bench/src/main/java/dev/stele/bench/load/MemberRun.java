@@ -30,7 +30,6 @@ import java.util.function.LongSupplier;
  * are too small to be written to the log.
  */
 public final class MemberRun {
-  /** The maximum number of reports per request. */
   static final int REPORTS_A_REQUEST = 1_000;
 
   /** The capacity that is written for each member. */
@@ -59,10 +58,7 @@ public final class MemberRun {
   private int lateRounds;
 
   /**
-   * A run that {@link #run} starts.
-   *
    * @param clients that share the members; the caller closes them
-   * @param nanoTime a monotonic clock
    */
   public MemberRun(MemberOptions options, List<StoreClient> clients, LongSupplier nanoTime) {
     this.options = options;
@@ -217,7 +213,6 @@ public final class MemberRun {
       int lost,
       long entries,
       long revisions) {
-    /** Copies the map. */
     public MemberRunReport {
       outcomes = Collections.unmodifiableSortedMap(new TreeMap<>(outcomes));
     }
@@ -241,7 +236,6 @@ public final class MemberRun {
    * @param prefix what their names begin with
    */
   public record MemberOptions(int members, Duration ttl, Duration duration, String prefix) {
-    /** The greatest number of members. */
     public static final int MEMBERS_MAX = 100_000;
 
     /** Checks the ranges; the exception message is shown to the user. */

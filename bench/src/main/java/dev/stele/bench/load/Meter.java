@@ -25,15 +25,12 @@ public final class Meter {
   private volatile boolean measuring;
 
   /**
-   * A meter.
-   *
    * @param byDue whether to count what was due in the measured time, and not what completed in it
    */
   Meter(boolean byDue) {
     this.byDue = byDue;
   }
 
-  /** Begins the measured time. */
   void start(long nowNanos) {
     lastSuccessNanos.set(nowNanos);
     fromNanos = nowNanos;

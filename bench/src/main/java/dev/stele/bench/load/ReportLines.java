@@ -21,7 +21,6 @@ public final class ReportLines {
         millis(spread.maxMicros()));
   }
 
-  /** A progress line. */
   static String progress(long count, String what, Duration left) {
     return String.format(Locale.ROOT, "%,d %s, %,d s left", count, what, left.toSeconds());
   }

@@ -6,7 +6,6 @@ import java.util.OptionalLong;
 
 /** The first bytes of each value: the run that wrote it, and the write's number for its key. */
 final class ValueHeader {
-  /** The size of the header. */
   static final int BYTES = 2 * Long.BYTES;
 
   private ValueHeader() {}

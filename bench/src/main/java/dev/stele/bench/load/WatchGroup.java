@@ -102,7 +102,6 @@ final class WatchGroup implements FeedSink, AutoCloseable {
     private volatile long lastRevision;
     private volatile boolean outOfOrder;
 
-    /** Counts an event. */
     void saw(long revision) {
       if (revision <= lastRevision) {
         outOfOrder = true;

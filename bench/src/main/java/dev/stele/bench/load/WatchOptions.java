@@ -45,7 +45,6 @@ public record WatchOptions(
   /** The minimum value size in bytes: a value contains the time at which its write was due. */
   public static final int VALUE_BYTES_MIN = Long.BYTES;
 
-  /** The maximum value size in bytes. */
   public static final int VALUE_BYTES_MAX = 16_000;
 
   private static final int KEYS_MAX = 100_000;

@@ -277,7 +277,6 @@ final class WriteVerifier {
       }
     }
 
-    /** The verdict on a key. */
     enum Verdict {
       /** It has every acknowledged write once, in order, and no refused one. */
       KEPT,

@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 
-/** The kinds of client. */
 public enum Client {
   LIBRARY(
       "Stele's Java client with its default settings, one for each connection; it pipelines"

@@ -27,7 +27,6 @@ import javax.net.ssl.SSLException;
 public record Endpoints(List<String> addresses, Optional<Path> certificate) {
   private static final int MAX_MESSAGE_BYTES = 64 << 20;
 
-  /** Copies the list. */
   public Endpoints {
     addresses = List.copyOf(addresses);
   }
@@ -39,7 +38,6 @@ public record Endpoints(List<String> addresses, Optional<Path> certificate) {
         plan.secure() ? Optional.of(plan.adminFile()) : Optional.empty());
   }
 
-  /** A channel to each node. */
   List<ManagedChannel> channels() {
     return addresses.stream().map(this::channel).toList();
   }

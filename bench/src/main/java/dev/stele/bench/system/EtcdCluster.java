@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** A cluster of etcd servers. */
 final class EtcdCluster extends ProcessCluster {
   private final Endpoints endpoints;
 

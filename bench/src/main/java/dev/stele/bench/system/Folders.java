@@ -7,7 +7,6 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
-/** Deletes folders. */
 public final class Folders {
   private Folders() {}
 
@@ -20,7 +19,6 @@ public final class Folders {
     }
   }
 
-  /** Deletes a folder if nothing is in it. */
   public static void deleteIfEmpty(Path folder) {
     String[] names = folder.toFile().list();
     if (names != null && names.length == 0) {

@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.HdrHistogram.Histogram;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** Loads by rate, in a time that the test makes. */
@@ -50,7 +51,7 @@ final class ScheduleTest {
 
   @Test
   void stallShowsInLatencyOfAllOperationsDueDuringIt() {
-    Histogram latencies = stalled(new Pacer.Steady(1_000, nanos::get));
+    Histogram latencies = stalled(new Pacer(1_000, nanos::get));
     // One call took 100 ms; the 99 that were due behind it waited for 99, 98, … 1 ms.
     assertThat(latencies.getTotalCount()).isEqualTo(200);
     assertThat(latencies.getMaxValue()).isBetween(99_900L, 100_100L);
@@ -59,7 +60,7 @@ final class ScheduleTest {
 
   @Test
   void overdueOperationsStartAfterTheEndOrAreReported() {
-    Pacer.Steady pacer = new Pacer.Steady(1_000, nanos::get);
+    Pacer pacer = new Pacer(1_000, nanos::get);
     long began = nanos.get();
     nanos.addAndGet(5 * MILLI);
     pacer.end(nanos.get());
@@ -76,13 +77,13 @@ final class ScheduleTest {
 
   @Test
   void aClosedLoopHidesAStall() {
-    Histogram latencies = stalled(Pacer.closedLoop(nanos::get));
+    Histogram latencies = stalled(null);
     assertThat(latencies.getMaxValue()).isBetween(99_900L, 100_100L);
     assertThat(latencies.getValueAtPercentile(75)).isLessThan(10L);
   }
 
   /** One client, whose first call takes 100 ms and whose others take no time. */
-  private Histogram stalled(Pacer pacer) {
+  private Histogram stalled(@Nullable Pacer pacer) {
     Meter meter = new Meter(false);
     meter.start(nanos.get());
     AtomicBoolean ended = new AtomicBoolean();
@@ -109,9 +110,9 @@ final class ScheduleTest {
     client.start();
     nanos.addAndGet(100 * MILLI);
     slow.complete(null);
-    for (int tick = 0; tick < 100 && pacer instanceof Pacer.Steady steady; tick++) {
+    for (int tick = 0; tick < 100 && pacer != null; tick++) {
       nanos.addAndGet(MILLI);
-      steady.tick();
+      pacer.tick();
     }
     assertThat(client.done()).isCompleted();
     return meter.latencies().micros();

@@ -29,7 +29,6 @@ public final class LinearizabilityChecker<S> implements Checker {
   private final String name;
   private final Model<S> model;
 
-  /** Creates a checker for this model. */
   public LinearizabilityChecker(String name, Model<S> model) {
     this.name = name;
     this.model = model;

@@ -109,7 +109,6 @@ public record ListAppendChecker(String name, boolean realTime) implements Checke
       return writers;
     }
 
-    /** All views. */
     List<View> views() {
       return views;
     }

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The result of a checker. */
 public sealed interface Verdict {
   /**
    * The guarantee held.
@@ -73,19 +72,16 @@ public sealed interface Verdict {
 
   /** Collects the anomalies of a checker: it keeps the first ones, and counts the others. */
   final class Findings {
-    /** The most anomalies that are kept. */
     public static final int MAX_KEPT = 20;
 
     private final List<Anomaly> first = new ArrayList<>();
     private final List<String> notes = new ArrayList<>();
     private long total;
 
-    /** Adds an anomaly. */
     public void add(String name, String says, Operation... evidence) {
       add(new Anomaly(name, says, List.of(evidence)));
     }
 
-    /** Adds an anomaly. */
     public void add(Anomaly anomaly) {
       total++;
       if (first.size() < MAX_KEPT) {
@@ -93,14 +89,12 @@ public sealed interface Verdict {
       }
     }
 
-    /** Adds a remark. */
     public void note(String text) {
       if (notes.size() < MAX_KEPT) {
         notes.add(text);
       }
     }
 
-    /** Whether there is no anomaly. */
     public boolean isEmpty() {
       return total == 0;
     }

@@ -20,7 +20,6 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Faults of disks. */
 final class DiskFaults {
   private DiskFaults() {}
 

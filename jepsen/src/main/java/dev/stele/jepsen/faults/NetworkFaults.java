@@ -15,7 +15,6 @@ import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 
-/** Faults of the network. */
 final class NetworkFaults {
   private NetworkFaults() {}
 

@@ -64,8 +64,11 @@ public sealed interface Action {
   /** Whether it has changed the store, if it was answered. */
   @JsonIgnore
   default boolean isChange() {
-    return false;
+    return this instanceof Mutation;
   }
+
+  /** An action that changes the store whenever it succeeds. */
+  sealed interface Mutation extends Action {}
 
   /**
    * Reads a key.
@@ -115,12 +118,7 @@ public sealed interface Action {
   }
 
   /** Adds text to the end of a key's value. */
-  record Concat(String key, String text) implements Action {
-    @Override
-    public boolean isChange() {
-      return true;
-    }
-  }
+  record Concat(String key, String text) implements Mutation {}
 
   /** Several steps on lists at once. */
   record Txn(List<Step> steps) implements Action {
@@ -135,12 +133,7 @@ public sealed interface Action {
   }
 
   /** Adds an element to a set; no element is added twice. */
-  record Add(String set, long element) implements Action {
-    @Override
-    public boolean isChange() {
-      return true;
-    }
-  }
+  record Add(String set, long element) implements Mutation {}
 
   /**
    * Reads all elements of a set.
@@ -154,12 +147,7 @@ public sealed interface Action {
   }
 
   /** Adds to a counter, which starts at 0; {@code by} may be negative. */
-  record Increase(String counter, long by) implements Action {
-    @Override
-    public boolean isChange() {
-      return true;
-    }
-  }
+  record Increase(String counter, long by) implements Mutation {}
 
   /**
    * Reads a counter.
@@ -214,14 +202,8 @@ public sealed interface Action {
    * @param ttlNanos its TTL
    * @param token from the response
    */
-  record Acquire(String lease, long ttlNanos, long token) implements Action {
-    @Override
-    public boolean isChange() {
-      return true;
-    }
-  }
+  record Acquire(String lease, long ttlNanos, long token) implements Mutation {}
 
-  /** Renews a lease. */
   record Renew(String lease, long ttlNanos, long token) implements Action {}
 
   /** Releases a lease, or hands it over. */
@@ -242,25 +224,14 @@ public sealed interface Action {
    *     ownership, or if the history does not record it
    */
   record TakeClaim(String pool, String owner, String claim, long epoch, @Nullable Long token)
-      implements Action {
+      implements Mutation {
     /** With a lease that is not recorded. */
     public TakeClaim(String pool, String owner, String claim, long epoch) {
       this(pool, owner, claim, epoch, null);
     }
-
-    @Override
-    public boolean isChange() {
-      return true;
-    }
   }
 
-  /** Releases a claim. */
-  record LeaveClaim(String claim, String owner, long epoch) implements Action {
-    @Override
-    public boolean isChange() {
-      return true;
-    }
-  }
+  record LeaveClaim(String claim, String owner, long epoch) implements Mutation {}
 
   /**
    * Grants or revokes a caller's permission to read and write its keys. A caller's keys start with
@@ -268,12 +239,7 @@ public sealed interface Action {
    *
    * @param number unique among these actions
    */
-  record Permit(String caller, long number, boolean allowed) implements Action {
-    @Override
-    public boolean isChange() {
-      return true;
-    }
-  }
+  record Permit(String caller, long number, boolean allowed) implements Mutation {}
 
   /**
    * Reads a key from the node's local state, which may be stale.

@@ -144,7 +144,6 @@ public final class HistoryFile {
       }
     }
 
-    /** The header. */
     public HistoryHeader header() {
       return header;
     }

@@ -30,8 +30,6 @@ public final class MutantRun {
   private final Sandbox sandbox = Sandbox.best();
 
   /**
-   * Does not start anything yet.
-   *
    * @param folder gets a subdirectory for each mutant
    * @param inside the command that runs tests in the sandbox of its process, without its arguments
    * @param resume whether to skip test runs that already have results in {@code folder}
@@ -44,12 +42,10 @@ public final class MutantRun {
     this.progress = progress;
   }
 
-  /** The folder with the results of a mutant. */
   public Path folder(Mutant mutant) {
     return folder.resolve(mutant.id());
   }
 
-  /** The directory with the unmutated results. */
   public Path unmutated() {
     return folder.resolve("unmutated");
   }

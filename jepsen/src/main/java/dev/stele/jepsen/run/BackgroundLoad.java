@@ -26,7 +26,6 @@ public final class BackgroundLoad {
 
   private final List<Part> parts = new ArrayList<>();
 
-  /** Starts the workloads. */
   public BackgroundLoad(StoreClient client, SplittableRandom random) {
     Clock clock = new Clock();
     Clients clients = new Clients(client);

@@ -42,8 +42,6 @@ public final class Campaign {
   }
 
   /**
-   * Does not start anything yet.
-   *
    * @param folder receives results, histories, logs and the report
    * @param sandbox where clusters run
    * @param inside the command that runs tests in the sandbox of its process; the test runs are
@@ -168,7 +166,6 @@ public final class Campaign {
 
     private BuildDigest() {}
 
-    /** The build of this process. */
     static String own() throws IOException {
       return of(System.getProperty("java.class.path"));
     }

@@ -121,7 +121,6 @@ public record CellResult(
     }
   }
 
-  /** The worst verdict of the test run. */
   public Verdict verdict() {
     Verdict worst = problems.isEmpty() ? Verdict.VALID : Verdict.INVALID;
     for (WorkloadResult workload : workloads) {
@@ -238,7 +237,6 @@ public record CellResult(
     }
   }
 
-  /** Results as text. */
   static final class ResultText {
     private ResultText() {}
 

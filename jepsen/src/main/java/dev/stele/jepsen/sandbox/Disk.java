@@ -39,7 +39,6 @@ public final class Disk {
     return disk;
   }
 
-  /** Where it is mounted. */
   public Path root() {
     return root;
   }

@@ -37,7 +37,6 @@ public interface Network {
   /** Cuts one direction: what {@code from} sends no longer arrives at {@code to}. */
   void cut(int from, int to) throws IOException;
 
-  /** Heals all links. */
   void heal() throws IOException;
 
   /** Whether {@code from} can reach the server of {@code to} within a second. */

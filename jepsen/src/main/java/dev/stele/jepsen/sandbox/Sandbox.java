@@ -57,7 +57,6 @@ public enum Sandbox {
   /** The folder for temporary files of a run with namespaces; in memory, and invisible outside. */
   static final Path ROOT = Path.of("/run");
 
-  /** Whether this process runs in a sandbox. */
   public static boolean isInside(Map<String, String> environment) {
     return environment.containsKey(INSIDE);
   }
@@ -233,7 +232,6 @@ public enum Sandbox {
       return run(List.of(command));
     }
 
-    /** The same with a list. */
     public static String run(List<String> command) throws IOException {
       Process process = start(command);
       try {

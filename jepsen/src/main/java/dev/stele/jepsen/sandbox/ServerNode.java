@@ -83,12 +83,10 @@ public final class ServerNode {
     return number;
   }
 
-  /** Its data directory. */
   public Path data() {
     return data;
   }
 
-  /** Its id in the cluster. */
   public String id() {
     return id;
   }
@@ -135,7 +133,6 @@ public final class ServerNode {
     start();
   }
 
-  /** Whether its process runs. */
   public boolean isAlive() {
     return child != null && child.process().isAlive();
   }
@@ -173,7 +170,6 @@ public final class ServerNode {
     return SlowProcess.of(pid());
   }
 
-  /** Whether its process is paused. */
   public boolean isStopped() throws IOException {
     String stat = Files.readString(Path.of("/proc/" + pid() + "/stat"));
     // The state follows the last parenthesis; the name before it may have any character.
@@ -224,7 +220,6 @@ public final class ServerNode {
     awaitListening(START_TIMEOUT);
   }
 
-  /** The same with another timeout. */
   public void awaitListening(Duration timeout) throws IOException {
     started().await("listening", timeout, this::isListening);
   }
@@ -237,7 +232,6 @@ public final class ServerNode {
     }
   }
 
-  /** Whether it reports that it is ready. */
   public boolean isReady() {
     return ChildProcess.isReady(network.host(number) + ":" + Network.HTTP_PORT);
   }

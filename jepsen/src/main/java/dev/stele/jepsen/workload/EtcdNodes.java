@@ -121,7 +121,6 @@ final class EtcdNodes implements AutoCloseable {
     current.compareAndSet(index, (index + 1) % nodes.size());
   }
 
-  /** Reads a response's header. */
   Answer answer(ResponseHeader header, Node node) {
     lastRevision.accumulateAndGet(header.getRevision(), Math::max);
     ResponseInfo known = leadership;

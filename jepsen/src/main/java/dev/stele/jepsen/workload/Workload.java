@@ -87,7 +87,6 @@ public interface Workload {
       return this == RIGHTS;
     }
 
-    /** How many processes it has. */
     public int processes() {
       return processes;
     }

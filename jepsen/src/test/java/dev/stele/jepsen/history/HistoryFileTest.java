@@ -66,7 +66,10 @@ final class HistoryFileTest {
     assertThat(EVERY_ACTION)
         .extracting(action -> (Object) action.getClass())
         .containsAll(
-            Arrays.stream(Action.class.getPermittedSubclasses()).map(Object.class::cast).toList());
+            Arrays.stream(Action.class.getDeclaredClasses())
+                .filter(type -> type.isRecord() && Action.class.isAssignableFrom(type))
+                .map(Object.class::cast)
+                .toList());
     List<Operation> operations = new ArrayList<>();
     for (Action action : EVERY_ACTION) {
       operations.add(Operation.ok(1, 5, 9, 3, action));
