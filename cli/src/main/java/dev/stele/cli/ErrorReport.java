@@ -32,6 +32,9 @@ final class ErrorReport {
   private static final ErrorType INVALID_SNAPSHOT =
       ErrorType.of(Reason.INVALID_FIELD)
           .withAdvice("Use another snapshot. 'stele snapshot verify FILE' checks one.");
+  private static final ErrorType ENCRYPTED_SNAPSHOT =
+      ErrorType.of(Reason.INVALID_FIELD)
+          .withAdvice("Nothing was changed. See docs/operations/encrypted-backups.md.");
   private static final ErrorType INTERNAL_ERROR =
       ErrorType.of(Reason.OUTCOME_UNKNOWN)
           .withAdvice(
@@ -81,6 +84,10 @@ final class ErrorReport {
     }
     if (failure instanceof StartException start) {
       return notStarted(start);
+    }
+    if (failure instanceof SnapshotException locked
+        && locked.problem() == SnapshotException.Problem.ENCRYPTED) {
+      return report(ENCRYPTED_SNAPSHOT, causes(locked), null, false);
     }
     if (failure instanceof SnapshotException
         || failure instanceof RestoreException

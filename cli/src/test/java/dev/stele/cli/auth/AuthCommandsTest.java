@@ -484,6 +484,7 @@ final class AuthCommandsTest {
     refused(NODE, "tenant set x --max-bytes 5MB", "--max-bytes", "512MiB");
     refused(NODE, "tenant set x --max-facts 1KiB", "--max-facts", "whole number");
     refused(NODE, "tenant set x --max-writes 0", "between 1 and");
+    refused(NODE, "tenant set x-", "inner dashes");
     refused(NODE, "tenant set member", "reserved");
     refused(NODE, "tenant delete x", "does not exist");
     assertThat(did(NODE, "tenant list").lines()).hasSize(2);

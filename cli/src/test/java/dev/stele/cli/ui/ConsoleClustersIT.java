@@ -116,6 +116,11 @@ final class ConsoleClustersIT {
       browser.fill("[type=search]", "alice");
       Browser.eventually(
           () -> assertThat(browser.text("main")).contains("Everything").doesNotContain("viewer"));
+
+      browser.go("tenants");
+      browser.shows("main", "No tenants");
+      permit(admin, "tenant/web", "etcd /web/\nlimit facts 1\nlimit writes 50");
+      browser.shows("tbody", "/web/", "Full", "1 of 1", "50 writes/s");
     }
   }
 

@@ -70,6 +70,15 @@ final class RocksStateStoreTest extends StateStoreContract {
   }
 
   @Test
+  void aNewerFormatIsAlsoRefusedInThePartOfAnEntry() {
+    store.close();
+    writeMeta(new byte[] {7, 1, 1, 10, 1, 1});
+    assertThatThrownBy(this::open)
+        .hasMessageContaining("has format 10")
+        .hasMessageContaining("a newer version");
+  }
+
+  @Test
   void aFormatFromBeforeTheFirstReleaseIsRefused() {
     store.close();
     writeMeta(new byte[] {3, 1, 1, 1, 1});

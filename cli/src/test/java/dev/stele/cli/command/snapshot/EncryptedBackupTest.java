@@ -160,6 +160,8 @@ final class EncryptedBackupTest {
       Result result = stele("snapshot " + command + arguments);
       assertThat(result.code()).isNotZero();
       assertThat(result.out() + result.err()).contains(cause);
+      assertThat(result.err().contains("Use another snapshot"))
+          .isEqualTo(command.startsWith("restore") && arguments.startsWith("cut"));
     }
     assertThat(directory.resolve("none")).doesNotExist();
   }

@@ -31,7 +31,7 @@ public record Tenant(List<String> etcdPrefixes, Map<Tenant.Quota, Long> limits)
   /** The start of a line with an etcd prefix. */
   public static final String ETCD = "etcd ";
 
-  private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9-]{0,62}");
+  private static final Pattern NAME = Pattern.compile("[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?");
 
   /** Stele itself names leases like this. */
   private static final Pattern RESERVED =

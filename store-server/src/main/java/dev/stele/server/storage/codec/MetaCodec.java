@@ -135,9 +135,16 @@ public final class MetaCodec {
     }
   }
 
-  /** Reads the format from {@code value}, whatever else that contains. */
+  /** Reads the store's format between entries, whatever else {@code value} contains. */
   static int format(byte[] value) throws MalformedException {
-    return new BinaryReader(value).readByte();
+    BinaryReader in = new BinaryReader(value);
+    int format = in.readByte();
+    if (format != FORMAT_PARTIAL) {
+      return format;
+    }
+    in.readSize();
+    in.readVarint();
+    return in.readByte();
   }
 
   public static Standing read(byte[] value) throws MalformedException {

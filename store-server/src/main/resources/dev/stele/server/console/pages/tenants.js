@@ -57,7 +57,14 @@ function usageTable({ tenants }) {
   ];
 }
 
+async function visibleTenants() {
+  const response = await call("tenants/list");
+  // An empty list means that there are none only to a caller that may read the cluster. Others get that error.
+  if (!response.tenants.length) await call("cluster/status");
+  return response;
+}
+
 export function TenantsPage() {
-  const tenants = usePoll(() => call("tenants/list"), [], 3000);
+  const tenants = usePoll(visibleTenants, [], 3000);
   return card("Usage", loaded(tenants, usageTable));
 }
