@@ -185,7 +185,8 @@ public final class EtcdTls implements ServerTls {
         Optional.empty(),
         CertificateName.fingerprint(certificate),
         CertificateName.keyFingerprint(certificate),
-        certificate.getNotAfter().toInstant());
+        certificate.getNotAfter().toInstant(),
+        List.of());
   }
 
   static Optional<String> commonName(X509Certificate certificate) {

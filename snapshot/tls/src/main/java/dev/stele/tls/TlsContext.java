@@ -115,16 +115,6 @@ public final class TlsContext implements ServerTls {
       String keyFingerprint,
       Instant expires,
       List<String> nodeHosts) {
-    /** A peer that is identified by its name alone. */
-    public Peer(
-        CertificateName name,
-        Optional<String> node,
-        String fingerprint,
-        String keyFingerprint,
-        Instant expires) {
-      this(name, node, fingerprint, keyFingerprint, expires, List.of());
-    }
-
     /** Whether its certificate allows it to be the node {@code id}. */
     public boolean mayBe(String id) {
       return node.equals(Optional.of(id)) || HostNodeIds.matches(id, nodeHosts);

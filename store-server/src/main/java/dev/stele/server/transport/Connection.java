@@ -102,15 +102,10 @@ public final class Connection {
   }
 
   /**
-   * Records that the caller has presented its certificate, and is the node {@code id} if that is
-   * present.
+   * Records that the caller has presented its certificate, which is valid for the node ids that
+   * {@code mayBe} accepts.
    */
-  public void identified(Caller caller, Optional<String> id, Instant expires) {
-    identified(caller, other -> id.equals(Optional.of(other)), expires);
-  }
-
-  /** The same for a certificate that is valid for the node ids that {@code mayBe} accepts. */
-  void identified(Caller caller, Predicate<String> mayBe, Instant expires) {
+  public void identified(Caller caller, Predicate<String> mayBe, Instant expires) {
     client = new Source(Optional.empty(), false, client.origin(), caller);
     certifiesNode = mayBe;
     // Nodes keep their streams: without them the cluster would stop at that moment.

@@ -89,7 +89,7 @@ final class AuthInterceptorTest {
   @Test
   void clientIsIdentifiedByCertificate() {
     assertThat(callerOf(new Metadata())).isEqualTo(Caller.ANONYMOUS);
-    connection.identified(ALICE, Optional.empty(), EXPIRES);
+    connection.identified(ALICE, id -> false, EXPIRES);
     assertThat(callerOf(new Metadata())).isEqualTo(ALICE);
   }
 
@@ -100,14 +100,14 @@ final class AuthInterceptorTest {
     assertThat(callerOf(forwarded)).isEqualTo(Caller.ANONYMOUS);
     forwarded.put(Credentials.CALLER, ALICE.text());
     assertThat(callerOf(forwarded)).isEqualTo(ALICE);
-    connection.identified(NODE, Optional.of("n2"), EXPIRES);
+    connection.identified(NODE, "n2"::equals, EXPIRES);
     assertThat(callerOf(forwarded)).isEqualTo(ALICE);
   }
 
   @Test
   void nodesOwnCallIsAttributedToNode() {
     assertThat(callerOf(ofNode("n2"))).isEqualTo(Caller.nodeWithSecret("n2"));
-    connection.identified(NODE, Optional.of("n2"), EXPIRES);
+    connection.identified(NODE, "n2"::equals, EXPIRES);
     assertThat(callerOf(ofNode("n2"))).isEqualTo(NODE);
   }
 
@@ -116,14 +116,14 @@ final class AuthInterceptorTest {
     Metadata posing = new Metadata();
     posing.put(Credentials.CALLER, ALICE.text());
     assertThat(callerOf(posing)).isNull();
-    connection.identified(ALICE, Optional.empty(), EXPIRES);
+    connection.identified(ALICE, id -> false, EXPIRES);
     assertThat(callerOf(ofNode("n2"))).isNull();
   }
 
   /** A header that earlier releases did not read means nothing before there are permissions. */
   @Test
   void tokenIsIgnoredWithoutPermissions() {
-    connection.identified(ALICE, Optional.empty(), EXPIRES);
+    connection.identified(ALICE, id -> false, EXPIRES);
     Metadata headers = new Metadata();
     headers.put(Credentials.TOKEN, "Bearer stele_1");
     assertThat(callerOf(headers)).isEqualTo(ALICE);
