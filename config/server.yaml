@@ -122,6 +122,19 @@ raft:
   # STELE_RAFT_MIN_FREE_SPACE: a size from 0B to 1024GiB
   min-free-space: 1GiB
 
+# Runs this server as a relay.
+relay:
+  # The API addresses of the cluster's nodes. If set, this server is a relay: it follows a node's
+  # log and serves clients, but does not vote. It ignores cluster.nodes and the section raft, except
+  # for raft.min-free-space. See docs/operations/relays.md.
+  # STELE_RELAY_UPSTREAMS: comma-separated addresses such as n0.example:7400, or empty
+  upstreams: ""
+
+  # The address at which the nodes reach this relay's api.listen. Empty: api.listen, which must then
+  # name one host and port.
+  # STELE_RELAY_ADVERTISE: host:port, or empty
+  advertise: ""
+
 # The listener for metrics and health.
 http:
   # The address for /metrics, /livez, /readyz and /version.

@@ -198,6 +198,16 @@ groups:
           description: Its etcd listener demands a certificate or password, but its other listeners do not.
           runbook: docs/operations/authentication.md#anonymous-callers
 
+      - alert: SteleRelayStale
+        expr: stele_alarm{alarm="UPSTREAM"} == 1
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: Relay {{ $labels.node }} does not keep up with the cluster
+          description: It is cut off, refused or lagging, so its clients may have old data. Its log has the cause.
+          runbook: docs/operations/relays.md#troubleshoot
+
       - alert: SteleDiskLow
         expr: stele_alarm{alarm="DISK_LOW"} == 1
         labels:

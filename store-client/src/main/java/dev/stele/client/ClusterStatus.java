@@ -12,11 +12,28 @@ import java.util.List;
  * @param permissions whether the store has facts of kind {@code stele-auth}: permissions, or
  *     records such as the denial of a removed node
  * @param info the node that responded, with cluster id, epoch, leader, term and revision
+ * @param relays the relays that the leader lists, with the role {@code LEARNER}
  */
 public record ClusterStatus(
-    long floor, int featureLevel, List<NodeStatus> nodes, boolean permissions, ResponseInfo info) {
+    long floor,
+    int featureLevel,
+    List<NodeStatus> nodes,
+    boolean permissions,
+    ResponseInfo info,
+    List<NodeStatus> relays) {
   public ClusterStatus {
     nodes = List.copyOf(nodes);
+    relays = List.copyOf(relays);
+  }
+
+  /** The status of a cluster without relays. */
+  public ClusterStatus(
+      long floor,
+      int featureLevel,
+      List<NodeStatus> nodes,
+      boolean permissions,
+      ResponseInfo info) {
+    this(floor, featureLevel, nodes, permissions, info, List.of());
   }
 
   /** The status of a store without permissions. */

@@ -62,6 +62,7 @@ final class ArchitectureTest {
   private static final String ETCD = "dev.stele.server.api.etcd..";
   private static final String JSON = "dev.stele.server.api.json..";
   private static final String CONSOLE = "dev.stele.server.api.console..";
+  private static final String RELAY = "dev.stele.server.relay..";
   private static final String BOOT = "dev.stele.server.boot..";
   private static final String TESTING = "dev.stele.server.testing..";
 
@@ -258,6 +259,12 @@ final class ArchitectureTest {
   static final ArchRule diagnosticsUsesPorts =
       nothingIn(DIAGNOSTICS, STORAGE, CONSENSUS, ETCD, JSON, CONSOLE);
 
+  @ArchTest
+  static final ArchRule relayServesPorts =
+      nothingIn(RELAY, STORAGE, LEASE, WATCH, REQUEST, TRANSPORT, API, PEER, DIAGNOSTICS);
+
+  @ArchTest static final ArchRule onlyBootImportsRelay = onlyIn(RELAY, RELAY, BOOT);
+
   @ArchTest static final ArchRule onlyTestingImportsBoot = onlyIn(BOOT, BOOT, TESTING);
 
   @ArchTest static final ArchRule nothingImportsTesting = onlyIn(TESTING, TESTING);
@@ -286,15 +293,15 @@ final class ArchitectureTest {
 
   @ArchTest
   static final ArchRule grpcOnlyAtTheEdges =
-      onlyIn("io.grpc..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS);
+      onlyIn("io.grpc..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, RELAY);
 
   @ArchTest
   static final ArchRule protobufOnlyAtTheEdges =
-      onlyIn("com.google.protobuf..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS);
+      onlyIn("com.google.protobuf..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, RELAY);
 
   @ArchTest
   static final ArchRule messagesOnlyAtTheEdges =
-      onlyIn("dev.stele.proto..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS);
+      onlyIn("dev.stele.proto..", TRANSPORT, API, PEER, DIAGNOSTICS, CONSENSUS, RELAY);
 
   @ArchTest
   static final ArchRule serverNeverImportsItsClients =

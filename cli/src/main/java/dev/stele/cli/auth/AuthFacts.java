@@ -66,6 +66,11 @@ final class AuthFacts {
     return featureLevel >= FeatureLevels.BACKUP_ROLE && !has(ROLE + BACKUP);
   }
 
+  /** Whether the role {@code relay} is the built-in one. */
+  boolean hasBuiltInRelay() {
+    return featureLevel >= FeatureLevels.RELAYS && !has(ROLE + Permissions.RELAY);
+  }
+
   /** Who wrote the fact {@code name}; empty if that is not known. */
   String author(String name) {
     return authors.getOrDefault(name, "");

@@ -2,13 +2,30 @@
 package dev.stele.cli.auth;
 
 import dev.stele.client.StoreClient;
+import dev.stele.server.core.auth.Permissions;
 import java.util.List;
 
 /** The initial permissions of a secure local cluster. */
 public final class FirstGrants {
   private static final String READER = "reader";
 
+  private static final String RELAY_WRITES = "relay-writes";
+
   private FirstGrants() {}
+
+  /** Lets the relays that match {@code names} follow the cluster, and forward every write. */
+  public static void makeForRelays(StoreClient client, String names) throws Exception {
+    boolean unused =
+        AuthSubcommand.change(
+            client,
+            facts -> {
+              if (!facts.has(AuthFacts.ROLE + RELAY_WRITES)) {
+                facts.put(AuthFacts.ROLE + RELAY_WRITES, List.of("write /", "write kind/"));
+              }
+              return new Grants(facts).give(Permissions.RELAY, names)
+                  && new Grants(facts).give(RELAY_WRITES, names);
+            });
+  }
 
   /**
    * Makes one caller an admin and lets another read everything, unless a caller already has a role.

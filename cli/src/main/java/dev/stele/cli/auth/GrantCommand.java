@@ -2,6 +2,7 @@
 package dev.stele.cli.auth;
 
 import dev.stele.cli.CliException;
+import dev.stele.server.core.auth.Permissions;
 import dev.stele.server.core.model.FeatureLevels;
 import java.util.Optional;
 import java.util.Set;
@@ -31,7 +32,12 @@ public final class GrantCommand extends GrantSubcommand {
         throw levelTooLow(
             "the built-in role backup needs", FeatureLevels.BACKUP_ROLE, facts.featureLevel());
       }
-      if (!known.contains(role)) {
+      if (role.equals(Permissions.RELAY) && !known.contains(role)) {
+        if (!facts.hasBuiltInRelay()) {
+          throw levelTooLow(
+              "the built-in role relay needs", FeatureLevels.RELAYS, facts.featureLevel());
+        }
+      } else if (!known.contains(role)) {
         throw CliException.badInput(
             "ROLE",
             "unknown role '"

@@ -61,7 +61,7 @@ public final class DevCluster {
   /** The nodes that run now. */
   public List<NodeProcess> running() throws IOException {
     List<NodeProcess> running = new ArrayList<>();
-    for (DevNode node : plan.all()) {
+    for (DevNode node : plan.servers()) {
       NodeProcess.find(node).ifPresent(running::add);
     }
     return running;
@@ -77,12 +77,26 @@ public final class DevCluster {
    */
   public List<NodeProcess> start(List<String> settings, boolean bound, boolean etcd)
       throws IOException, InterruptedException {
+    return start(plan.all(), settings, bound, etcd);
+  }
+
+  /** The same for the relays, once the nodes are ready and permit them. Returns all servers. */
+  List<NodeProcess> startRelays(List<String> settings, boolean bound)
+      throws IOException, InterruptedException {
+    return start(plan.allRelays(), settings, bound, false);
+  }
+
+  private List<NodeProcess> start(
+      List<DevNode> wanted, List<String> settings, boolean bound, boolean etcd)
+      throws IOException, InterruptedException {
     List<NodeProcess> all = new ArrayList<>(running());
     Set<String> alive = new HashSet<>();
     all.forEach(process -> alive.add(process.node().id()));
-    List<DevNode> missing = plan.all().stream().filter(node -> !alive.contains(node.id())).toList();
+    List<DevNode> missing = wanted.stream().filter(node -> !alive.contains(node.id())).toList();
     boolean withEtcd = hasEtcd(etcd, all);
-    requireFreePorts(missing, withEtcd);
+    // Before any node starts, so that a relay's port is no reason to stop halfway.
+    requireFreePorts(
+        plan.servers().stream().filter(node -> !alive.contains(node.id())).toList(), withEtcd);
     Path launcher = launcher(terminal);
     plan.save();
     List<NodeProcess> started = new ArrayList<>();
@@ -94,7 +108,7 @@ public final class DevCluster {
         started.add(NodeProcess.start(node, new NodeLaunch(launcher, variables(), own, bound)));
       }
       all.addAll(started);
-      awaitReady(all);
+      awaitReady(all.stream().filter(process -> wanted.contains(process.node())).toList());
       serving = true;
       return all;
     } finally {

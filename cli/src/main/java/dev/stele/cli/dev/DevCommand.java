@@ -25,6 +25,7 @@ import dev.stele.server.restore.SnapshotRestore.Restored;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -54,6 +55,7 @@ import picocli.CommandLine.Option;
       "  stele dev --nodes 5 --port 8400 --data /tmp/five",
       "  stele dev --secure --detach",
       "  stele dev --etcd --detach",
+      "  stele dev --relays 2 --detach",
       "  stele dev --detach --set compaction.keep-age=24h",
       "  stele dev --restore backup.snapshot --data /tmp/rehearsal --port 8400",
       "  stele dev --stop",
@@ -68,6 +70,13 @@ public final class DevCommand extends OutputCommand {
       paramLabel = "N",
       description = "The number of nodes, 1 to 9 (default: 3).")
   private @Nullable Integer nodes;
+
+  @Option(
+      names = "--relays",
+      paramLabel = "N",
+      description =
+          "The number of relays, 0 to 9 (default: 0). Their ports follow those of the nodes.")
+  private @Nullable Integer relays;
 
   @Option(
       names = "--data",
@@ -161,6 +170,9 @@ public final class DevCommand extends OutputCommand {
       if (running.secure()) {
         grant(running);
       }
+      if (running.relays() > 0) {
+        processes = cluster.startRelays(settings, !detach);
+      }
     }
     printRunning(running, processes);
     terminal().out().flush();
@@ -180,6 +192,9 @@ public final class DevCommand extends OutputCommand {
         return;
       }
       FirstGrants.make(node, plan.admin().uri(), plan.reader().uri(), restore != null);
+      if (plan.relays() > 0) {
+        FirstGrants.makeForRelays(node, "spiffe://" + plan.name() + "/relay/*");
+      }
     }
   }
 
@@ -215,10 +230,11 @@ public final class DevCommand extends OutputCommand {
   private DevPlan plan(Path directory, Optional<DevPlan> saved) {
     if (saved.isEmpty()) {
       return DevPlan.create(
-          directory,
-          nodes == null ? DEFAULT_NODES : nodes,
-          port == null ? DEFAULT_PORT : port,
-          secure);
+              directory,
+              nodes == null ? DEFAULT_NODES : nodes,
+              port == null ? DEFAULT_PORT : port,
+              secure)
+          .withRelays(relays == null ? 0 : relays);
     }
     DevPlan plan = saved.get();
     if (nodes != null && nodes != plan.nodes()) {
@@ -230,7 +246,11 @@ public final class DevCommand extends OutputCommand {
     if (secure && !plan.secure()) {
       throw other("--secure", directory, "no certificates");
     }
-    return plan;
+    // The key of a secure cluster's CA is gone, so it can have no more certificates.
+    if (relays != null && (plan.secure() ? relays != plan.relays() : relays < plan.relays())) {
+      throw other("--relays", directory, Table.count(plan.relays(), "relay"));
+    }
+    return relays == null ? plan : plan.withRelays(relays);
   }
 
   private static CliException other(String option, Path directory, String what) {
@@ -281,11 +301,15 @@ public final class DevCommand extends OutputCommand {
     return ExitCode.UNAVAILABLE;
   }
 
+  private static List<NodeProcess> sorted(List<NodeProcess> processes, boolean ofRelays) {
+    return processes.stream()
+        .filter(process -> process.node().isRelay() == ofRelays)
+        .sorted(Comparator.comparingInt(process -> process.node().port()))
+        .toList();
+  }
+
   private void printRunning(DevPlan plan, List<NodeProcess> processes) throws IOException {
-    List<NodeProcess> sorted =
-        processes.stream()
-            .sorted((a, b) -> Integer.compare(a.node().port(), b.node().port()))
-            .toList();
+    List<NodeProcess> sorted = sorted(processes, false);
     List<String> endpoints = sorted.stream().map(process -> process.node().client()).toList();
     List<String> etcdUrls = urls(plan, OptionalListeners::etcd);
     List<String> webUrls = urls(plan, OptionalListeners::web);
@@ -303,6 +327,7 @@ public final class DevCommand extends OutputCommand {
       }
       ArrayNode nodeList = document.put("data", plan.data().toString()).putArray("nodes");
       sorted.forEach(process -> nodeList.add(json(process)));
+      addRelays(document.putArray("relays"), plan, sorted(processes, true));
       print(document);
       return;
     }
@@ -319,14 +344,40 @@ public final class DevCommand extends OutputCommand {
       DevNode node = process.node();
       table.row(node.id(), process.pid(), node.client(), node.peer(), node.http(), node.log());
     }
+    for (NodeProcess process : sorted(processes, true)) {
+      DevNode relay = process.node();
+      table.row(relay.id(), process.pid(), relay.client(), "-", relay.http(), relay.log());
+    }
     print(table);
     print("endpoints " + String.join(",", endpoints));
+    if (plan.relays() > 0) {
+      print("relays " + String.join(",", plan.allRelays().stream().map(DevNode::client).toList()));
+    }
     if (!etcdUrls.isEmpty()) {
       print("etcd " + String.join(",", etcdUrls));
     }
     if (plan.secure()) {
       print("export STELE_CA='%s' STELE_CERT='%s'".formatted(plan.authority(), plan.adminFile()));
       print("for read-only access: --cert '%s'".formatted(plan.readerFile()));
+    }
+  }
+
+  private static void addRelays(ArrayNode list, DevPlan plan, List<NodeProcess> processes)
+      throws IOException {
+    String scheme = plan.secure() ? "https://" : "http://";
+    for (NodeProcess process : processes) {
+      DevNode node = process.node();
+      ObjectNode relay =
+          json(process).put("endpoint", node.client()).put("config", node.config().toString());
+      relay.remove("peer");
+      OptionalListeners listeners = OptionalListeners.load(node);
+      if (!listeners.etcd().isEmpty()) {
+        relay.put("etcd", scheme + listeners.etcd());
+      }
+      if (!listeners.web().isEmpty()) {
+        relay.put("web", scheme + listeners.web());
+      }
+      list.add(relay);
     }
   }
 

@@ -7,12 +7,16 @@ import java.util.List;
 /**
  * One node of a local cluster.
  *
- * @param id for instance {@code n0}
+ * @param id for instance {@code n0}, or {@code r0} for a relay
  * @param port of its API; Raft has the next one, HTTP the one after
  * @param directory holds its configuration, log, pid and data
  */
 public record DevNode(String id, int port, Path directory) {
   private static final String HOST = "127.0.0.1:";
+
+  boolean isRelay() {
+    return id.startsWith("r");
+  }
 
   /** Where clients reach it. */
   public String client() {

@@ -35,8 +35,10 @@ import java.util.stream.Stream;
  * @param name distinguishes this cluster from other local ones
  * @param secret with which its nodes authenticate each other
  * @param secure whether everything is encrypted
+ * @param relays the number of relays, whose ports follow those of the nodes
  */
-public record DevPlan(Path data, int nodes, int port, String name, String secret, boolean secure) {
+public record DevPlan(
+    Path data, int nodes, int port, String name, String secret, boolean secure, int relays) {
   /** The maximum number of nodes that a cluster's configuration can list. */
   static final int NODES_MAX = 9;
 
@@ -57,8 +59,18 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
   /** Checks the ranges. */
   public DevPlan {
     Require.between("--nodes", nodes, 1, NODES_MAX);
-    int highest = PORT_MAX - PORT_STEP * (nodes - 1) - 2;
+    Require.between("--relays", relays, 0, NODES_MAX);
+    int highest = PORT_MAX - PORT_STEP * (nodes + relays - 1) - 2;
     Require.between("--port", port, 1, highest);
+  }
+
+  /** Without relays. */
+  public DevPlan(Path data, int nodes, int port, String name, String secret, boolean secure) {
+    this(data, nodes, port, name, secret, secure, 0);
+  }
+
+  public DevPlan withRelays(int count) {
+    return new DevPlan(data, nodes, port, name, secret, secure, count);
   }
 
   /** A new cluster with a secret of its own. */
@@ -87,7 +99,8 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
               saved.path("port").asInt(),
               saved.path("name").asText(),
               saved.path("secret").asText(),
-              saved.path("secure").asBoolean()));
+              saved.path("secure").asBoolean(),
+              saved.path("relays").asInt()));
     } catch (JsonProcessingException | CliException damaged) {
       throw CliException.badInput(
           "--data", file + " is damaged; use --fresh to start over: " + damaged.getMessage());
@@ -104,7 +117,8 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
                 .put("port", port)
                 .put("name", name)
                 .put("secret", secret)
-                .put("secure", secure));
+                .put("secure", secure)
+                .put("relays", relays));
     writePrivately(data.resolve(FILE), saved + "\n");
   }
 
@@ -112,7 +126,7 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
   public void saveNodes() throws IOException {
     Files.createDirectories(data);
     Files.writeString(data.resolve(IGNORE), "*\n");
-    for (DevNode node : all()) {
+    for (DevNode node : servers()) {
       Files.createDirectories(node.directory());
       writePrivately(node.config(), DevConfig.of(this, node));
     }
@@ -131,8 +145,11 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
     Files.createDirectories(data.resolve(TLS));
     Instant now = Instant.now();
     CertificateIssuer issuer = CertificateIssuer.create(name, now, CERTIFICATES_LAST);
-    for (DevNode node : all()) {
-      CertificateName own = CertificateName.node(name, node.id());
+    for (DevNode node : servers()) {
+      CertificateName own =
+          node.isRelay()
+              ? CertificateName.relay(name, node.id())
+              : CertificateName.node(name, node.id());
       List<String> hosts = List.of("127.0.0.1", "localhost");
       write(node.id(), issuer.node(own, hosts, now, CERTIFICATES_LAST));
     }
@@ -199,12 +216,24 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
         .toList();
   }
 
+  public List<DevNode> allRelays() {
+    return IntStream.range(0, relays)
+        .mapToObj(i -> new DevNode("r" + i, port + PORT_STEP * (nodes + i), data.resolve("r" + i)))
+        .toList();
+  }
+
+  /** The nodes, then the relays. */
+  List<DevNode> servers() {
+    return Stream.concat(all().stream(), allRelays().stream()).toList();
+  }
+
   /**
    * Everything that a cluster writes into {@code data}; other files there are not the cluster's.
    */
   static List<Path> written(Path data) {
     return Stream.concat(
-            Stream.of(FILE, IGNORE, TLS), IntStream.range(0, NODES_MAX).mapToObj(i -> "n" + i))
+            Stream.of(FILE, IGNORE, TLS),
+            IntStream.range(0, NODES_MAX).boxed().flatMap(i -> Stream.of("n" + i, "r" + i)))
         .map(data::resolve)
         .toList();
   }
@@ -240,15 +269,22 @@ public record DevPlan(Path data, int nodes, int port, String name, String secret
           "# Written by `stele dev` at each start; see config/server.yaml for every key.\n");
       text.append("cluster:\n");
       text.append("  name: ").append(plan.name()).append('\n');
-      text.append("  secret: ").append(quoted(plan.secret())).append('\n');
+      if (!node.isRelay() || !plan.secure()) {
+        text.append("  secret: ").append(quoted(plan.secret())).append('\n');
+      }
       if (plan.secure()) {
         text.append("  auth: enforce\n");
       }
-      text.append("  nodes:\n");
-      for (DevNode each : plan.all()) {
-        text.append("    - id: ").append(each.id()).append('\n');
-        text.append("      api: ").append(each.client()).append('\n');
-        text.append("      raft: ").append(each.peer()).append('\n');
+      if (node.isRelay()) {
+        text.append("relay:\n  upstreams:\n");
+        plan.all().forEach(each -> text.append("    - ").append(each.client()).append('\n'));
+      } else {
+        text.append("  nodes:\n");
+        for (DevNode each : plan.all()) {
+          text.append("    - id: ").append(each.id()).append('\n');
+          text.append("      api: ").append(each.client()).append('\n');
+          text.append("      raft: ").append(each.peer()).append('\n');
+        }
       }
       text.append("node:\n");
       text.append("  id: ").append(node.id()).append('\n');

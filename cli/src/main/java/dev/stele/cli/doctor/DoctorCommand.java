@@ -5,6 +5,7 @@ import dev.stele.cli.ExitCode;
 import dev.stele.cli.FileArguments;
 import dev.stele.cli.output.Printable;
 import dev.stele.proto.v1.Finding;
+import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.diagnostics.Doctor;
 import dev.stele.server.diagnostics.Inspection;
 import dev.stele.snapshot.FileAccess;
@@ -71,6 +72,16 @@ public final class DoctorCommand extends DiagnosticCommand {
       out.println("  next step: " + finding.getNextStep());
       out.println("  see:       " + finding.getRunbook());
       out.println();
+    }
+    for (Inspection node : examination.inspections()) {
+      for (NodeStatus relay : node.response().getRelaysList()) {
+        String lag =
+            relay.getVersion().isEmpty()
+                ? "no response"
+                : "lag " + relay.getLagEntries() + " entries";
+        out.println(
+            Printable.of("relay %s at %s: %s".formatted(relay.getId(), relay.getClient(), lag)));
+      }
     }
     int count = examination.findings().size();
     String checked =

@@ -26,11 +26,20 @@ public record CertificateName(String uri) {
   private static final int DNS_NAME = 2;
   private static final int IP_ADDRESS = 7;
   private static final Pattern NODE = Pattern.compile("spiffe://([^/]+)/node/([^/]+)");
+  private static final Pattern RELAY = Pattern.compile("spiffe://([^/]+)/relay/([^/]+)");
   private static final Pattern PART = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
 
   /** The name of the node {@code id} of {@code cluster}. */
   public static CertificateName node(String cluster, String id) {
     return of(cluster, "node", id);
+  }
+
+  /**
+   * The name of the relays of {@code cluster} whose id is {@code name}, or starts with it and a
+   * dash.
+   */
+  public static CertificateName relay(String cluster, String name) {
+    return of(cluster, "relay", name);
   }
 
   /** The name of the client {@code name} of {@code cluster}. */
@@ -74,6 +83,14 @@ public record CertificateName(String uri) {
     Matcher node = NODE.matcher(uri);
     return node.matches() && node.group(1).equals(cluster)
         ? Optional.of(node.group(2))
+        : Optional.empty();
+  }
+
+  /** The last part of the name, if this names relays of {@code cluster}. */
+  public Optional<String> relayOf(String cluster) {
+    Matcher relay = RELAY.matcher(uri);
+    return relay.matches() && relay.group(1).equals(cluster)
+        ? Optional.of(relay.group(2))
         : Optional.empty();
   }
 

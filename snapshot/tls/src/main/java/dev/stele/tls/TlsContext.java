@@ -52,6 +52,9 @@ public final class TlsContext implements ServerTls {
   /** The maximum time before its expiry at which a certificate raises an alarm. */
   public static final Duration EXPIRES_SOON = Duration.ofDays(14);
 
+  /** A relay's id as a peer starts with this. */
+  private static final String RELAY = "relay/";
+
   private static final SecureRandom RANDOM = new SecureRandom();
 
   private static final String[] CLIENTS_PROTOCOLS = {"TLSv1.3", "TLSv1.2"};
@@ -80,7 +83,19 @@ public final class TlsContext implements ServerTls {
    *
    * @param isByHost whether certificates identify nodes by their hosts: see {@link HostNodeIds}
    */
-  private record NodeName(String cluster, String id, boolean isByHost) {}
+  private record NodeName(String cluster, String id, boolean isByHost) {
+    CertificateName name() {
+      return id.startsWith(RELAY)
+          ? CertificateName.relay(cluster, id.substring(RELAY.length()))
+          : CertificateName.node(cluster, id);
+    }
+
+    /** Relays can share a certificate, so that adding one needs no new certificate. */
+    boolean isNamedBy(CertificateName shown) {
+      return shown.equals(name())
+          || shown.relayOf(cluster).filter(name -> id.startsWith(RELAY + name + "-")).isPresent();
+    }
+  }
 
   /**
    * The contents of the files.
@@ -132,7 +147,8 @@ public final class TlsContext implements ServerTls {
   }
 
   /**
-   * Loads the certificates of the node {@code id} of {@code cluster}.
+   * Loads the certificates of the node {@code id} of {@code cluster}, or of the relay {@code
+   * relay/ID}.
    *
    * @throws CertificateProblem if the files are inconsistent, or are for another identity
    */
@@ -323,11 +339,11 @@ public final class TlsContext implements ServerTls {
       }
       return;
     }
-    CertificateName needed = CertificateName.node(self.orElseThrow().cluster(), id);
-    if (!CertificateName.of(certificate).equals(Optional.of(needed))) {
+    NodeName needed = new NodeName(self.orElseThrow().cluster(), id, false);
+    if (CertificateName.of(certificate).filter(needed::isNamedBy).isEmpty()) {
       throw new CertificateProblem(
           "the certificate is for %s, but must be for %s"
-              .formatted(CertificateName.display(certificate), needed));
+              .formatted(CertificateName.display(certificate), needed.name()));
     }
   }
 
@@ -582,6 +598,27 @@ public final class TlsContext implements ServerTls {
         });
   }
 
+  /** A trust manager for all nodes of this cluster. */
+  public X509ExtendedTrustManager anyNode() {
+    return new Trust(
+        NOBODY,
+        (chain, handshake) -> {
+          loaded.nodes().checkServer(chain, clock.instant());
+          if (CertificateName.of(chain[0]).flatMap(this::nodeId).isEmpty()) {
+            throw new CertificateProblem(
+                "the certificate is for %s, but must be for a node of cluster %s"
+                    .formatted(CertificateName.display(chain[0]), self.orElseThrow().cluster()));
+          }
+        });
+  }
+
+  /** Whether a certificate with the name {@code shown} is valid for the peer {@code relay/ID}. */
+  public boolean isRelay(CertificateName shown, String peer) {
+    return peer.matches("relay/[a-z0-9][a-z0-9-]{0,62}")
+        && self.filter(own -> new NodeName(own.cluster(), peer, false).isNamedBy(shown))
+            .isPresent();
+  }
+
   void checkCaller(X509Certificate[] chain) throws CertificateProblem {
     Loaded now = loaded;
     Optional<CertificateName> name = name(chain[0]);
@@ -593,7 +630,8 @@ public final class TlsContext implements ServerTls {
                   isByHost() ? "common name" : "URI, like spiffe://CLUSTER/client/NAME"));
     }
     boolean node = name.get().isNode();
-    (node ? now.nodes() : now.clients()).checkClient(chain, clock.instant());
+    boolean relay = cluster().flatMap(name.get()::relayOf).isPresent();
+    (node || relay ? now.nodes() : now.clients()).checkClient(chain, clock.instant());
     if (node && nodeId(name.get()).isEmpty()) {
       throw new CertificateProblem(name.get() + " is a node of another cluster");
     }

@@ -124,6 +124,7 @@ public final class ApiServer implements AutoCloseable {
     every(MemoryBudget.SWEEP_INTERVAL, requests::sweepMemory);
     every(WATCHERS_SWEEP_EVERY, () -> sweepWatchers(context.namedWatchers()));
     every(DIAGNOSTICS_EVERY, services.diagnostics::tick);
+    every(DIAGNOSTICS_EVERY, services.relays::retainLog);
     every(KEEP_ALIVES_SWEEP_EVERY, services.keepAlives::sweep);
     timers.add(new PeerDisks(context, services.statuses, requests.disks()).start(loops.timer()));
   }
@@ -166,6 +167,7 @@ public final class ApiServer implements AutoCloseable {
       boolean isHttp) {
     List<ServerInterceptor> all =
         new ArrayList<>(List.of(corruption, new MemoryInterceptor(GrpcServices::isProtected)));
+    context.membership().relay().ifPresent(relay -> all.add(new RelayInterceptor(relay)));
     if (isHttp) {
       all.add(new TlsOnlyInterceptor());
     }

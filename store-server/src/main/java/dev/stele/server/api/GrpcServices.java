@@ -40,6 +40,8 @@ import dev.stele.server.diagnostics.DiagnosticsService;
 import dev.stele.server.peer.CheckpointSender;
 import dev.stele.server.peer.NodeStatusReader;
 import dev.stele.server.peer.PeerService;
+import dev.stele.server.peer.RelayFeed;
+import dev.stele.server.peer.RelayRoster;
 import dev.stele.server.peer.WatcherReports;
 import dev.stele.server.request.Readiness;
 import dev.stele.server.request.RequestLayer;
@@ -84,6 +86,7 @@ final class GrpcServices implements AutoCloseable {
   final PeerClient peers;
   final EtcdServices etcd;
   final DiagnosticsService diagnostics;
+  final RelayRoster relays;
 
   /** What each method requires, by its full name. Filled by {@link #all}. */
   final Map<String, Role> roles = new HashMap<>();
@@ -124,6 +127,7 @@ final class GrpcServices implements AutoCloseable {
     keepAlives = new LeaseKeepAlives(context, new ResponseHeaders(context), renewalPeers, timer);
 
     checkpoints = new CheckpointSender(context);
+    relays = new RelayRoster(context);
     etcd = new EtcdServices(requests, runtime, statuses, timer, settings);
   }
 
@@ -277,6 +281,7 @@ final class GrpcServices implements AutoCloseable {
   }
 
   private ServerServiceDefinition peer(PeerService peer) {
+    RelayFeed feed = new RelayFeed(context, requests.readers());
     return service(PeerGrpc.getServiceDescriptor())
         .add(PeerGrpc.getConfirmTermMethod(), PEER, READ, peer::confirmTerm)
         .add(PeerGrpc.getConfirmedIndexMethod(), PEER, READ, peer::confirmedIndex)
@@ -284,6 +289,8 @@ final class GrpcServices implements AutoCloseable {
         .add(PeerGrpc.getStateHashMethod(), PEER, READ, peer::stateHash)
         .add(PeerGrpc.getWatchersMethod(), PEER, READ, peer::watchers)
         .add(PeerGrpc.getBelongingMethod(), PEER, READ, peer::belonging)
+        .add(PeerGrpc.getEntriesMethod(), PEER, READ, feed::entries)
+        .add(PeerGrpc.getRegisterRelayMethod(), PEER, WRITE, relays::register)
         .add(PeerGrpc.getOpenCheckpointMethod(), PEER, READ, checkpoints::open)
         .addStream(PeerGrpc.getReadCheckpointMethod(), PEER, checkpoints)
         .build();

@@ -127,11 +127,18 @@ final class CredentialRefresh implements AutoCloseable {
       TlsContext context =
           config.etcd().name().isEmpty()
               ? TlsContext.ofNode(
-                  config.tls().files(), config.cluster().name(), id, Clock.systemUTC())
+                  config.tls().files(),
+                  config.cluster().name(),
+                  PartSettings.peerId(config),
+                  Clock.systemUTC())
               : TlsContext.ofHostNode(
                   config.tls().files(), config.cluster().name(), id, Clock.systemUTC());
       context.warning().ifPresent(why -> log.atWarn().addKeyValue("node", id).log(why));
-      return NodeTls.of(config.tls().mode(), context, etcd(config.etcd(), context));
+      NodeTls tls = NodeTls.of(config.tls().mode(), context, etcd(config.etcd(), context));
+      if (config.relay().isOn()) {
+        tls.alwaysCallWithTls();
+      }
+      return tls;
     } catch (CertificateProblem e) {
       throw new StartException(
           "node " + id + " cannot start: " + e.getMessage(), e, StartException.INPUT);

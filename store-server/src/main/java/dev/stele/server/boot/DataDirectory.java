@@ -63,6 +63,13 @@ public final class DataDirectory implements AutoCloseable {
    */
   public static DataDirectory open(
       Path directory, String clusterName, String nodeId, boolean join) {
+    return open(directory, clusterName, nodeId, join ? Belonging.NEWCOMER : Belonging.FOUNDER);
+  }
+
+  /**
+   * @param initial recorded if the directory is new
+   */
+  static DataDirectory open(Path directory, String clusterName, String nodeId, Belonging initial) {
     try {
       Path root = madeDurably(directory).toRealPath();
       FileChannel lock = lock(root);
@@ -70,8 +77,8 @@ public final class DataDirectory implements AutoCloseable {
         Optional<DataMarker> found = DataMarker.read(root);
         DataMarker marker =
             found.isPresent()
-                ? recognised(root, found.get(), clusterName, nodeId)
-                : created(root, clusterName, nodeId, join ? Belonging.NEWCOMER : Belonging.FOUNDER);
+                ? recognised(root, found.get(), clusterName, nodeId, initial)
+                : created(root, clusterName, nodeId, initial);
         return new DataDirectory(root, lock, marker);
       } catch (IOException | RuntimeException e) {
         lock.close();
@@ -248,8 +255,15 @@ public final class DataDirectory implements AutoCloseable {
     return marker;
   }
 
-  private static DataMarker recognised(Path root, DataMarker marker, String cluster, String node)
+  private static DataMarker recognised(
+      Path root, DataMarker marker, String cluster, String node, Belonging initial)
       throws IOException {
+    boolean isRelay = marker.belonging() == Belonging.RELAY;
+    if (isRelay != (initial == Belonging.RELAY)) {
+      throw new DataDirectoryException(
+          "%s belongs to a %s, but relay.upstreams is %s. Correct relay.upstreams, or choose another node.data-dir."
+              .formatted(root, isRelay ? "relay" : "node", isRelay ? "empty" : "set"));
+    }
     if (!marker.cluster().equals(cluster)) {
       throw new DataDirectoryException(
           root
@@ -275,8 +289,11 @@ public final class DataDirectory implements AutoCloseable {
                   + " node.data-dir, set cluster.join: true, and add it with 'stele cluster add'.")
               .formatted(root, node));
     }
-    for (DataParts part : DataParts.values()) {
-      part.check(root, marker);
+    // A relay has no votes to lose, and downloads a missing store again.
+    if (!isRelay) {
+      for (DataParts part : DataParts.values()) {
+        part.check(root, marker);
+      }
     }
     return marker;
   }

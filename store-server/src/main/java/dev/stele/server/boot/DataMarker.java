@@ -51,7 +51,9 @@ record DataMarker(
     /** A cluster added it. */
     ADDED,
     /** The cluster removed it: it must not vote any more. */
-    REMOVED;
+    REMOVED,
+    /** It is a relay, and has no Raft log. */
+    RELAY;
 
     static Optional<Belonging> of(String text) {
       return Arrays.stream(values()).filter(one -> one.text().equals(text)).findFirst();

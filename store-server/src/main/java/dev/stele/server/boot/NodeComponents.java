@@ -2,7 +2,7 @@
 package dev.stele.server.boot;
 
 import dev.stele.server.api.ApiServer;
-import dev.stele.server.consensus.ConsensusNode;
+import dev.stele.server.consensus.Replication;
 import dev.stele.server.diagnostics.HttpListener;
 import dev.stele.server.integrity.IntegrityMonitor;
 import dev.stele.server.lease.LeaseManager;
@@ -19,7 +19,7 @@ import java.time.Duration;
  */
 record NodeComponents(
     StorageComponents storage,
-    ConsensusNode consensus,
+    Replication consensus,
     ReadIndex reads,
     LeaseManager leases,
     LeaderTasks leaderTasks,

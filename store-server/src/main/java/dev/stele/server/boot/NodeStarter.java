@@ -13,7 +13,9 @@ import dev.stele.server.common.LastBackup;
 import dev.stele.server.common.NodeTls;
 import dev.stele.server.consensus.ConsensusNode;
 import dev.stele.server.consensus.CopyTarget;
+import dev.stele.server.consensus.Replication;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
+import dev.stele.server.core.model.Reason;
 import dev.stele.server.diagnostics.HttpListener;
 import dev.stele.server.integrity.IntegrityMonitor;
 import dev.stele.server.lease.LeaseManager;
@@ -26,8 +28,11 @@ import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerStateHashes;
 import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.Relay;
 import dev.stele.server.port.StateGuard;
 import dev.stele.server.port.StateStore;
+import dev.stele.server.relay.RelayNode;
+import dev.stele.server.relay.RelaySetup;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
 import dev.stele.server.request.ServerContext.CheckpointSetup;
@@ -117,11 +122,7 @@ final class NodeStarter {
     PeerIdentity identity = PartSettings.identity(config);
     NodeTracer tracer = tracer(metrics);
     List<ChangeListener> listeners = listeners(tracer, storage.feed(), leaseFeed, drainFeed);
-    ConsensusNode consensus =
-        listening(
-            "raft.listen",
-            config.raft().listen(),
-            () -> consensus(storage, identity, tls, listeners));
+    Replication consensus = replication(storage, identity, tls, listeners);
     opened.first(consensus::kill);
     storage.durable().to(consensus::durable);
     CommandLog log = guard.log(consensus.log());
@@ -165,15 +166,9 @@ final class NodeStarter {
   }
 
   private CredentialRefresh credentialRefresh(
-      StorageComponents storage, ConsensusNode consensus, PeerIdentity identity, NodeTls tls) {
+      StorageComponents storage, Replication consensus, PeerIdentity identity, NodeTls tls) {
     return CredentialRefresh.start(
-        config,
-        identity,
-        tls,
-        consensus.membership().roster(),
-        storage.alarms(),
-        storage.store(),
-        faults);
+        config, identity, tls, consensus.roster(), storage.alarms(), storage.store(), faults);
   }
 
   /** Null if the node does not trace. */
@@ -266,7 +261,7 @@ final class NodeStarter {
   }
 
   private IntegrityMonitor integrity(
-      StorageComponents storage, ConsensusNode consensus, PeerStateHashes witnesses) {
+      StorageComponents storage, Replication consensus, PeerStateHashes witnesses) {
     return IntegrityMonitor.start(
         new IntegrityMonitor.Setup(
             config.node().id(),
@@ -279,6 +274,35 @@ final class NodeStarter {
             consensus.candidacy(),
             storage.store().atRest(),
             PartSettings.scrubs(config.storage()),
+            options.ticker(),
+            storage.metrics().registry(),
+            faults));
+  }
+
+  private Replication replication(
+      StorageComponents storage, PeerIdentity identity, NodeTls tls, List<ChangeListener> listeners)
+      throws IOException {
+    if (!config.relay().isOn()) {
+      return listening(
+          "raft.listen",
+          config.raft().listen(),
+          () -> consensus(storage, identity, tls, listeners));
+    }
+    return RelayNode.start(
+        new RelaySetup(
+            config.address(),
+            config.cluster().name(),
+            config.relay().upstreams(),
+            config.node().knownFeatureLevel(),
+            config.auth().staleAccess(),
+            storage.directory().notes(),
+            options.applied().apply(storage.store()),
+            storage.store().intake(),
+            listeners,
+            copied,
+            storage.alarms(),
+            identity,
+            tls,
             options.ticker(),
             storage.metrics().registry(),
             faults));
@@ -305,7 +329,7 @@ final class NodeStarter {
   private LeaseManager leases(
       ChangeQueue feed,
       StateStore store,
-      ConsensusNode consensus,
+      Replication consensus,
       CommandLog log,
       NodeMetrics metrics) {
     return LeaseManager.start(
@@ -323,7 +347,7 @@ final class NodeStarter {
   private LeaderTasks leaderTasks(
       ChangeQueue feed,
       StateStore store,
-      ConsensusNode consensus,
+      Replication consensus,
       CommandLog log,
       NodeMetrics metrics) {
     StoreConfig.Compaction history = config.compaction();
@@ -343,7 +367,7 @@ final class NodeStarter {
             metrics.registry()));
   }
 
-  private AccessGuard accesses(ConsensusNode consensus, NodeMetrics metrics) {
+  private AccessGuard accesses(Replication consensus, NodeMetrics metrics) {
     return new AccessGuard(
         metrics.registry(),
         options.ticker(),
@@ -355,7 +379,7 @@ final class NodeStarter {
   private WatchManager watches(
       WatchFeed feed,
       StateStore store,
-      ConsensusNode consensus,
+      Replication consensus,
       ReadIndex reads,
       NamedWatchers named,
       AccessGuard accesses,
@@ -367,7 +391,7 @@ final class NodeStarter {
             reads,
             consensus.leadership(),
             new WatchEncoder(traces),
-            named,
+            consensus.membership().relay().map(relay -> whileListed(relay, named)).orElse(named),
             WATCHES,
             options.ticker(),
             metrics.registry(),
@@ -375,9 +399,18 @@ final class NodeStarter {
             faults));
   }
 
+  /** The leader would overlook the named watchers of a relay that it does not list. */
+  private static NamedWatchers whileListed(Relay relay, NamedWatchers named) {
+    return (name, selector) ->
+        relay.acceptsNamedWatchers()
+            ? named.open(name, selector)
+            : new NamedWatchers.Turned(
+                Reason.NO_QUORUM, "this relay is not registered at the leader: try another");
+  }
+
   private ServerContext serverContext(
       StorageComponents storage,
-      ConsensusNode consensus,
+      Replication consensus,
       CommandLog log,
       ReadIndex reads,
       WatchManager watches,
@@ -388,7 +421,7 @@ final class NodeStarter {
       AccessGuard accesses) {
     return new ServerContext(
         config.node().id(),
-        consensus.membership().roster(),
+        consensus.roster(),
         consensus.membership(),
         storage.alarms(),
         storage.store(),

@@ -72,7 +72,7 @@ final class PartSettings {
       case FOUNDER -> ConsensusSettings.Place.FOUNDER;
       case NEWCOMER -> ConsensusSettings.Place.NEWCOMER;
       case ADDED -> ConsensusSettings.Place.ADDED;
-      case REMOVED -> throw new IllegalStateException("a removed node does not start");
+      case REMOVED, RELAY -> throw new IllegalStateException("Raft does not run at " + belonging);
     };
   }
 
@@ -154,11 +154,23 @@ final class PartSettings {
       new SecureRandom().nextBytes(random);
       secrets = List.of(HexFormat.of().formatHex(random));
     }
-    PeerIdentity identity = new PeerIdentity(config.node().id(), secrets);
-    if (config.tls().mode() == NodeTls.Mode.REQUIRE) {
+    PeerIdentity identity = new PeerIdentity(peerId(config), secrets);
+    if (config.tls().mode() == NodeTls.Mode.REQUIRE || identity.isRelay()) {
       // Nodes of the first release, which expect the secret itself, do not support TLS.
       identity.neverTell();
     }
     return identity;
+  }
+
+  /** The id under which peers know this server. */
+  static String peerId(StoreConfig config) {
+    return (config.relay().isOn() ? PeerIdentity.RELAY : "") + config.node().id();
+  }
+
+  static DataMarker.Belonging belonging(StoreConfig config) {
+    if (config.relay().isOn()) {
+      return DataMarker.Belonging.RELAY;
+    }
+    return config.cluster().join() ? DataMarker.Belonging.NEWCOMER : DataMarker.Belonging.FOUNDER;
   }
 }

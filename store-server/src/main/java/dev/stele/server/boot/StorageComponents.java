@@ -14,6 +14,7 @@ import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
+import dev.stele.server.relay.RelayFiles;
 import dev.stele.server.storage.FlushScheduler;
 import dev.stele.server.storage.RocksStateStore;
 import dev.stele.server.storage.SpaceReclaimer;
@@ -60,8 +61,11 @@ record StorageComponents(
     StoreConfig.Node node = config.node();
     DataDirectory directory =
         DataDirectory.open(
-            node.dataDir(), config.cluster().name(), node.id(), config.cluster().join());
+            node.dataDir(), config.cluster().name(), node.id(), PartSettings.belonging(config));
     opened.first(directory::close);
+    if (config.relay().isOn()) {
+      RelayFiles.discardIfDue(directory.notes(), directory.store());
+    }
     NodeMetrics metrics = NodeMetrics.open(node.id(), config.etcd().listen().isPresent());
     opened.first(metrics::close);
     Alarms alarms = new Alarms(new AlarmLog(node.id()));

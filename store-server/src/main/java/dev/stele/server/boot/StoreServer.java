@@ -5,6 +5,7 @@ import com.google.common.util.concurrent.Uninterruptibles;
 import dev.stele.server.boot.FaultPolicies.EmbeddedFaults;
 import dev.stele.server.boot.config.Endpoint;
 import dev.stele.server.boot.config.StoreConfig;
+import dev.stele.server.consensus.ConsensusNode;
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Expect;
@@ -182,7 +183,7 @@ public final class StoreServer implements AutoCloseable {
         .addKeyValue("revision", server.revision())
         .addKeyValue("applied", server.node.last().store().applied().index())
         .addKeyValue("api", server.apiAddress())
-        .addKeyValue("raft", config.raft().listen())
+        .addKeyValue("raft", config.relay().isOn() ? "off" : config.raft().listen())
         .addKeyValue("http", server.httpAddress())
         .addKeyValue("data", config.node().dataDir())
         .addKeyValue("version", BuildVersion.text())
@@ -192,17 +193,18 @@ public final class StoreServer implements AutoCloseable {
 
   /** Saves in the data directory that the cluster added or removed this node. */
   private void followBelonging(NodeComponents opened, FaultPolicy policy) {
+    if (!(opened.consensus() instanceof ConsensusNode consensus)) {
+      return;
+    }
     DataDirectory directory = opened.storage().directory();
     CompletionStage<Void> unusedAdded =
-        opened
-            .consensus()
+        consensus
             .membership()
             .ownMembership()
             .added()
             .thenRun(() -> writeDown(directory::added, policy));
     CompletionStage<Void> unusedRemoved =
-        opened
-            .consensus()
+        consensus
             .membership()
             .ownMembership()
             .removed()
@@ -308,7 +310,8 @@ public final class StoreServer implements AutoCloseable {
 
   /**
    * Waits until this node is ready: the cluster is formed, it has a leader with a quorum, and this
-   * node has applied everything that was committed before the call.
+   * node has applied everything that was committed before the call. A relay that is cut off is
+   * ready if it may serve local reads.
    *
    * @return false on timeout, or if the node stopped
    */
@@ -330,6 +333,13 @@ public final class StoreServer implements AutoCloseable {
     long probeNanos = options.ticker().nanos() + READY_PROBE.toNanos();
     long nanos = probeNanos - deadlineNanos < 0 ? probeNanos : deadlineNanos;
     NodeComponents now = node.last();
+    if (config.relay().isOn()) {
+      try {
+        return node.isOpen() && obstacle().isEmpty();
+      } catch (IllegalStateException closed) {
+        return false;
+      }
+    }
     if (!node.isOpen() || !isAdmitted(now.reads(), nanos)) {
       return false;
     }

@@ -21,6 +21,7 @@ public final class NodeTls {
   private final Optional<EtcdTls> etcd;
   private final Set<String> takeTls = ConcurrentHashMap.newKeySet();
   private final AtomicInteger changes = new AtomicInteger();
+  private volatile boolean alwaysCallsWithTls;
 
   /** Which connections are encrypted. */
   public enum Mode {
@@ -52,6 +53,13 @@ public final class NodeTls {
     return mode == Mode.OFF ? OFF : new NodeTls(mode, Optional.of(context), etcd);
   }
 
+  /**
+   * Encrypts all calls to nodes in every mode, for a relay: its certificate is its only credential.
+   */
+  public void alwaysCallWithTls() {
+    alwaysCallsWithTls = true;
+  }
+
   /** The etcd listener's certificates; empty if it uses only the node's. */
   public Optional<EtcdTls> etcd() {
     return etcd;
@@ -68,7 +76,9 @@ public final class NodeTls {
 
   /** The certificates for a connection to the node at {@code api}; empty if it gets none. */
   public Optional<TlsContext> to(String api) {
-    return mode == Mode.REQUIRE || takeTls.contains(api) ? context : Optional.empty();
+    return mode == Mode.REQUIRE || alwaysCallsWithTls || takeTls.contains(api)
+        ? context
+        : Optional.empty();
   }
 
   /**

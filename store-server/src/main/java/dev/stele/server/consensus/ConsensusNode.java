@@ -31,6 +31,7 @@ import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Leadership.Candidacy;
 import dev.stele.server.port.Leadership.Confirmer;
 import dev.stele.server.port.LogPosition;
+import dev.stele.server.port.Membership;
 import dev.stele.server.port.Membership.VoterSets;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.PeerIdentity;
@@ -59,7 +60,7 @@ import java.util.function.IntSupplier;
  * <p>From {@link #start} until {@link #close} has returned, only this node applies entries to the
  * store. The caller opens, flushes and closes the store.
  */
-public final class ConsensusNode implements AutoCloseable {
+public final class ConsensusNode implements Replication, AutoCloseable {
   private static final long TEND_MILLIS = 200;
 
   private final FaultPolicy faults;
@@ -132,7 +133,7 @@ public final class ConsensusNode implements AutoCloseable {
         new BatchedReadIndex(
             settings.selfId(), raft.view(), confirmer, channels, applied, ticker, sweeper);
     this.confirmations = new LeaderConfirmations(confirmer, applied);
-    this.answers = new RaftPeerAnswers(groupId, raft.view(), confirmer, hashes::at);
+    this.answers = new RaftPeerAnswers(groupId, raft.view(), confirmer, hashes::at, raft.feed());
     this.membership =
         new MembershipManager(
             settings, identity, raft, channels, ticker, this.faults, copies.whole());
@@ -290,25 +291,30 @@ public final class ConsensusNode implements AutoCloseable {
   }
 
   /** Proposes writes to the log. */
+  @Override
   public CommandLog log() {
     return proposer;
   }
 
   /** Confirms reads. */
+  @Override
   public ReadIndex reads() {
     return reads;
   }
 
   /** Confirms that this node leads. */
+  @Override
   public Confirmer confirmations() {
     return confirmations;
   }
 
+  @Override
   public Leadership leadership() {
     return raft.leadership();
   }
 
   /** Reports and changes the cluster's membership. */
+  @Override
   public MembershipManager membership() {
     return membership;
   }
@@ -317,21 +323,25 @@ public final class ConsensusNode implements AutoCloseable {
    * A human-readable description of the current snapshot download; empty if there is none. Any
    * thread.
    */
+  @Override
   public Optional<String> copying() {
     return downloader.copying();
   }
 
   /** The size of the Raft log's entries on the heap. */
+  @Override
   public long cachedLogBytes() {
     return raft.cachedLogBytes();
   }
 
   /** Raft's entry of the last configuration that was applied here; blocks on the disk. */
+  @Override
   public Bytes configuration() {
     return raft.configuration();
   }
 
   /** The same checkpoints. While one is open, this node's log keeps the entries after it. */
+  @Override
   public Checkpoints checkpoints(Checkpoints store) {
     return new Checkpoints() {
       @Override
@@ -346,7 +356,13 @@ public final class ConsensusNode implements AutoCloseable {
     };
   }
 
+  @Override
+  public Membership.Nodes roster() {
+    return membership.roster();
+  }
+
   /** Responds to queries from peers. */
+  @Override
   public PeerQueries peerAnswers() {
     return answers;
   }
@@ -355,6 +371,7 @@ public final class ConsensusNode implements AutoCloseable {
    * The store is durable up to {@code position}: what the log holds before it may be purged. Called
    * after each flush; any thread; does not block.
    */
+  @Override
   public void durable(LogPosition position) {
     soon(this::tend);
   }
@@ -375,6 +392,7 @@ public final class ConsensusNode implements AutoCloseable {
    * rejects calls that would have to wait for a leader. This is the first step of a graceful
    * shutdown. Blocks for at most the handover timeout in the settings.
    */
+  @Override
   public void handOver() {
     if (closed.get()) {
       return;
@@ -393,16 +411,19 @@ public final class ConsensusNode implements AutoCloseable {
    * those calls need, so the listener would wait for calls that are themselves waiting for the
    * reopen.
    */
+  @Override
   public void endReads() {
     reads.end();
   }
 
   /** Keeps this node from leading; see {@link Candidacy#renounce}. */
+  @Override
   public Candidacy candidacy() {
     return raft::renounce;
   }
 
   /** The voter sets that determine the quorum. */
+  @Override
   public VoterSets electorates() {
     return () -> {
       RaftView.Voters voters = raft.view().voters();
@@ -413,6 +434,7 @@ public final class ConsensusNode implements AutoCloseable {
   }
 
   /** Stops without telling the other nodes, like a killed process. */
+  @Override
   public void kill() {
     if (!closed.compareAndSet(false, true)) {
       return;

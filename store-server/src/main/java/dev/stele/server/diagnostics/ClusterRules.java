@@ -3,6 +3,7 @@ package dev.stele.server.diagnostics;
 
 import dev.stele.proto.v1.ClusterNode;
 import dev.stele.proto.v1.MissingNode;
+import dev.stele.proto.v1.NodeAlarm;
 import dev.stele.proto.v1.NodeSetting;
 import dev.stele.proto.v1.NodeStatus;
 import java.time.Duration;
@@ -48,6 +49,7 @@ final class ClusterRules {
     List<ClusterNode> voters = members.stream().filter(member -> !member.getLearner()).toList();
     leadership(voters);
     nodes.forEach(this::lag);
+    nodes.forEach(node -> node.response().getRelaysList().forEach(this::relay));
     clocks();
     backups();
     settings();
@@ -139,6 +141,20 @@ final class ClusterRules {
     if (entries > LAG_MAX_ENTRIES
         && node.response().getHeader().getLeaderContactAgeMillis() > LAG_MAX_MILLIS) {
       found.at(node, Problem.REPLICATION_LAG, entries + " log entries behind the leader");
+    }
+  }
+
+  private void relay(NodeStatus relay) {
+    String id = relay.getId();
+    if (!relay.getHealthy()) {
+      found.add(Problem.RELAY_UNHEALTHY, id + ": " + relay.getDetail(), id);
+    }
+    for (NodeAlarm alarm : relay.getAlarmsList()) {
+      found.add(
+          Problem.RELAY_UNHEALTHY,
+          "%s is %s entries behind, and raises %s: %s"
+              .formatted(id, relay.getLagEntries(), alarm.getName(), alarm.getDetail()),
+          id);
     }
   }
 

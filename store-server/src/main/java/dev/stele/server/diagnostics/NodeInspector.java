@@ -8,8 +8,10 @@ import dev.stele.proto.v1.Finding;
 import dev.stele.proto.v1.InspectRequest;
 import dev.stele.proto.v1.InspectResponse;
 import dev.stele.proto.v1.MissingNode;
+import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.api.grpc.ResponseHeaders;
 import dev.stele.server.peer.NodeStatusReader;
+import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.request.RequestLayer;
 import dev.stele.server.request.ServerContext;
@@ -76,9 +78,15 @@ final class NodeInspector {
   }
 
   private CompletableFuture<InspectResponse> probeAndRead() {
+    CompletableFuture<List<NodeStatus>> relays =
+        context.leadership().role() == Leadership.Role.LEADER
+            ? statuses.relays()
+            : CompletableFuture.completedFuture(List.of());
     return all(others().stream().map(this::probe).toList())
-        .thenApplyAsync(
-            probes -> read(probes.stream().flatMap(Optional::stream).toList()), readers);
+        .thenCombineAsync(
+            relays,
+            (probes, listed) -> read(probes.stream().flatMap(Optional::stream).toList(), listed),
+            readers);
   }
 
   /** Every release answers this probe, and needs neither a worker thread nor the disk for it. */
@@ -99,12 +107,13 @@ final class NodeInspector {
                     : Optional.of(missing(node, answer)));
   }
 
-  private InspectResponse read(List<MissingNode> unreachable) {
+  private InspectResponse read(List<MissingNode> unreachable, List<NodeStatus> relays) {
     InspectResponse.Builder response =
         InspectResponse.newBuilder()
             .setHeader(headers.current())
             .setStatus(statuses.own().getStatus())
             .addAllUnreachable(unreachable)
+            .addAllRelays(relays)
             .setFeatureLevel(context.store().meta().featureLevel());
     List<NodeAddress> learners = context.membership().members().learners();
     for (NodeAddress node : context.nodes()) {

@@ -61,6 +61,7 @@ final class NodeRules {
             "MEMBERSHIP",
             "ANONYMOUS_ACCESS" ->
             found.at(node, Problem.valueOf(alarm.getName()), alarm.getDetail());
+        case "UPSTREAM" -> found.at(node, Problem.RELAY_UNHEALTHY, alarm.getDetail());
         default -> found.at(node, Problem.ALARM, alarm.getName() + ": " + alarm.getDetail());
       }
     }

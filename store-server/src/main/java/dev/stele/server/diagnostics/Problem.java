@@ -106,6 +106,11 @@ enum Problem {
       "Replication lag is high on %s",
       "Check the node's disk, CPU and network.",
       "troubleshoot.md#replication-lag"),
+  RELAY_UNHEALTHY(
+      WARNING,
+      "A relay is unreachable, not ready or raises an alarm: %s",
+      "Check the relay's log, and that the nodes reach its relay.advertise address.",
+      "relays.md#troubleshoot"),
   STORE_FULL(
       WARNING,
       "The store is nearly full",

@@ -21,6 +21,7 @@ import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.ServerContext;
+import dev.stele.server.transport.call.CallRuntime;
 import dev.stele.server.transport.call.ResponseStream;
 import dev.stele.server.transport.call.StreamCall.RequestListener;
 import dev.stele.server.transport.call.StreamCall.StreamMethod;
@@ -51,6 +52,9 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
   /** Maximum concurrent readers; further nodes are rejected. */
   private static final int READERS_MAX = 4;
 
+  /** The other slots stay free, so that a lagging voter can always recover. */
+  private static final int RELAY_READERS_MAX = 2;
+
   /** The size of one message, and the most that is buffered here per reader. */
   public static final int CHUNK_BYTES = 256 << 10;
 
@@ -73,6 +77,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
   // The remaining fields are confined to the sender thread.
   private @Nullable Kept kept;
   private int readers;
+  private int relayReaders;
   private long lastUseNanos;
 
   public CheckpointSender(ServerContext context) {
@@ -120,7 +125,8 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
                 answer.complete(
                     refusal.isPresent()
                         ? new CallResult.Failed<>(refusal.get())
-                        : new CallResult.Given<>(message(open(request.getIndex()))));
+                        : new CallResult.Given<>(
+                            message(open(request.getIndex(), call.source().relay() != null))));
               } catch (IOException e) {
                 answer.complete(
                     new CallResult.Failed<>(
@@ -197,7 +203,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
    *
    * @throws IOException with the reason why there is none
    */
-  private Kept open(long index) throws IOException {
+  private Kept open(long index, boolean forRelay) throws IOException {
     lastUseNanos = context.ticker().nanos();
     Kept last = kept;
     if (last != null && last.checkpoint().manifest().applied().index() >= index) {
@@ -206,6 +212,9 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
     long applied = context.store().applied().index();
     if (applied < index) {
       throw new IOException("only entry " + applied + " is applied, not " + index);
+    }
+    if (forRelay && readers > relayReaders) {
+      throw new IOException("a node is downloading an older one");
     }
     delete();
     try {
@@ -309,6 +318,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
    */
   private final class FileStream implements RequestListener<ReadCheckpointRequest> {
     private final ResponseStream responses;
+    private final boolean forRelay = CallRuntime.SOURCE.get().relay() != null;
     private volatile Optional<ReadCheckpointRequest> wanted = Optional.empty();
     private volatile boolean closed;
     private long offset;
@@ -358,15 +368,16 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
       if (closed || over) {
         return;
       }
-      if (readers == READERS_MAX) {
+      if (readers == READERS_MAX || (forRelay && relayReaders == RELAY_READERS_MAX)) {
         over = true;
         responses.fail(
             Failure.of(
                 Reason.OVERLOADED,
-                READERS_MAX + " nodes are already downloading a checkpoint from this node"));
+                readers + " nodes are already downloading a checkpoint from this node"));
         return;
       }
       readers++;
+      relayReaders += forRelay ? 1 : 0;
       reading = true;
       sendNext();
     }
@@ -376,6 +387,7 @@ public final class CheckpointSender implements StreamMethod<ReadCheckpointReques
       if (reading) {
         reading = false;
         readers--;
+        relayReaders -= forRelay ? 1 : 0;
         lastUseNanos = context.ticker().nanos();
       }
     }

@@ -12,6 +12,7 @@ import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.Membership;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerStateHashes;
 import dev.stele.server.port.PeerStateHashes.NodeStateHash;
@@ -67,6 +68,43 @@ public final class NodeStatusReader implements PeerStateHashes {
     NodeRequest request =
         NodeRequest.newBuilder().setGroupId(context.peerQueries().groupId()).build();
     return peers.ask(node, (stub, observer) -> stub.node(request, observer));
+  }
+
+  /** The status of each listed relay; never completes exceptionally. */
+  public CompletableFuture<List<NodeStatus>> relays() {
+    long committed = context.leadership().standing().commitIndex();
+    List<CompletableFuture<NodeStatus>> asked =
+        new RelayRoster(context)
+            .list().stream()
+                .map(
+                    relay ->
+                        read(relay)
+                            .thenApply(
+                                answer ->
+                                    status(relay, answer, committed).toBuilder()
+                                        .setId(relay.id().substring(PeerIdentity.RELAY.length()))
+                                        .build()))
+                .toList();
+    return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
+        .thenApply(all -> asked.stream().map(CompletableFuture::join).toList());
+  }
+
+  /** The status in {@code answer}, with the lag behind the index {@code committed}. */
+  public static NodeStatus status(
+      NodeAddress node, PeerAnswer<NodeResponse> answer, long committed) {
+    NodeStatus.Builder status =
+        answer
+            .response()
+            .map(NodeResponse::getStatus)
+            .orElse(NodeStatus.getDefaultInstance())
+            .toBuilder()
+            .setId(node.id())
+            .setClient(node.api())
+            .setPeer(node.raft());
+    if (answer.response().isEmpty()) {
+      return status.setHealthy(false).setDetail(answer.whyNot()).build();
+    }
+    return status.setLagEntries(Math.max(0, committed - status.getApplied())).build();
   }
 
   /** This node's status. It lacks the lag, which needs the leader's commit index. */
@@ -172,7 +210,7 @@ public final class NodeStatusReader implements PeerStateHashes {
       case LEADER -> NodeStatus.Role.LEADER;
       case FOLLOWER -> NodeStatus.Role.FOLLOWER;
       case CANDIDATE -> NodeStatus.Role.CANDIDATE;
-      case LEARNER -> NodeStatus.Role.LEARNER;
+      case LEARNER, RELAY -> NodeStatus.Role.LEARNER;
       case NONE -> NodeStatus.Role.UNKNOWN;
     };
   }

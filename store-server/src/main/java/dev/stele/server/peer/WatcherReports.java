@@ -18,6 +18,7 @@ import dev.stele.server.watch.WatcherRegistry;
 import dev.stele.server.watch.WatcherRegistry.Subscription;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -61,9 +62,10 @@ public final class WatcherReports {
       Call call, WatchersRequest request) {
     WatcherFilter filter =
         WatcherFilter.parse(request.hasSelector(), request.getSelector(), request.getKey());
+    Set<String> names = Set.copyOf(request.getNamesList());
     boolean wantsNews = request.getSeenStart() == registry.start() && request.getSeenVersion() != 0;
     if (!wantsNews) {
-      return look(filter);
+      return look(filter, names);
     }
     if (!waiting.tryTake()) {
       return CallResult.now(
@@ -74,7 +76,7 @@ public final class WatcherReports {
     }
     return news(call, request.getSeenVersion())
         .whenComplete((done, thrown) -> waiting.giveBack())
-        .thenCompose(done -> look(filter));
+        .thenCompose(done -> look(filter, names));
   }
 
   /** Completes on an update, after half of the call's timeout, or when the call is cancelled. */
@@ -108,14 +110,16 @@ public final class WatcherReports {
     }
   }
 
-  private CompletableFuture<CallResult<WatchersResponse>> look(WatcherFilter filter) {
+  private CompletableFuture<CallResult<WatchersResponse>> look(
+      WatcherFilter filter, Set<String> names) {
     CompletableFuture<CallResult<WatchersResponse>> answer = new CompletableFuture<>();
     try {
       readers.execute(
           () ->
               answer.complete(
                   new CallResult.Given<>(
-                      WatcherMessages.response(registry.snapshot(), registry.start(), filter))));
+                      WatcherMessages.response(
+                          registry.snapshot(), registry.start(), filter, names))));
     } catch (RejectedExecutionException e) {
       answer.complete(
           new CallResult.Failed<>(Failure.of(Reason.OVERLOADED, "too many reads are queued")));
@@ -134,13 +138,19 @@ public final class WatcherReports {
 
     private int leftBytes = REFUSALS_MAX_BYTES;
 
+    /**
+     * @param names of the watchers to report; empty for all
+     */
     static WatchersResponse response(
-        WatcherRegistry.Snapshot snapshot, long start, WatcherFilter filter) {
+        WatcherRegistry.Snapshot snapshot, long start, WatcherFilter filter, Set<String> names) {
       WatchersResponse.Builder response =
           WatchersResponse.newBuilder().setVersion(snapshot.version()).setStart(start);
       WatcherMessages messages = new WatcherMessages();
       for (WatcherRegistry.Known known : snapshot.watchers()) {
         WatcherProgress progress = known.standing();
+        if (!names.isEmpty() && !names.contains(progress.name())) {
+          continue;
+        }
         if (filter.includes(known.selector())) {
           response.addWatchers(messages.message(progress));
         } else {

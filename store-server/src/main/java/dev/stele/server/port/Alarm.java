@@ -30,5 +30,8 @@ public enum Alarm {
   MEMBERSHIP,
 
   /** The etcd listener demands a credential, but another listener serves its keys without one. */
-  ANONYMOUS_ACCESS
+  ANONYMOUS_ACCESS,
+
+  /** At a relay: it is cut off from the cluster, refused by it, or lagging. */
+  UPSTREAM
 }

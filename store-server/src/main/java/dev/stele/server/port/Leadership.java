@@ -26,6 +26,8 @@ public interface Leadership {
     FOLLOWER,
     CANDIDATE,
     LEARNER,
+    /** Follows the log of a node, and is no member of the cluster. */
+    RELAY,
     /** The node is starting or stopping. */
     NONE
   }

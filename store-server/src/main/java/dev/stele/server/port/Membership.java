@@ -28,6 +28,14 @@ public interface Membership {
   /** Whether this node was started to join a cluster and has not been added yet. */
   boolean isNewcomer();
 
+  /**
+   * Present if this server is a relay. Its {@link #members} then are only itself, so that clients
+   * learn of no node.
+   */
+  default Optional<Relay> relay() {
+    return Optional.empty();
+  }
+
   /** The address of this node while it waits to be added. Empty at any other node. */
   default Optional<NodeAddress> waitsAt() {
     return Optional.empty();

@@ -37,6 +37,12 @@ public final class PeerIdentity {
   /** Call metadata that carries the caller's proof. */
   public static final String PROOF_HEADER = "stele-peer-proof";
 
+  /** A relay's id as a peer starts with this, which no node's id can. */
+  public static final String RELAY = "relay/";
+
+  /** Relays come and go, so the cache of verified proofs needs a bound. */
+  private static final int BELIEVED_MAX = 1_000;
+
   private final String memberId;
   private volatile Known known;
   private volatile IntSupplier featureLevel = () -> 0;
@@ -87,6 +93,14 @@ public final class PeerIdentity {
 
   public String memberId() {
     return memberId;
+  }
+
+  public static boolean isRelay(String peer) {
+    return peer.startsWith(RELAY);
+  }
+
+  public boolean isRelay() {
+    return isRelay(memberId);
   }
 
   /** The secret that this node uses. Never send, log or show it. */
@@ -160,6 +174,9 @@ public final class PeerIdentity {
       String right = proof(secret, member, memberId);
       if (Hmac.equal(right, shown)) {
         // Only authenticated names are cached, so outsiders can't fill the map.
+        if (now.believed().size() >= BELIEVED_MAX) {
+          now.believed().clear();
+        }
         now.believed().put(member, right);
         return true;
       }
@@ -168,7 +185,8 @@ public final class PeerIdentity {
   }
 
   private static String proof(String secret, String caller, String called) {
-    return Hmac.of(secret, "stele call", caller, called);
+    // A relay knows its upstreams only by address, so its proof is valid at every node.
+    return Hmac.of(secret, "stele call", caller, isRelay(caller) ? "" : called);
   }
 
   @Override

@@ -2,6 +2,7 @@
 package dev.stele.server.port;
 
 import dev.stele.server.core.model.Reason;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /** Answers questions of other nodes. The callers are already authenticated. */
@@ -27,6 +28,11 @@ public interface PeerQueries {
    * @param deadlineNanos on the node's {@link Ticker}
    */
   CompletableFuture<HashAnswer> stateHash(long index, long deadlineNanos);
+
+  /** The log that relays follow; empty at a relay. */
+  default Optional<LogFeed> feed() {
+    return Optional.empty();
+  }
 
   sealed interface HashAnswer {}
 

@@ -9,13 +9,16 @@ import dev.stele.server.core.auth.Rights.Verdict;
 import dev.stele.server.core.command.CallerCommand;
 import dev.stele.server.core.command.Command;
 import dev.stele.server.core.command.CommandRights.Objection;
+import dev.stele.server.core.command.Footprint;
 import dev.stele.server.core.command.Refusal;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
+import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.view.EtcdLeaseRights;
+import dev.stele.server.port.Caller;
 import dev.stele.server.port.StateStore.Snapshot;
 import java.util.Collection;
 import java.util.Optional;
@@ -41,30 +44,38 @@ public final class CallRights {
    * @param field of the request that names the key
    */
   public void requireRead(Snapshot snapshot, Call call, Key key, String field) {
-    require(snapshot, call, Access.READ, key, field);
+    require(snapshot, call.caller(), Access.READ, key, field);
   }
 
   /** Requires that the caller may renew {@code lease}. */
   public void requireRenewal(Snapshot snapshot, Call call, LeaseRef lease) {
+    requireRenewal(snapshot, call.caller(), lease);
+    Caller relay = call.source().relay();
+    if (relay != null) {
+      requireRenewal(snapshot, relay, lease);
+    }
+  }
+
+  private void requireRenewal(Snapshot snapshot, Caller who, LeaseRef lease) {
     if (snapshot.meta().hasTenants()) {
-      Principal caller = call.caller().principal();
+      Principal caller = who.principal();
       if (EtcdLeaseRights.isCoveredByTenant(
           snapshot, caller, rights(snapshot, caller), lease.name())) {
         return;
       }
     }
-    require(snapshot, call, Access.WRITE, lease.key(), "lease");
+    require(snapshot, who, Access.WRITE, lease.key(), "lease");
     if (lease.name().startsWith(EtcdKeys.LEASE_PREFIX)) {
-      Principal caller = call.caller().principal();
+      Principal caller = who.principal();
       Rights rights = snapshot.rights(caller);
       Verdict verdict = EtcdLeaseRights.of(snapshot, caller, rights, lease.name());
       require(rights, verdict, caller, "lease", () -> EtcdLeaseRights.missing(lease.name()));
     }
   }
 
-  private void require(Snapshot snapshot, Call call, Access access, Key key, String field) {
+  private void require(Snapshot snapshot, Caller who, Access access, Key key, String field) {
     if (snapshot.meta().hasPermissions()) {
-      Principal caller = call.caller().principal();
+      Principal caller = who.principal();
       Rights rights = rights(snapshot, caller);
       require(rights, rights.key(access, key), caller, field, () -> access.verb() + key);
     }
@@ -135,6 +146,23 @@ public final class CallRights {
         .objection(snapshot)
         .filter(found -> accesses.refuses(found.verdict(), caller.name(), found.refusal()::message))
         .map(Objection::refusal);
+  }
+
+  /**
+   * Why {@code relay} may not forward {@code write}. The log knows only the caller, so this check
+   * is final.
+   */
+  Optional<Refusal> relayRefusal(Snapshot snapshot, Caller relay, Command write) {
+    for (Footprint.Step step : write.footprint().all()) {
+      if (step.kind().equals(KindNames.AUTH) && !(step instanceof Footprint.ReadStep)) {
+        return Optional.of(
+            Refusal.of(
+                Reason.FORBIDDEN,
+                "",
+                "a relay does not forward changes to permissions: send them to a node"));
+      }
+    }
+    return refusal(snapshot, relay.principal(), write);
   }
 
   private void require(

@@ -99,13 +99,7 @@ public final class LeaderCall<R> implements Runnable {
       fail(Reason.NOT_LEADER, "this node is not the leader, and a call is forwarded only once");
     } else {
       call.stages().enter(Stage.FORWARD);
-      Optional<NodeAddress> leader =
-          context
-              .leadership()
-              .standing()
-              .leader()
-              .filter(id -> !id.equals(context.selfId()))
-              .flatMap(context::node);
+      Optional<NodeAddress> leader = context.otherLeader();
       if (leader.isPresent()) {
         forward(leader.get());
       } else {

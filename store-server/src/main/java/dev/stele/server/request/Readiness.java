@@ -4,6 +4,7 @@ package dev.stele.server.request;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.Relay;
 import dev.stele.tls.TlsContext;
 import java.time.Duration;
 import java.util.Locale;
@@ -64,6 +65,11 @@ public final class Readiness {
     if (expired.isPresent()) {
       return expired;
     }
+    Optional<Relay> relay = context.membership().relay();
+    return relay.isPresent() ? relay.get().obstacle() : nodeObstacle();
+  }
+
+  private Optional<String> nodeObstacle() {
     Leadership.Standing standing = context.leadership().standing();
     if (standing.leader().isEmpty()) {
       return Optional.of("no leader is known");

@@ -18,6 +18,7 @@ import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.ReadIndex;
+import dev.stele.server.port.Relay;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.watch.WatchManager;
@@ -31,7 +32,7 @@ import java.util.function.Supplier;
  * The parts of the node that the listeners need.
  *
  * @param selfId this node's id
- * @param cluster the nodes of the cluster
+ * @param cluster the nodes of the cluster; at a relay, only the relay
  * @param membership changes the nodes of the cluster
  * @param watches the watches at this node. The listener does not close them
  * @param namedWatchers the named watchers at this node
@@ -80,6 +81,20 @@ public record ServerContext(
     for (NodeAddress node : nodes()) {
       if (node.id().equals(id)) {
         return Optional.of(node);
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** The leader to forward calls to; empty if none is known, or this node leads. */
+  public Optional<NodeAddress> otherLeader() {
+    Optional<String> leader = leadership.standing().leader();
+    if (leader.isPresent() && !leader.get().equals(selfId)) {
+      Optional<Relay> relay = membership.relay();
+      for (NodeAddress node : relay.isPresent() ? relay.get().nodes() : nodes()) {
+        if (node.id().equals(leader.get())) {
+          return Optional.of(node);
+        }
       }
     }
     return Optional.empty();

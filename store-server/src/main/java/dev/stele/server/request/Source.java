@@ -5,6 +5,7 @@ import dev.stele.server.memory.Account;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.CommandLog.Origin;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Where a call comes from.
@@ -15,6 +16,7 @@ import java.util.Optional;
  * @param caller the caller; the original client if a node forwards the call
  * @param credential with which the call was admitted
  * @param memory the call's account
+ * @param relay the relay that makes or forwards the call; null if there is none
  */
 public record Source(
     Optional<String> peer,
@@ -22,19 +24,23 @@ public record Source(
     Origin origin,
     Caller caller,
     Credential credential,
-    Account memory) {
-
+    Account memory,
+    @Nullable Caller relay) {
   /** A source whose credential is never rechecked. */
   public Source(Optional<String> peer, boolean forwarded, Origin origin, Caller caller) {
-    this(peer, forwarded, origin, caller, Credential.PERMANENT, Account.UNTRACKED);
+    this(peer, forwarded, origin, caller, Credential.PERMANENT, Account.UNTRACKED, null);
   }
 
   /** The same caller on another connection. */
   public Source from(Origin other) {
-    return new Source(peer, forwarded, other, caller, credential, memory);
+    return new Source(peer, forwarded, other, caller, credential, memory, relay);
   }
 
   public Source with(Credential admitted, Account own) {
-    return new Source(peer, forwarded, origin, caller, admitted, own);
+    return new Source(peer, forwarded, origin, caller, admitted, own, relay);
+  }
+
+  public Source through(Caller via) {
+    return new Source(peer, forwarded, origin, caller, credential, memory, via);
   }
 }

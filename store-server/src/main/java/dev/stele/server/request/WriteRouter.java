@@ -255,11 +255,15 @@ public final class WriteRouter {
     private Optional<Verdict> refusedToCaller(Footprint footprint) {
       Principal caller = call.caller().principal();
       Optional<Refusal> mistyped = new PermissionWrites(context.store(), caller).refusal(footprint);
-      if (mistyped.isPresent() || context.store().meta().authRevision() == 0) {
+      Caller relay = call.source().relay();
+      if (mistyped.isPresent() || (relay == null && context.store().meta().authRevision() == 0)) {
         return mistyped.map(Verdict.Refused::new);
       }
       try (StateStore.Snapshot snapshot = context.store().snapshot()) {
         Optional<Refusal> forbidden = rights.refusal(snapshot, caller, command);
+        if (forbidden.isEmpty() && relay != null) {
+          forbidden = rights.relayRefusal(snapshot, relay, command);
+        }
         if (forbidden.isPresent() || charged) {
           return forbidden.map(Verdict.Refused::new);
         }

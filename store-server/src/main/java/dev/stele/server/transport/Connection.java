@@ -6,6 +6,7 @@ import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
 import dev.stele.server.port.CommandLog.Origin;
+import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.port.Ticker;
 import dev.stele.server.request.Source;
 import dev.stele.server.transport.ConnectionLimiter.RefusalThrottle;
@@ -154,7 +155,12 @@ public final class Connection {
    */
   public boolean mayBe(String id) {
     boolean told = all.tls.required() || client.caller().kind() != Kind.ANONYMOUS;
-    return !told || certifiesNode.test(id);
+    return !told || isCertified(id);
+  }
+
+  /** Whether the caller has presented a certificate for the node or relay {@code id}. */
+  public boolean isCertified(String id) {
+    return PeerIdentity.isRelay(id) ? all.tls.isRelay(client.caller(), id) : certifiesNode.test(id);
   }
 
   /** The caller uses no TLS. */

@@ -6,6 +6,7 @@ import dev.stele.server.common.NodeTls.Mode;
 import dev.stele.server.common.WorkerThread;
 import dev.stele.server.port.Caller;
 import dev.stele.server.port.Caller.Kind;
+import dev.stele.tls.CertificateName;
 import dev.stele.tls.CertificateProblem;
 import dev.stele.tls.ServerTls;
 import dev.stele.tls.TlsContext.Peer;
@@ -82,6 +83,13 @@ public final class TlsAcceptor implements AutoCloseable {
 
   Executor threads() {
     return threads;
+  }
+
+  /** Whether the certificate of {@code caller} is valid for the peer {@code relay/ID}. */
+  boolean isRelay(Caller caller, String peer) {
+    return tls.context()
+        .filter(own -> own.isRelay(new CertificateName(caller.name()), peer))
+        .isPresent();
   }
 
   /** Whether TLS is required. */

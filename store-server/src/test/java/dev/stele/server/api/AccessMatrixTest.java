@@ -130,6 +130,9 @@ final class AccessMatrixTest {
     if (identity == Identity.REMOVED_NODE) {
       return FORBIDDEN;
     }
+    if (needs == Needs.TO_BE_A_RELAY) {
+      return identity == Identity.NODE ? FORBIDDEN : UNAUTHENTICATED;
+    }
     if (needs == Needs.TO_BE_A_NODE || needs == Needs.TO_HAVE_BEEN_A_NODE) {
       return UNAUTHENTICATED;
     }

@@ -10,6 +10,7 @@ import com.google.protobuf.Message;
 import dev.stele.proto.peer.v1.BelongingRequest;
 import dev.stele.proto.peer.v1.ConfirmTermRequest;
 import dev.stele.proto.peer.v1.ConfirmedIndexRequest;
+import dev.stele.proto.peer.v1.EntriesRequest;
 import dev.stele.proto.peer.v1.EtcdForwardRequest;
 import dev.stele.proto.peer.v1.EtcdMemberRequest;
 import dev.stele.proto.peer.v1.EtcdPeerGrpc;
@@ -19,6 +20,7 @@ import dev.stele.proto.peer.v1.NodeRequest;
 import dev.stele.proto.peer.v1.OpenCheckpointRequest;
 import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.proto.peer.v1.ReadCheckpointRequest;
+import dev.stele.proto.peer.v1.RegisterRelayRequest;
 import dev.stele.proto.peer.v1.StateHashRequest;
 import dev.stele.proto.peer.v1.WatchersRequest;
 import dev.stele.proto.v1.AddNodeRequest;
@@ -119,6 +121,8 @@ final class MethodTable {
         Identity.REVOKED,
         Identity.NODE,
         Identity.EXACT),
+    /** None of the identities is one. */
+    TO_BE_A_RELAY(),
     TO_BACK_UP(Identity.ADMIN, Identity.NODE),
     TO_BE_AN_ADMIN(Identity.ADMIN, Identity.NODE),
     ANY_ROLE(
@@ -486,6 +490,12 @@ final class MethodTable {
         Needs.TO_HAVE_BEEN_A_NODE,
         List.of(),
         () -> BelongingRequest.newBuilder().setGroupId(group));
+    row(PeerGrpc.getEntriesMethod(), Needs.TO_BE_A_RELAY, List.of(), EntriesRequest::newBuilder);
+    row(
+        PeerGrpc.getRegisterRelayMethod(),
+        Needs.TO_BE_A_RELAY,
+        List.of(),
+        () -> RegisterRelayRequest.newBuilder().setGroupId(group));
   }
 
   private void peerRow(MethodDescriptor<?, ?> method, Supplier<Message.Builder> request) {

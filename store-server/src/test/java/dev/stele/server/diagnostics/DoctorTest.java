@@ -108,7 +108,8 @@ final class DoctorTest {
             "certificate[n1]",
             "secret[n1]",
             "membership[n1]",
-            "alarm[n0]");
+            "alarm[n0]",
+            "relay-unhealthy[n1]");
   }
 
   @Test

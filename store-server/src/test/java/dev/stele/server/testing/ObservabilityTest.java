@@ -11,6 +11,8 @@ import dev.stele.proto.v1.WatchResponse.ResponseCase;
 import dev.stele.proto.v1.WatcherName;
 import dev.stele.server.GeneratedFile;
 import dev.stele.server.api.WatchCall;
+import dev.stele.server.boot.StoreServer;
+import dev.stele.server.boot.config.StoreConfig;
 import dev.stele.server.core.model.Reason;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
@@ -33,6 +35,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -63,6 +66,7 @@ final class ObservabilityTest {
   @BeforeAll
   static void readTheMetricsOfAClusterThatWorked() throws InterruptedException, IOException {
     try (LocalCluster cluster = LocalCluster.start(3)) {
+      readRelay(cluster);
       for (String endpoint : cluster.endpoints()) {
         try (RawClient client = new RawClient(endpoint)) {
           client.put("config/a", "x");
@@ -109,10 +113,30 @@ final class ObservabilityTest {
     EXPOSED.put("up", Set.of());
   }
 
+  private static void readRelay(LocalCluster cluster) throws IOException, InterruptedException {
+    StoreConfig config =
+        StoreConfig.builder()
+            .dataDir(cluster.directory().resolve("r0"))
+            .set("node.id", "r0")
+            .set("relay.upstreams", "127.0.0.1:" + FreePorts.find())
+            .set("cluster.secret", cluster.node(0).config().cluster().secret())
+            .set("api.listen", "127.0.0.1:" + FreePorts.find())
+            .set("http.listen", "127.0.0.1:0")
+            .set("raft.min-free-space", "0B")
+            .build();
+    try (StoreServer relay = StoreServer.start(config)) {
+      read(List.of(relay));
+    }
+  }
+
   private static void readAll(LocalCluster cluster) throws IOException, InterruptedException {
+    read(IntStream.range(0, cluster.size()).mapToObj(cluster::node).toList());
+  }
+
+  private static void read(List<StoreServer> servers) throws IOException, InterruptedException {
     HttpClient http = HttpClient.newHttpClient();
-    for (int node = 0; node < cluster.size(); node++) {
-      URI metrics = URI.create("http://" + cluster.node(node).httpAddress() + "/metrics");
+    for (StoreServer server : servers) {
+      URI metrics = URI.create("http://" + server.httpAddress() + "/metrics");
       String page =
           http.send(HttpRequest.newBuilder(metrics).build(), HttpResponse.BodyHandlers.ofString())
               .body();

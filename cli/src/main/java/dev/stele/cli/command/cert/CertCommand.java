@@ -11,13 +11,15 @@ import picocli.CommandLine.Command;
     header = "Issue and inspect the certificates of a cluster's nodes and clients.",
     description = {
       "Each command writes NAME.crt and NAME.key. You can use any other CA instead:"
-          + " a certificate needs exactly one URI SAN, spiffe://CLUSTER/node/ID or"
+          + " a certificate needs exactly one URI SAN, spiffe://CLUSTER/node/ID,"
+          + " spiffe://CLUSTER/relay/NAME or"
           + " spiffe://CLUSTER/client/NAME.",
       "Anyone who has ca.key can impersonate any caller. Keep it off the nodes."
     },
     subcommands = {
       CertAuthorityCommand.class,
       CertNodeCommand.class,
+      CertRelayCommand.class,
       CertClientCommand.class,
       CertShowCommand.class
     })

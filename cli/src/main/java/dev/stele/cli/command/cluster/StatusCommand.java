@@ -11,9 +11,11 @@ import dev.stele.client.ClusterStatus;
 import dev.stele.client.NodeStatus;
 import dev.stele.client.ResponseInfo;
 import dev.stele.client.StoreClient;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 
 /** {@code stele cluster status}. */
@@ -25,7 +27,7 @@ import picocli.CommandLine.Command;
           + " node is shown as unhealthy, with the cause.",
       "Each hash is of that node's current state, so nodes at different log indexes"
           + " differ. 'stele hash' compares them at one index.",
-      "Alarms are listed below the table; docs/operations/monitor.md explains each."
+      "Relays and alarms are listed below the table; docs/operations/monitor.md explains each alarm."
     },
     footer = {"  stele cluster status", "  stele cluster status -o json | jq -r .leader"})
 public final class StatusCommand extends StoreCommand {
@@ -47,8 +49,22 @@ public final class StatusCommand extends StoreCommand {
             .put("revision", info.revision())
             .put("floor", status.floor())
             .put("featureLevel", status.featureLevel());
-    ArrayNode nodes = document.putArray("nodes");
-    for (NodeStatus node : status.nodes()) {
+    addNodes(document.putArray("nodes"), status.nodes());
+    if (!status.relays().isEmpty()) {
+      ArrayNode relays = document.putArray("relays");
+      addNodes(relays, status.relays());
+      relays.forEach(
+          relay ->
+              ((ObjectNode) relay)
+                  .put("role", "RELAY")
+                  .put("endpoint", relay.path("client").asText())
+                  .remove("peer"));
+    }
+    return context() == null ? document : document.put("context", context());
+  }
+
+  private static void addNodes(ArrayNode nodes, List<NodeStatus> all) {
+    for (NodeStatus node : all) {
       ObjectNode each =
           nodes
               .addObject()
@@ -72,7 +88,6 @@ public final class StatusCommand extends StoreCommand {
         each.put("detail", node.detail());
       }
     }
-    return context() == null ? document : document.put("context", context());
   }
 
   private void printTable(ClusterStatus status) {
@@ -109,7 +124,32 @@ public final class StatusCommand extends StoreCommand {
     }
     print(table);
     printListeners(status);
+    printRelays(status.relays());
     printAlarms(status);
+  }
+
+  private void printRelays(List<NodeStatus> relays) {
+    if (relays.isEmpty()) {
+      return;
+    }
+    Table table = new Table("RELAY", "CLIENT", "HEALTHY", "APPLIED", "REVISION", "LAG", "VERSION");
+    for (NodeStatus relay : relays) {
+      String health = relay.healthy() ? "yes" : "no: " + relay.detail();
+      if (hasAnswered(relay)) {
+        table.row(
+            relay.id(),
+            relay.client(),
+            health,
+            relay.applied(),
+            relay.revision(),
+            relay.lagEntries(),
+            relay.version());
+      } else {
+        table.row(relay.id(), relay.client(), health, "-", "-", "-", "-");
+      }
+    }
+    print("");
+    print(table);
   }
 
   /** The optional listeners that are on, by name. */
@@ -137,7 +177,8 @@ public final class StatusCommand extends StoreCommand {
   }
 
   private void printAlarms(ClusterStatus status) {
-    for (NodeStatus node : status.nodes()) {
+    for (NodeStatus node :
+        Stream.concat(status.nodes().stream(), status.relays().stream()).toList()) {
       node.alarms()
           .forEach(
               alarm ->

@@ -145,7 +145,8 @@ public final class Responses {
         message.getFeatureLevel(),
         nodes,
         message.getPermissions(),
-        info(header));
+        info(header),
+        message.getRelaysList().stream().map(Responses::node).toList());
   }
 
   private static NodeStatus node(dev.stele.proto.v1.NodeStatus node) {

@@ -303,6 +303,7 @@ final class ReplicaSync {
     private final ReplicaContext context;
     private final ReplicaSync sync;
     private final boolean named;
+    private final boolean acceptsOldState;
     private FactTable.Loader first = new FactTable.Loader();
     private long firstNanos;
     private @Nullable DefaultReplicaView seen;
@@ -326,6 +327,7 @@ final class ReplicaSync {
       this.context = context;
       this.sync = sync;
       this.named = named;
+      this.acceptsOldState = !context.isPrompt() && context.publisher().served() == null;
       this.seen = base;
       this.facts = base == null ? FactTable.EMPTY : base.facts();
     }
@@ -338,6 +340,14 @@ final class ReplicaSync {
     @Override
     public void onStart(Watch started) {
       watch = started;
+    }
+
+    /**
+     * Not for informers, and never in place of a state that readers have seen, which may be newer.
+     */
+    @Override
+    public boolean acceptsOldState() {
+      return acceptsOldState;
     }
 
     @Override

@@ -82,6 +82,10 @@ final class DefaultWatch implements Watch {
     return listener instanceof FreshnessListener;
   }
 
+  boolean acceptsOldState() {
+    return listener instanceof FreshnessListener curious && curious.acceptsOldState();
+  }
+
   void listingAt(long nanoTime) {
     if (listener instanceof FreshnessListener curious) {
       serialExecutor.post(() -> curious.onListingAt(nanoTime));

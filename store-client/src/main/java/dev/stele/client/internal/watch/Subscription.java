@@ -13,6 +13,7 @@ import dev.stele.client.internal.transport.Backoff;
 import dev.stele.client.internal.transport.RetryPolicy;
 import dev.stele.client.internal.watch.EventSequence.Delivery;
 import dev.stele.client.internal.watch.WatchConnection.RetryDecision;
+import dev.stele.proto.v1.CreateWatch;
 import dev.stele.proto.v1.ReportApplied;
 import dev.stele.proto.v1.RequestProgress;
 import dev.stele.proto.v1.ResponseHeader;
@@ -52,6 +53,11 @@ public final class Subscription {
   /** The timeout doubles with each consecutive expiry, so that a slow start eventually succeeds. */
   private static final int MAX_DOUBLINGS = 6;
 
+  /**
+   * After this many refusals by relays without a leader, an old initial state is better than none.
+   */
+  private static final int CUT_OFF_RELAYS_MAX = 2;
+
   private static final Log LOG = Log.of(Subscription.class);
 
   private final WatchSpec spec;
@@ -79,6 +85,9 @@ public final class Subscription {
   private long backlogNanos;
 
   private boolean lagging;
+
+  /** How often relays without a leader have refused the initial state. */
+  private int cutOffRelays;
 
   /** Whether the initial state has to start again on a stream of its own. */
   private boolean needsOwnStream;
@@ -172,8 +181,15 @@ public final class Subscription {
       handle.listingAt(heardNanos);
     }
     long incarnation = spec.name() == null ? 0 : incarnations.getAsLong();
+    CreateWatch create = spec.create(newId, sequence.next(), incarnation);
     carrier.send(
-        WatchRequest.newBuilder().setCreate(spec.create(newId, sequence.next(), incarnation)));
+        WatchRequest.newBuilder()
+            .setCreate(
+                takesOldState() ? create.toBuilder().setStayWithoutLeader(true).build() : create));
+  }
+
+  private boolean takesOldState() {
+    return cutOffRelays >= CUT_OFF_RELAYS_MAX;
   }
 
   void heard(long nowNanos) {
@@ -215,7 +231,9 @@ public final class Subscription {
             .heard(message.getHeader(), sentNanos, sequence.received())
             .ifPresent(handle::presentAt);
         // Nothing marks the end of what was buffered, but a new watch gets only new messages.
-        if (bufferedSinceNanos != null || connection != connection.shared()) {
+        boolean stays = takesOldState();
+        cutOffRelays = 0;
+        if (bufferedSinceNanos != null || connection != connection.shared() || stays) {
           park();
         }
       }
@@ -237,7 +255,10 @@ public final class Subscription {
       case PROGRESS -> {
         return sequence.progress(message.getProgress(), node);
       }
-      case REFUSED -> refused(problem(message.getRefused().getProblem()));
+      case REFUSED -> {
+        countCutOffRelay(message.getHeader());
+        refused(problem(message.getRefused().getProblem()));
+      }
       case ENDED -> over(problem(message.getEnded().getProblem()));
       default ->
           LOG.atDebug()
@@ -245,6 +266,15 @@ public final class Subscription {
               .log("ignoring a watch message of an unknown type from " + endpoint);
     }
     return List.of();
+  }
+
+  private void countCutOffRelay(ResponseHeader header) {
+    if (header.getRelay()
+        && header.getLeader().isEmpty()
+        && sequence.isInitial()
+        && handle.acceptsOldState()) {
+      cutOffRelays++;
+    }
   }
 
   private SteleException problem(dev.stele.proto.v1.WatchProblem problem) {
@@ -265,6 +295,10 @@ public final class Subscription {
           "the watch started in " + origin + ", but this node is in " + here, "header");
     }
     sequence.created(message.getCreated().getNextRevision());
+    if (takesOldState()) {
+      handle.listingAt(
+          heardNanos - TimeUnit.MILLISECONDS.toNanos(header.getLeaderContactAgeMillis()));
+    }
     created = true;
     WatchStream carrier = stream;
     if (carrier != null) {
@@ -553,5 +587,11 @@ public final class Subscription {
 
     /** The initial state that follows was requested at this time, and is no older. */
     void onListingAt(long nanoTime);
+
+    /**
+     * Whether the initial state may come from a relay that is cut off. {@link #onListingAt} then
+     * reflects its age.
+     */
+    boolean acceptsOldState();
   }
 }

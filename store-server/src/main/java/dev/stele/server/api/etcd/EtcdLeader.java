@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 
 /**
  * Runs the leader's part of etcd calls, from any node. The client's own request is not forwarded:
@@ -54,6 +55,9 @@ public final class EtcdLeader {
    * client's deadline may be a minute.
    */
   static final Duration TIMEOUT = Duration.ofSeconds(7);
+
+  /** The operations on keys and leases. */
+  private static final Pattern THROUGH_RELAYS = Pattern.compile("Txn|Compact|lease-.*");
 
   private final ServerContext context;
   private final PeerClient peers;
@@ -94,6 +98,11 @@ public final class EtcdLeader {
           "the leader does not know the operation '"
               + request.getOperation()
               + "': upgrade every node");
+    }
+    if (call.source().relay() != null
+        && !THROUGH_RELAYS.matcher(request.getOperation()).matches()) {
+      throw new RefusedException(
+          Reason.FORBIDDEN, "", "a relay does not forward changes to the cluster");
     }
     if (!context.store().meta().hasEtcd()) {
       // The calling node has seen the feature level, so this node is still applying the log.

@@ -7,7 +7,9 @@ import dev.stele.proto.v1.AwaitAppliedResponse;
 import dev.stele.server.api.grpc.parse.AppliedParser;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Account;
+import dev.stele.server.peer.RelayRoster;
 import dev.stele.server.peer.WatcherReports.WatcherMessages;
+import dev.stele.server.port.NodeAddress;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.CallResult;
@@ -32,6 +34,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * Waits until enough watchers have applied a revision, and reports the progress of each. The leader
@@ -49,6 +52,7 @@ public final class AwaitApplied {
 
   final ServerContext context;
   final PeerClient peers;
+  final RelayRoster roster;
   final Executor readers;
   final ScheduledExecutorService timer;
 
@@ -74,6 +78,7 @@ public final class AwaitApplied {
     this.requests = requests;
     this.context = requests.context();
     this.peers = peers;
+    this.roster = new RelayRoster(context);
     this.reads = requests.reads();
     this.readers = requests.readers();
     this.timer = timer;
@@ -127,8 +132,15 @@ public final class AwaitApplied {
   private CompletableFuture<CallResult<AwaitAppliedResponse>> gather(
       Call call, AwaitAppliedRequest request, AppliedParser.Parsed asked) {
     AppliedCall waiting = new AppliedCall(call, asked.question());
+    List<NodeAddress> relays = roster.list();
+    // Relays can have far more watchers than one call may count, so only the expected ones are
+    // fetched.
     ScatterGather.Scope scope =
-        new ScatterGather.Scope(asked.filter(), request.getSelector(), context.nodes());
+        new ScatterGather.Scope(
+            asked.filter(),
+            request.getSelector(),
+            Stream.concat(context.nodes().stream(), relays.stream()).toList(),
+            relays.isEmpty() ? List.of() : List.copyOf(asked.question().expected()));
     while (!gatherings
         .computeIfAbsent(scope, fresh -> new ScatterGather(this, fresh))
         .join(waiting)) {

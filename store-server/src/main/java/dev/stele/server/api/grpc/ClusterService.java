@@ -145,14 +145,18 @@ public final class ClusterService {
     List<CompletableFuture<PeerAnswer<NodeResponse>>> asked =
         nodes.stream().map(statuses::read).toList();
     return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
-        .<CallResult<StatusResponse>>thenApply(
-            all ->
+        .<List<NodeStatus>, CallResult<StatusResponse>>thenCombine(
+            statuses.relays(),
+            (all, relays) ->
                 new CallResult.Given<>(
-                    response(nodes, asked.stream().map(CompletableFuture::join).toList())))
+                    response(nodes, asked.stream().map(CompletableFuture::join).toList())
+                        .addAllRelays(relays)
+                        .build()))
         .whenComplete((answer, thrown) -> unanswered.giveBack());
   }
 
-  private StatusResponse response(List<NodeAddress> nodes, List<PeerAnswer<NodeResponse>> answers) {
+  private StatusResponse.Builder response(
+      List<NodeAddress> nodes, List<PeerAnswer<NodeResponse>> answers) {
     List<NodeResponse> responses =
         answers.stream().flatMap(answer -> answer.response().stream()).toList();
     long committed = committed(responses);
@@ -164,9 +168,9 @@ public final class ClusterService {
             .setFeatureLevel(meta.featureLevel())
             .setPermissions(meta.hasPermissions() && meta.usage().facts(KindNames.AUTH) > 0);
     for (int i = 0; i < nodes.size(); i++) {
-      response.addNodes(status(nodes.get(i), answers.get(i), committed));
+      response.addNodes(NodeStatusReader.status(nodes.get(i), answers.get(i), committed));
     }
-    return response.build();
+    return response;
   }
 
   /**
@@ -200,23 +204,6 @@ public final class ClusterService {
         .map(NodeResponse::getCommitIndex)
         .orElseGet(
             () -> responses.stream().mapToLong(NodeResponse::getCommitIndex).max().orElse(0));
-  }
-
-  private static NodeStatus status(
-      NodeAddress node, PeerAnswer<NodeResponse> answer, long committed) {
-    NodeStatus.Builder status =
-        answer
-            .response()
-            .map(NodeResponse::getStatus)
-            .orElse(NodeStatus.getDefaultInstance())
-            .toBuilder()
-            .setId(node.id())
-            .setClient(node.api())
-            .setPeer(node.raft());
-    if (answer.response().isEmpty()) {
-      return status.setHealthy(false).setDetail(answer.whyNot()).build();
-    }
-    return status.setLagEntries(Math.max(0, committed - status.getApplied())).build();
   }
 
   /** Compares the states of all nodes, at the index that this one has applied. */

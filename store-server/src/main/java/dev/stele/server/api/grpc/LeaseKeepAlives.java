@@ -12,7 +12,7 @@ import dev.stele.server.core.model.LeaseRef;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.lease.Renewal;
-import dev.stele.server.peer.RenewalRelay;
+import dev.stele.server.peer.RenewalForwarder;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.ReadIndex;
 import dev.stele.server.port.StateStore;
@@ -42,8 +42,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The streams on which clients renew their leases. The leader renews them itself; any other node
- * checks the caller's permissions and passes them to the {@link RenewalRelay}. A node that cannot
- * reach a leader ends its streams with NOT_LEADER, so that their callers try another node.
+ * checks the caller's permissions and passes them to the {@link RenewalForwarder}. A node that
+ * cannot reach a leader ends its streams with NOT_LEADER, so that their callers try another node.
  * Thread-safe.
  */
 public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
@@ -63,7 +63,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
   private final ServerContext context;
   private final ResponseHeaders headers;
   private final ScheduledExecutorService timer;
-  private final RenewalRelay relay;
+  private final RenewalForwarder relay;
 
   public LeaseKeepAlives(
       ServerContext context,
@@ -73,7 +73,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     this.context = context;
     this.headers = headers;
     this.timer = timer;
-    this.relay = new RenewalRelay(context, peers, timer);
+    this.relay = new RenewalForwarder(context, peers, timer);
   }
 
   @Override
@@ -121,7 +121,7 @@ public final class LeaseKeepAlives implements StreamMethod<KeepAliveRequest> {
     private final Principal caller;
     private final ResponseStream responses;
 
-    /** Whether the caller is another node's relay. */
+    /** Whether the caller is another node or a relay, which forwards renewals. */
     private final boolean relayed;
 
     /** Batches with answers that were not sent. */

@@ -9,6 +9,7 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.Relay;
 import dev.stele.server.request.Call;
 import dev.stele.server.request.Failure;
 import dev.stele.server.request.RefusedException;
@@ -66,7 +67,14 @@ public final class ResponseHeaders {
             .orElseThrow(
                 () ->
                     new RefusedException(
-                        Reason.NO_QUORUM, "", "not ready: the cluster is still being formed"));
+                        Reason.NO_QUORUM,
+                        "",
+                        "not ready: "
+                            + context
+                                .membership()
+                                .relay()
+                                .flatMap(Relay::obstacle)
+                                .orElse("the cluster is still being formed")));
     checkAgainst(own, header);
   }
 
@@ -129,7 +137,7 @@ public final class ResponseHeaders {
    * changed.
    */
   public ResponseHeader header(StoreMeta meta) {
-    Leadership.Standing standing = context.leadership().standing();
+    Leadership.Standing standing = standing(meta);
     List<NodeAddress> nodes = context.cluster().nodes();
     Cached cached = last;
     if (cached == null || !cached.isCurrent(meta, standing, nodes)) {
@@ -139,6 +147,24 @@ public final class ResponseHeaders {
       last = cached;
     }
     return cached.header();
+  }
+
+  /**
+   * A relay may have caught up since {@code meta} was read, which does not make that state younger.
+   */
+  private Leadership.Standing standing(StoreMeta meta) {
+    Leadership.Standing now = context.leadership().standing();
+    Optional<Relay> relay = context.membership().relay();
+    return relay.isEmpty()
+        ? now
+        : new Leadership.Standing(
+            now.role(),
+            now.term(),
+            now.leader(),
+            now.ready(),
+            now.contactAgeMillis(),
+            now.commitIndex(),
+            relay.get().ageMillis(meta.revision()));
   }
 
   private ResponseHeader header(
@@ -153,6 +179,9 @@ public final class ResponseHeaders {
             .setNodesHash(nodesHash);
     meta.identity().ifPresent(own -> header.setClusterId(own.clusterId()).setEpoch(own.epoch()));
     standing.leader().ifPresent(header::setLeader);
+    if (standing.role() == Leadership.Role.RELAY) {
+      header.setRelay(true);
+    }
     leaderAddress(standing, nodes).ifPresent(leader -> header.setLeaderEndpoint(leader.api()));
     return header.build();
   }

@@ -14,6 +14,7 @@ import dev.stele.server.peer.WatcherFilter;
 import dev.stele.server.peer.WatcherReports;
 import dev.stele.server.peer.WatcherReports.WatcherMessages;
 import dev.stele.server.port.NodeAddress;
+import dev.stele.server.port.PeerIdentity;
 import dev.stele.server.request.Failure;
 import dev.stele.server.transport.call.PeerClient.PeerAnswer;
 import dev.stele.server.watch.AppliedDecision;
@@ -56,6 +57,9 @@ final class ScatterGather {
   /** Delay before retrying a node that did not respond. */
   private static final Duration ASK_AGAIN = Duration.ofMillis(100);
 
+  /** Memory is reserved in advance for this many responses, and for more as they arrive. */
+  private static final int RESERVED_ANSWERS_MAX = 8;
+
   private final AwaitApplied service;
   private final WatcherRegistry registry;
   private final Scope scope;
@@ -82,9 +86,11 @@ final class ScatterGather {
    *
    * @param filter the watchers that count
    * @param message its selector as a message for the peers
-   * @param nodes the cluster's nodes at that time. Nodes that join later are not queried
+   * @param nodes the cluster's nodes and relays at that time. Those that join later are not queried
+   * @param names of the watchers to fetch; empty for all
    */
-  record Scope(WatcherFilter filter, WatchSelector message, List<NodeAddress> nodes) {}
+  record Scope(
+      WatcherFilter filter, WatchSelector message, List<NodeAddress> nodes, List<String> names) {}
 
   ScatterGather(AwaitApplied service, Scope scope) {
     this.service = service;
@@ -140,7 +146,7 @@ final class ScatterGather {
       boolean isFirst = !begun;
       if (isFirst) {
         begun = true;
-        reservedBytes = service.expectedBytes() * others.size();
+        reservedBytes = service.expectedBytes() * Math.min(others.size(), RESERVED_ANSWERS_MAX);
         reserved = service.nodeAnswers.tryReserve(Purpose.RESPONSE, reservedBytes);
         hasRoom = reserved != null;
       }
@@ -258,6 +264,7 @@ final class ScatterGather {
     // This node is read last, so that its state is no older than the others' answers.
     WatcherRegistry.Snapshot own = registry.snapshot();
     own.watchers().forEach(known -> replies.add(known, scope.filter()));
+    forgetExpiredRelays(unheard);
     boolean seemsSettled = false;
     Verdicts verdicts = new Verdicts(replies.newest(), unheard, new HashMap<>());
     for (AppliedCall call : calls) {
@@ -265,6 +272,16 @@ final class ScatterGather {
     }
     if (!asking) {
       goOn(seemsSettled, own.version());
+    }
+  }
+
+  /**
+   * A relay without a lease accepts no named watchers, so its silence no longer blocks a verdict.
+   */
+  private void forgetExpiredRelays(List<String> unheard) {
+    if (unheard.stream().anyMatch(PeerIdentity::isRelay)) {
+      List<String> listed = service.roster.list().stream().map(NodeAddress::id).toList();
+      unheard.removeIf(id -> PeerIdentity.isRelay(id) && !listed.contains(id));
     }
   }
 
@@ -412,7 +429,9 @@ final class ScatterGather {
       this.node = node;
       this.onAnswer = onAnswer;
       WatchersRequest.Builder request =
-          WatchersRequest.newBuilder().setGroupId(service.context.peerQueries().groupId());
+          WatchersRequest.newBuilder()
+              .setGroupId(service.context.peerQueries().groupId())
+              .addAllNames(scope.names());
       if (scope.filter().selector().isPresent()) {
         request.setSelector(scope.message());
       }

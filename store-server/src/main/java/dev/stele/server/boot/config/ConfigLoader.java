@@ -237,12 +237,7 @@ public final class ConfigLoader {
               get(Settings.RAFT_CHECKPOINT_RATE),
               get(Settings.RAFT_MIN_FREE_SPACE)),
           new StoreConfig.Http(get(Settings.HTTP_LISTEN), get(Settings.HTTP_TLS)),
-          new StoreConfig.Tls(
-              get(Settings.TLS_MODE),
-              beside(file, get(Settings.TLS_CERT)),
-              beside(file, get(Settings.TLS_KEY)),
-              beside(file, get(Settings.TLS_CA)),
-              beside(file, get(Settings.TLS_CLIENT_CA))),
+          tls(file),
           storage(),
           new StoreConfig.Compaction(
               get(Settings.COMPACTION_KEEP_AGE),
@@ -259,7 +254,17 @@ public final class ConfigLoader {
           etcd(file),
           new StoreConfig.Web(
               get(Settings.WEB_LISTEN), get(Settings.WEB_HOSTS), get(Settings.WEB_ORIGINS)),
-          new StoreConfig.Trace(get(Settings.TRACE_ENDPOINT)));
+          new StoreConfig.Trace(get(Settings.TRACE_ENDPOINT)),
+          new StoreConfig.Relay(get(Settings.RELAY_UPSTREAMS), get(Settings.RELAY_ADVERTISE)));
+    }
+
+    private StoreConfig.Tls tls(Path file) {
+      return new StoreConfig.Tls(
+          get(Settings.TLS_MODE),
+          beside(file, get(Settings.TLS_CERT)),
+          beside(file, get(Settings.TLS_KEY)),
+          beside(file, get(Settings.TLS_CA)),
+          beside(file, get(Settings.TLS_CLIENT_CA)));
     }
 
     private StoreConfig.Etcd etcd(Path file) {

@@ -10,6 +10,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /** The rules that involve several keys. */
@@ -30,17 +31,30 @@ final class ConfigRules {
       StoreConfig.Tls tls,
       StoreConfig.Auth auth,
       StoreConfig.Etcd etcd,
-      StoreConfig.Web web) {
+      StoreConfig.Web web,
+      StoreConfig.Relay relay) {
     ConfigRules rules = new ConfigRules();
-    rules.nodesDiffer(cluster.nodes());
-    rules.nodeIsListed(cluster.nodes(), node.id());
-    rules.listenersDiffer(api, raft, http, etcd, web);
-    rules.electionTimeoutsAreARange(raft);
-    rules.secretIsSet(cluster, api.listen(), raft.listen());
-    rules.openRaftPortIsMeant(raft, tls);
-    rules.certificatesAreSet(http, tls);
-    rules.portIsKnownToTheOthers(cluster, api.listen());
-    rules.modeCanBegin(cluster.auth(), node, tls);
+    if (relay.isOn()) {
+      rules.relayCanConnect(cluster, api.listen(), tls, relay);
+      rules.listenersDiffer(api, Optional.empty(), http, etcd, web);
+      rules.certificatesAreSet(http, tls);
+    } else {
+      rules.nodesDiffer(cluster.nodes());
+      rules.nodeIsListed(cluster.nodes(), node.id());
+      rules.listenersDiffer(api, Optional.of(raft), http, etcd, web);
+      rules.electionTimeoutsAreARange(raft);
+      rules.secretIsSet(cluster, api.listen(), raft.listen());
+      rules.openRaftPortIsMeant(raft, tls);
+      rules.certificatesAreSet(http, tls);
+      rules.portIsKnownToTheOthers(cluster, api.listen());
+      rules.modeCanBegin(cluster.auth(), node, tls);
+      if (!relay.advertise().isEmpty()) {
+        rules.report(
+            "is only for relays: set relay.upstreams too",
+            Settings.RELAY_ADVERTISE,
+            Settings.RELAY_UPSTREAMS);
+      }
+    }
     rules.etcdCertificatesFit(etcd, tls);
     rules.callersCanAuthenticate(auth, tls);
     return rules.problems;
@@ -59,6 +73,9 @@ final class ConfigRules {
         .otherListeners()
         .forEach(at -> warnOfOpenApi(Settings.ETCD_ALSO_LISTEN, at, config, warnings));
     config.web().listen().ifPresent(at -> warnOfOpenApi(Settings.WEB_LISTEN, at, config, warnings));
+    if (config.relay().isOn()) {
+      return warnings;
+    }
     if (!config.raft().listen().isLoopback() && config.tls().mode() != Mode.REQUIRE) {
       warnings.add(
           "raft.listen is "
@@ -112,6 +129,29 @@ final class ConfigRules {
     }
   }
 
+  private void relayCanConnect(
+      StoreConfig.Cluster cluster, Endpoint api, StoreConfig.Tls tls, StoreConfig.Relay relay) {
+    if (cluster.join()) {
+      report(
+          "cannot be set together with relay.upstreams: a relay is not added to the cluster",
+          Settings.CLUSTER_JOIN,
+          Settings.RELAY_UPSTREAMS);
+    }
+    if (tls.mode() == Mode.OFF && cluster.secret().isEmpty() == cluster.secretFile().isEmpty()) {
+      report(
+          "a relay without TLS needs either this key or cluster.secret-file. Or set tls.mode, with a certificate from 'stele cert relay'",
+          Settings.CLUSTER_SECRET,
+          Settings.CLUSTER_SECRET_FILE,
+          Settings.TLS_MODE);
+    }
+    if (relay.advertise().isEmpty() && (api.port() == 0 || api.host().matches("[0.:]+"))) {
+      report(
+          "must be set, because api.listen is \"" + api + "\", which the nodes cannot call",
+          Settings.RELAY_ADVERTISE,
+          Settings.API_LISTEN);
+    }
+  }
+
   private void nodesDiffer(List<NodeAddress> nodes) {
     Set<String> ids = new HashSet<>();
     Set<String> addresses = new HashSet<>();
@@ -148,13 +188,13 @@ final class ConfigRules {
 
   private void listenersDiffer(
       StoreConfig.Api api,
-      StoreConfig.Raft raft,
+      Optional<StoreConfig.Raft> raft,
       StoreConfig.Http http,
       StoreConfig.Etcd etcd,
       StoreConfig.Web web) {
     Map<Setting<?>, Endpoint> listeners = new LinkedHashMap<>();
     addListener(listeners, Settings.API_LISTEN, api.listen());
-    addListener(listeners, Settings.RAFT_LISTEN, raft.listen());
+    raft.ifPresent(own -> addListener(listeners, Settings.RAFT_LISTEN, own.listen()));
     addListener(listeners, Settings.HTTP_LISTEN, http.listen());
     etcd.listen().ifPresent(at -> addListener(listeners, Settings.ETCD_LISTEN, at));
     if (etcd.listen().isEmpty() && !etcd.alsoListen().isEmpty()) {

@@ -43,6 +43,8 @@ public final class EffectiveSettings {
     put(Settings.RAFT_KEEP_LOG, config.raft().laggardLogBytes());
     put(Settings.RAFT_CHECKPOINT_RATE, config.raft().checkpointBytesPerSecond());
     put(Settings.RAFT_MIN_FREE_SPACE, config.raft().minFreeSpaceBytes());
+    put(Settings.RELAY_UPSTREAMS, config.relay().upstreams());
+    put(Settings.RELAY_ADVERTISE, config.relay().advertise());
     put(Settings.HTTP_LISTEN, config.http().listen());
     put(Settings.HTTP_TLS, config.http().tls());
     put(Settings.ETCD_LISTEN, config.etcd().listen());

@@ -44,6 +44,8 @@ public final class Settings {
   private static final long GIB = 1L << 30;
 
   private static final String HOST = "([0-9A-Za-z._-]+|\\[[0-9A-Fa-f:.]+])";
+  private static final String PORT =
+      ":([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
   private static final String URL = "https?://" + HOST + "(:[0-9]{1,5})?";
 
   private static final StorageSettings STORAGE = StorageSettings.defaults();
@@ -229,6 +231,20 @@ public final class Settings {
           size(0, 1024 * GIB),
           GIB,
           "The free disk space that the node needs to start.");
+
+  static final Setting<List<String>> RELAY_UPSTREAMS =
+      new Setting<>(
+          "relay.upstreams",
+          list(HOST + PORT, "addresses such as n0.example:7400"),
+          List.of(),
+          "The API addresses of the cluster's nodes. If set, this server is a relay: it follows a node's log and serves clients, but does not vote. It ignores cluster.nodes and the section raft, except for raft.min-free-space. See docs/operations/relays.md.");
+
+  static final Setting<String> RELAY_ADVERTISE =
+      new Setting<>(
+          "relay.advertise",
+          text("|" + HOST + PORT, "host:port, or empty"),
+          "",
+          "The address at which the nodes reach this relay's api.listen. Empty: api.listen, which must then name one host and port.");
 
   static final Setting<Endpoint> HTTP_LISTEN =
       new Setting<>(
@@ -558,6 +574,7 @@ public final class Settings {
           Map.entry("node", "This node."),
           Map.entry("api", "The listener for client and peer RPCs."),
           Map.entry("raft", "Consensus between the nodes."),
+          Map.entry("relay", "Runs this server as a relay."),
           Map.entry("http", "The listener for metrics and health."),
           Map.entry("etcd", "The listener for etcd's v3 protocol."),
           Map.entry("web", "The listener for the JSON API."),
@@ -592,6 +609,8 @@ public final class Settings {
           RAFT_KEEP_LOG,
           RAFT_CHECKPOINT_RATE,
           RAFT_MIN_FREE_SPACE,
+          RELAY_UPSTREAMS,
+          RELAY_ADVERTISE,
           HTTP_LISTEN,
           HTTP_TLS,
           ETCD_LISTEN,

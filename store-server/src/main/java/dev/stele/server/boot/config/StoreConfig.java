@@ -35,13 +35,49 @@ public record StoreConfig(
     Log log,
     Etcd etcd,
     Web web,
-    Trace trace) {
+    Trace trace,
+    Relay relay) {
+
   public StoreConfig {
     List<ConfigProblem> problems =
-        ConfigRules.broken(cluster, node, api, raft, http, tls, auth, etcd, web);
+        ConfigRules.broken(cluster, node, api, raft, http, tls, auth, etcd, web, relay);
     if (!problems.isEmpty()) {
       throw new ConfigException(problems);
     }
+  }
+
+  /** For a node, as opposed to a relay. */
+  public StoreConfig(
+      Cluster cluster,
+      Node node,
+      Api api,
+      Raft raft,
+      Http http,
+      Tls tls,
+      Storage storage,
+      Compaction compaction,
+      Members members,
+      Auth auth,
+      Log log,
+      Etcd etcd,
+      Web web,
+      Trace trace) {
+    this(
+        cluster,
+        node,
+        api,
+        raft,
+        http,
+        tls,
+        storage,
+        compaction,
+        members,
+        auth,
+        log,
+        etcd,
+        web,
+        trace,
+        Relay.OFF);
   }
 
   /** Without the etcd listener, the JSON listener and tracing. */
@@ -126,11 +162,16 @@ public record StoreConfig(
         log,
         etcd,
         web,
-        trace);
+        trace,
+        relay);
   }
 
   /** This node's addresses for its peers. */
   public NodeAddress address() {
+    if (relay.isOn()) {
+      String advertised = relay.advertise().isEmpty() ? api.listen().toString() : relay.advertise();
+      return new NodeAddress(node.id(), advertised, advertised);
+    }
     return cluster.node(node.id());
   }
 
@@ -237,6 +278,25 @@ public record StoreConfig(
       laggardLogBytes = Settings.RAFT_KEEP_LOG.require(laggardLogBytes);
       checkpointBytesPerSecond = Settings.RAFT_CHECKPOINT_RATE.require(checkpointBytesPerSecond);
       minFreeSpaceBytes = Settings.RAFT_MIN_FREE_SPACE.require(minFreeSpaceBytes);
+    }
+  }
+
+  /**
+   * Makes the server a relay.
+   *
+   * @param upstreams API addresses of nodes; empty if the server is a node
+   * @param advertise where the nodes reach the relay; empty: its API listener's address
+   */
+  public record Relay(List<String> upstreams, String advertise) {
+    public static final Relay OFF = new Relay(List.of(), "");
+
+    public Relay {
+      upstreams = Settings.RELAY_UPSTREAMS.require(List.copyOf(upstreams));
+      advertise = Settings.RELAY_ADVERTISE.require(advertise);
+    }
+
+    public boolean isOn() {
+      return !upstreams.isEmpty();
     }
   }
 

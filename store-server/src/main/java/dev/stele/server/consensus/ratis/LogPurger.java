@@ -28,6 +28,7 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -77,7 +78,8 @@ final class LogPurger {
 
   /** Purges what may go now that the store is durable up to {@code durable}. */
   void purge(LogPosition durable) {
-    long needed = Math.min(durable.index(), slowestCommit());
+    // A relay's position is unknown, like that of a node that is down.
+    long needed = holds.hasRelays() ? -1 : Math.min(durable.index(), slowestCommit());
     List<ClosedFile> files =
         needed < durable.index() || needed - 1 > considered ? files() : List.of();
     long beyond = lastBeyond(files, laggardBytes, laggardEntries);
@@ -181,7 +183,11 @@ final class LogPurger {
 
     private static final Logger LOG = LoggerFactory.getLogger(CopyHolds.class);
 
+    /** How long after the last sign of a relay the log is retained for it. */
+    static final Duration RELAY_ABSENCE_MAX = Duration.ofHours(1);
+
     private final Ticker ticker;
+    private volatile @Nullable Long relaySeenNanos;
     private final Map<String, Hold> holds = new ConcurrentHashMap<>();
     private final Map<Object, Hold> given = new ConcurrentHashMap<>();
 
@@ -270,6 +276,15 @@ final class LogPurger {
         closed.run();
         copy.close();
       }
+    }
+
+    void retainForRelays() {
+      relaySeenNanos = ticker.nanos();
+    }
+
+    boolean hasRelays() {
+      Long seen = relaySeenNanos;
+      return seen != null && ticker.nanos() - seen < RELAY_ABSENCE_MAX.toNanos();
     }
 
     /** The first entry to retain; {@code Long.MAX_VALUE} if there is none. */

@@ -24,6 +24,7 @@ import dev.stele.server.port.Checkpoints;
 import dev.stele.server.port.Checkpoints.Checkpoint;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.Leadership;
+import dev.stele.server.port.LogFeed;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.Network;
 import dev.stele.server.port.PeerIdentity;
@@ -95,6 +96,7 @@ public final class RatisNode implements EntryLog {
   private final LeaderLog leaders;
   private final CopyHolds holds;
   private final LogPurger purger;
+  private final LogFeed feed;
   private final LeadershipTransfer transfer;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong callIds = new AtomicLong();
@@ -130,6 +132,7 @@ public final class RatisNode implements EntryLog {
     leaveTheProcessAlone();
     this.settings = settings;
     this.store = store;
+
     this.groupId = RaftGroupId.valueOf(UUID.fromString(RaftDirectory.of(settings)));
     this.memberId =
         RaftGroupMemberId.valueOf(RaftPeerId.valueOf(settings.selfId()), groupId).toString();
@@ -165,14 +168,8 @@ public final class RatisNode implements EntryLog {
     this.cluster =
         new ClusterConfiguration(server, division, client, callIds::incrementAndGet, settings);
     this.purger = new LogPurger(division, settings.laggardLogBytes(), holds);
-    this.transfer =
-        new LeadershipTransfer(
-            server,
-            division,
-            client,
-            callIds::incrementAndGet,
-            ticker,
-            settings.electionTimeoutMax());
+    this.transfer = transfer(ticker);
+    this.feed = feed(after);
     this.syncs = RatisMetrics.bind(memberId, meters);
   }
 
@@ -270,6 +267,20 @@ public final class RatisNode implements EntryLog {
 
   public Leadership leadership() {
     return status;
+  }
+
+  /** The log, for relays. */
+  public LogFeed feed() {
+    return feed;
+  }
+
+  private LeadershipTransfer transfer(Ticker ticker) {
+    return new LeadershipTransfer(
+        server, division, client, callIds::incrementAndGet, ticker, settings.electionTimeoutMax());
+  }
+
+  private LogFeed feed(AfterCommit after) {
+    return new RaftLogFeed(settings.clusterName(), division, after, holds, this::wantCommits);
   }
 
   /** Who belongs to the cluster. */

@@ -1,21 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis;
 
+import dev.stele.server.consensus.apply.LogApplier;
 import dev.stele.server.consensus.entry.DecodedEntry;
 import dev.stele.server.consensus.entry.EntryCodec;
-import dev.stele.server.consensus.entry.UnsupportedLevelException;
 import dev.stele.server.consensus.propose.ProposedEntry;
 import dev.stele.server.consensus.readindex.StateHashes.AfterCommit;
-import dev.stele.server.core.command.EntryEffects;
-import dev.stele.server.core.command.EntryRun;
 import dev.stele.server.core.command.Result;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.port.FaultPolicy;
 import dev.stele.server.port.LogPosition;
 import dev.stele.server.port.StateStore;
 import dev.stele.server.port.Ticker;
-import dev.stele.server.port.TraceContext;
-import dev.stele.server.port.TracedRevision;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import java.io.IOException;
@@ -27,7 +23,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -48,14 +43,12 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteOutput;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.apache.ratis.util.LifeCycle;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Applies committed entries to the store, in order, on Ratis's single updater thread.
  *
- * <p>Each entry becomes one store commit, unless {@link EntryRun} splits it. Any failure along the
- * way is fatal: a replica that skipped an entry that it could not apply would diverge from the
+ * <p>Each entry becomes one store commit, unless {@link LogApplier} splits it. Any failure along
+ * the way is fatal: a replica that skipped an entry that it could not apply would diverge from the
  * others.
  *
  * <p>The store itself is Ratis's snapshot: it reports to Ratis that everything up to the store's
@@ -63,13 +56,12 @@ import org.slf4j.LoggerFactory;
  * entries that the store has already applied are skipped.
  */
 final class StoreStateMachine extends BaseStateMachine {
-  private static final Logger LOG = LoggerFactory.getLogger(StoreStateMachine.class);
 
   private static final CompletableFuture<Message> APPLIED =
       CompletableFuture.completedFuture(Message.EMPTY);
 
   private final StateStore store;
-  private final AfterCommit after;
+  private final LogApplier applier;
   private final Ticker ticker;
   private final Timer applyTimer;
   private final FaultPolicy faults;
@@ -77,8 +69,7 @@ final class StoreStateMachine extends BaseStateMachine {
   private final VoteSync votes;
   private final Supplier<RaftServer.Division> division;
   private final Path raftDirectory;
-  private final int maxFeatureLevel;
-  private volatile StoreMeta meta;
+
   private volatile Optional<SnapshotInfo> snapshot = Optional.empty();
   private volatile boolean broken;
   private volatile Consumer<LogEntryProto> afterApply = entry -> {};
@@ -97,7 +88,6 @@ final class StoreStateMachine extends BaseStateMachine {
       Supplier<RaftServer.Division> division,
       ConsensusSettings settings) {
     this.store = store;
-    this.after = after;
     this.ticker = ticker;
     this.applyTimer =
         Timer.builder("stele.apply").description("Time to apply a log entry").register(meters);
@@ -106,15 +96,13 @@ final class StoreStateMachine extends BaseStateMachine {
     this.votes = votes;
     this.division = division;
     this.raftDirectory = settings.raftDirectory();
-    this.maxFeatureLevel = settings.maxFeatureLevel();
-    this.meta = store.latest().meta();
-    UnsupportedLevelException.check(meta, maxFeatureLevel);
-    after.begunAt(store.applied(), meta, store.progress());
+    this.applier =
+        new LogApplier(store, after, ticker, settings.maxFeatureLevel(), (position, meta) -> {});
   }
 
   /** The store's metadata after the last applied entry. Any thread. */
   StoreMeta meta() {
-    return meta;
+    return applier.meta();
   }
 
   /** Passes each applied entry that has commands to {@code listener}, on the apply thread. */
@@ -203,7 +191,7 @@ final class StoreStateMachine extends BaseStateMachine {
   public void notifyTermIndexUpdated(long term, long index) {
     LogPosition position = new LogPosition(term, index);
     if (isAhead(position)) {
-      apply(position, () -> commit(position, EntryEffects.none(store.latest().meta())));
+      apply(position, () -> applier.advance(position));
     }
     updateLastAppliedTermIndex(term, index);
   }
@@ -216,7 +204,7 @@ final class StoreStateMachine extends BaseStateMachine {
     if (context.getStateMachineContext() instanceof ProposedEntry batch) {
       long startNanos = ticker.nanos();
       List<Result> results = new ArrayList<>(batch.commands().size());
-      decide(
+      applier.decide(
           position,
           new DecodedEntry(batch.stamp(), batch.commands(), batch.traces()),
           results::add);
@@ -224,50 +212,8 @@ final class StoreStateMachine extends BaseStateMachine {
     } else {
       DecodedEntry entry =
           EntryBytes.decode(context.getLogEntry().getStateMachineLogEntry().getLogData());
-      decide(position, entry, StoreStateMachine::answeredElsewhere);
+      applier.decide(position, entry, StoreStateMachine::answeredElsewhere);
     }
-  }
-
-  private void decide(LogPosition position, DecodedEntry entry, Consumer<Result> told) {
-    boolean isComplete;
-    do {
-      isComplete = decidePart(position, entry, told);
-    } while (!isComplete);
-  }
-
-  /** A method of its own, so that one part's changes are garbage before the next is decided. */
-  private boolean decidePart(LogPosition position, DecodedEntry entry, Consumer<Result> told) {
-    EntryRun run = new EntryRun(store.latest(), entry.stamp(), store.progress());
-    if (run.decide(entry.commands(), entry.traces().isEmpty() ? told : tracing(entry, run, told))) {
-      commit(position, run.effects());
-      return true;
-    }
-    EntryEffects effects = run.effects();
-    UnsupportedLevelException.check(effects.meta(), maxFeatureLevel);
-    store.commitPart(run.progress(), effects);
-    meta = store.meta();
-    after.changed(effects);
-    LOG.atInfo().log(
-        "log entry {} is too large to apply at once: {} of {} commands applied",
-        position.index(),
-        run.progress().commands(),
-        entry.commands().size());
-    return false;
-  }
-
-  /** Also reports the revisions that the traced commands of {@code run} create. */
-  private Consumer<Result> tracing(DecodedEntry entry, EntryRun run, Consumer<Result> told) {
-    long startNanos = ticker.nanos();
-    AtomicLong last = new AtomicLong(run.revision());
-    return told.andThen(
-        result -> {
-          TraceContext trace = entry.traces().get(run.progress().commands());
-          long revision = run.revision();
-          if (last.getAndSet(revision) < revision && trace != null) {
-            after.traced(
-                new TracedRevision(revision, trace, entry.stamp().wallClockMillis(), startNanos));
-          }
-        });
   }
 
   /**
@@ -275,16 +221,6 @@ final class StoreStateMachine extends BaseStateMachine {
    * may be large.
    */
   private static void answeredElsewhere(Result result) {}
-
-  private void commit(LogPosition position, EntryEffects effects) {
-    // Check before the entry takes effect: commands after one that raises the level follow rules
-    // that this node may not know.
-    UnsupportedLevelException.check(effects.meta(), maxFeatureLevel);
-    store.commit(position, effects);
-    StoreMeta stored = store.meta();
-    meta = stored;
-    after.committed(position, effects, stored);
-  }
 
   private void apply(LogPosition position, Runnable step) {
     if (broken) {

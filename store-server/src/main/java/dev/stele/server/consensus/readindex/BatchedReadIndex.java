@@ -66,7 +66,10 @@ public final class BatchedReadIndex implements ReadIndex {
         sweeper);
   }
 
-  BatchedReadIndex(
+  /**
+   * @param self asked if this node is the leader
+   */
+  public BatchedReadIndex(
       String memberId,
       RaftView raft,
       LeaderQuestions self,

@@ -38,6 +38,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -151,6 +152,16 @@ public final class ConfirmationChannels implements TermQuestions, LeaderQuestion
     return link.<ConfirmedIndexResponse>call(
             deadlineNanos, (peer, observer) -> peer.confirmedIndex(request, observer))
         .handle((answer, failure) -> indexAnswer(leader, answer, failure));
+  }
+
+  /** Calls a node of the cluster. The future fails if there is no response by the deadline. */
+  public <R> CompletableFuture<R> call(
+      String member, long deadlineNanos, BiConsumer<PeerStub, StreamObserver<R>> call) {
+    PeerLink link = link(member);
+    return link == null
+        ? CompletableFuture.failedFuture(
+            new IllegalStateException("the address of " + member + " is unknown"))
+        : link.call(deadlineNanos, call::accept);
   }
 
   private static IndexAnswer indexAnswer(

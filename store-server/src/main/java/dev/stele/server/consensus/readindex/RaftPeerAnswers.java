@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.readindex;
 
+import dev.stele.server.port.LogFeed;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.PeerQueries.IndexAnswer;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 
 /** This node's responses to its peers. Any thread. */
 public final class RaftPeerAnswers implements PeerQueries {
   private final String groupId;
+  private final Optional<LogFeed> feed;
   private final RaftView raft;
   private final LeadershipConfirmer rounds;
   private final BiFunction<Long, Long, CompletableFuture<HashAnswer>> stateHash;
@@ -20,7 +23,9 @@ public final class RaftPeerAnswers implements PeerQueries {
       String groupId,
       RaftView raft,
       LeadershipConfirmer rounds,
-      BiFunction<Long, Long, CompletableFuture<HashAnswer>> stateHash) {
+      BiFunction<Long, Long, CompletableFuture<HashAnswer>> stateHash,
+      LogFeed feed) {
+    this.feed = Optional.of(feed);
     this.stateHash = stateHash;
     this.groupId = groupId;
     this.raft = raft;
@@ -45,5 +50,10 @@ public final class RaftPeerAnswers implements PeerQueries {
   @Override
   public CompletableFuture<HashAnswer> stateHash(long index, long deadlineNanos) {
     return stateHash.apply(index, deadlineNanos);
+  }
+
+  @Override
+  public Optional<LogFeed> feed() {
+    return feed;
   }
 }

@@ -68,7 +68,7 @@ public final class StateHashes {
    * Takes the last index that was recorded up to {@code index}: entries in between did not change
    * the state.
    */
-  private synchronized HashAnswer remembered(long index) {
+  public synchronized HashAnswer remembered(long index) {
     long oldest = Math.max(0, recorded - REMEMBERED);
     long low = oldest;
     long high = recorded - 1;

@@ -17,6 +17,9 @@ record CompiledRole(CompiledRole.Reach read, CompiledRole.Reach write) {
                   new Rule(Access.READ, "cluster"),
                   new Rule(Access.WRITE, "lease/snapshots/"))));
 
+  /** The built-in role {@code relay}. Compared by identity. */
+  static final CompiledRole RELAY = of(new Role(List.of(new Rule(Access.READ, "/"))));
+
   static CompiledRole of(Role role) {
     return new CompiledRole(Reach.of(role, Access.READ), Reach.of(role, Access.WRITE));
   }

@@ -59,6 +59,9 @@ public final class Permissions {
   /** The role that may take full backups. A fact that defines a role of this name replaces it. */
   public static final String BACKUP = "backup";
 
+  /** The role that a relay needs. A fact that defines a role of this name replaces it. */
+  public static final String RELAY = "relay";
+
   /** The prefix of a denial of one certificate or token, followed by its SHA-256. */
   public static final String CERTIFICATE = "sha256:";
 
@@ -288,6 +291,9 @@ public final class Permissions {
         admin |= role.equals(ADMIN);
         backup |= role.equals(BACKUP) && roles.get(role).isEmpty();
         roles.get(role).filter(reach -> !held.contains(reach)).ifPresent(held::add);
+        if (role.equals(RELAY) && roles.get(role).isEmpty()) {
+          held.add(CompiledRole.RELAY);
+        }
       }
     }
     return Rights.of(mode, admin, backup, held, limits, tenants);

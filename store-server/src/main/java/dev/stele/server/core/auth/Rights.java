@@ -74,9 +74,29 @@ public final class Rights {
 
   /** These rights without the built-in roles that {@code featureLevel} lacks. */
   public Rights at(int featureLevel) {
+    Rights known = withRelayAt(featureLevel);
     return backup && featureLevel < FeatureLevels.BACKUP_ROLE
-        ? new Rights(mode, admin, false, roles, limits, tenants, exclusion, hidesPermissions)
-        : this;
+        ? new Rights(mode, admin, false, known.roles, limits, tenants, exclusion, hidesPermissions)
+        : known;
+  }
+
+  @SuppressWarnings("ReferenceEquality") // A fact can define an equal role.
+  private Rights withRelayAt(int featureLevel) {
+    if (featureLevel >= FeatureLevels.RELAYS || !hasRelayRole()) {
+      return this;
+    }
+    List<CompiledRole> others = roles.stream().filter(role -> role != CompiledRole.RELAY).toList();
+    return new Rights(mode, admin, backup, others, limits, tenants, exclusion, hidesPermissions);
+  }
+
+  @SuppressWarnings("ReferenceEquality") // A fact can define an equal role.
+  private boolean hasRelayRole() {
+    return roles.stream().anyMatch(role -> role == CompiledRole.RELAY);
+  }
+
+  /** Whether the caller may copy the whole state as a relay. This holds in every mode. */
+  public boolean mayRelay() {
+    return admin || hasRelayRole();
   }
 
   /**
@@ -84,9 +104,10 @@ public final class Rights {
    * excluded caller is treated as having no roles, and only admins read the permissions.
    */
   public Rights inLogAt(int featureLevel) {
+    Rights known = withRelayAt(featureLevel);
     return featureLevel < FeatureLevels.STRICT_DENIALS
-        ? new Rights(mode, admin, false, roles, limits, tenants, null, true)
-        : this;
+        ? new Rights(mode, admin, false, known.roles, limits, tenants, null, true)
+        : known;
   }
 
   /**

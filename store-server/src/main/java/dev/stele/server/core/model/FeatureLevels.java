@@ -76,5 +76,11 @@ public final class FeatureLevels {
   /** Roles may be empty, and rules may name ranges of etcd keys. */
   public static final int ETCD_USERS = 5;
 
+  /**
+   * The role {@code relay} is built in, unless a fact defines a role of that name, and nodes feed
+   * relays.
+   */
+  public static final int RELAYS = 5;
+
   private FeatureLevels() {}
 }

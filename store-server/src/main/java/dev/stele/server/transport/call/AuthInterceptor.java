@@ -110,7 +110,7 @@ public final class AuthInterceptor implements ServerInterceptor {
       return refuse(call, Reason.UNAUTHENTICATED, TlsAcceptor.ONLY_TLS);
     }
     boolean claimsPeer = Credentials.isClaimed(headers);
-    Optional<String> peer = claimsPeer ? Credentials.caller(identity, headers) : Optional.empty();
+    Optional<String> peer = claimsPeer ? peer(connection, headers) : Optional.empty();
     if (claimsPeer && peer.isEmpty()) {
       return refuse(
           call,
@@ -149,6 +149,17 @@ public final class AuthInterceptor implements ServerInterceptor {
         hasToken ? admission.with(TokenCallers.unknowable()) : admission, connection.client());
   }
 
+  /** The node or relay that calls. A relay with a certificate has no cluster secret. */
+  private Optional<String> peer(Connection connection, Metadata headers) {
+    Optional<String> proved = Credentials.caller(identity, headers);
+    return proved.isPresent()
+        ? proved
+        : Optional.ofNullable(headers.get(Credentials.MEMBER))
+            .filter(
+                id ->
+                    (identity.isRelay() || PeerIdentity.isRelay(id)) && connection.isCertified(id));
+  }
+
   /**
    * A call that is admitted if its caller has sufficient permissions.
    *
@@ -176,6 +187,9 @@ public final class AuthInterceptor implements ServerInterceptor {
 
   /** A denied node is refused without a quorum check, which may need its own calls. */
   private <Q, R> ServerCall.Listener<Q> admitNode(Admission<Q, R> admission, String id) {
+    if (PeerIdentity.isRelay(id)) {
+      return admitRelay(admission, id);
+    }
     Connection connection = admission.connection();
     Caller certified = connection.client().caller();
     Caller node = certified.kind() == Kind.NODE ? certified : Caller.nodeWithSecret(id);
@@ -186,6 +200,23 @@ public final class AuthInterceptor implements ServerInterceptor {
       }
     }
     return admit(admission, ofNode(id, node, connection.client().origin(), admission.headers()));
+  }
+
+  /** A relay that knows the cluster secret has a node's permissions. */
+  private <Q, R> ServerCall.Listener<Q> admitRelay(Admission<Q, R> admission, String id) {
+    if (identity.isRelay()) {
+      return refuse(
+          admission.call(),
+          Reason.INVALID_FIELD,
+          "this is a relay, but relay.upstreams must list nodes");
+    }
+    Source client = admission.connection().client();
+    Caller relay =
+        client.caller().kind() == Kind.ANONYMOUS ? Caller.nodeWithSecret(id) : client.caller();
+    Source source = ofNode(id, relay, client.origin(), admission.headers()).through(relay);
+    return RelayRules.restriction(admission.call().getMethodDescriptor(), admission.role(), source)
+        .map(why -> forbid(admission, why))
+        .orElseGet(() -> admit(admission, source));
   }
 
   private <Q, R> ServerCall.Listener<Q> forbid(Admission<Q, R> admission, String why) {
@@ -199,16 +230,19 @@ public final class AuthInterceptor implements ServerInterceptor {
     if (anonymous.isPresent()) {
       return refuseAnonymous(admission, anonymous.get());
     }
-    Optional<String> forbidden = refusal(admission, source.caller());
+    Optional<String> forbidden = refusal(admission, source);
     return forbidden.isEmpty()
         ? begin(admission, source)
         : confirm(admission, source, forbidden.get());
   }
 
-  /** A forwarded call was admitted by the node that received it, under that node's settings. */
+  /**
+   * A forwarded call was admitted by the node that received it, under that node's settings. A
+   * relay's do not count.
+   */
   private Optional<String> anonymousRefusal(Admission<?, ?> admission, Source source) {
     if (source.caller().kind() != Kind.ANONYMOUS
-        || source.peer().isPresent()
+        || (source.peer().isPresent() && source.relay() == null)
         || admission.role() == Role.ANYBODY) {
       return Optional.empty();
     }
@@ -242,7 +276,7 @@ public final class AuthInterceptor implements ServerInterceptor {
         fresh ->
             fresh instanceof ReadIndex.Denied denied
                 ? refuse(call, denied.reason(), unsure + denied.message())
-                : refusal(admission, source.caller())
+                : refusal(admission, source)
                     .map(confirmed -> forbid(admission, confirmed))
                     .orElseGet(() -> begin(admission, source)));
   }
@@ -311,6 +345,13 @@ public final class AuthInterceptor implements ServerInterceptor {
 
   private static @Nullable SocketAddress address(ServerCall<?, ?> call) {
     return call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR);
+  }
+
+  private Optional<String> refusal(Admission<?, ?> admission, Source source) {
+    Caller relay = source.relay();
+    return relay == null
+        ? refusal(admission, source.caller())
+        : RelayRules.refusal(store, relay).or(() -> refusal(admission, source.caller()));
   }
 
   /** Why {@code caller} may not make the call. Empty if it may. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.call;
 
+import dev.stele.proto.peer.v1.PeerGrpc;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.memory.Account.Priority;
 import dev.stele.server.memory.Purpose;
@@ -17,6 +18,8 @@ import java.util.function.Predicate;
 
 /** Charges each authenticated call to its caller, or rejects it if the caller's share is full. */
 public final class MemoryInterceptor implements ServerInterceptor {
+  private static final String ENTRIES = PeerGrpc.getEntriesMethod().getFullMethodName();
+
   private final Predicate<String> isProtected;
 
   /**
@@ -57,7 +60,8 @@ public final class MemoryInterceptor implements ServerInterceptor {
 
   private Priority priority(Source source, MethodDescriptor<?, ?> method, Metadata headers) {
     if (source.peer().isPresent() && !source.forwarded()) {
-      return Priority.PEER;
+      // Log entries for relays are large, and can wait.
+      return method.getFullMethodName().equals(ENTRIES) ? Priority.CLIENT : Priority.PEER;
     }
     return isProtected.test(method.getFullMethodName())
             || (source.forwarded() && headers.containsKey(Credentials.PROTECTED))

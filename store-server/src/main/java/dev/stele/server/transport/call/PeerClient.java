@@ -238,9 +238,13 @@ public final class PeerClient implements AutoCloseable {
    */
   public <R> CompletableFuture<Forwarded<R>> forward(
       Call call, MethodDescriptor<?, ?> method, byte[] request, NodeAddress leader) {
-    return ForwardBatcher.accepts(call, method, request)
-        ? batcher.add(call, method, request, leader)
-        : send(call, method, request, leader, false);
+    CompletableFuture<Forwarded<R>> outcome =
+        ForwardBatcher.accepts(call, method, request)
+            ? batcher.add(call, method, request, leader)
+            : send(call, method, request, leader, false);
+    return identity.isRelay()
+        ? outcome.thenApply(each -> RelayRules.withoutLeader(method, each))
+        : outcome;
   }
 
   private <R> CompletableFuture<Forwarded<R>> send(

@@ -16,6 +16,8 @@ public enum Role {
   CLUSTER_READER,
   /** The right to write the cluster. */
   CLUSTER_WRITER,
-  /** To be a node of this cluster. */
+  /**
+   * To be a node of this cluster. {@link RelayRules} lists the methods that relays may call too.
+   */
   PEER
 }

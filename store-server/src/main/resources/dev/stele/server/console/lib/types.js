@@ -16,7 +16,7 @@
  * @typedef {{watchers: Watcher[], unheardNodes: string[]}} Reports
  * @typedef {{id: string, client: string, role: string, healthy: boolean, revision: number, lagEntries: number,
  *   storeBytes: number, version: string, detail: string, alarms: {name: string, detail: string}[]}} NodeStatus
- * @typedef {{header: Header, floor: number, nodes: NodeStatus[], featureLevel: number}} Status
+ * @typedef {{header: Header, floor: number, nodes: NodeStatus[], relays: NodeStatus[], featureLevel: number}} Status
  * @typedef {{severity: string, summary: string, evidence: string, nextStep: string, runbook: string}} Finding
  * @typedef {{id: string, detail: string}} MissingNode
  * @typedef {{node: string, timeMillis: number, method: string, caller: string, key: string, outcome: string,

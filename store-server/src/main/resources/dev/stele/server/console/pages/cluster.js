@@ -100,10 +100,27 @@ function topology(status) {
     </svg>`;
 }
 
+/** @param {NodeStatus} node */
+const notes = (node) => [node.detail, ...node.alarms.map(({ name, detail }) => `${name}: ${detail}`)].filter(Boolean);
+
+/** @param {Status} status */
+function relayTable({ relays }) {
+  return table(relays, [
+    ["Relay", (node) => html`<b>${node.id}</b><small class="line nowrap">${node.client}</small>`],
+    [
+      "State",
+      (node) => [
+        badge(toneOf(node), responded(node) ? "Relay" : "Unreachable"),
+        notes(node).map((note) => html`<small class="line">${note}</small>`),
+      ],
+    ],
+    ["Lag in log entries", (node) => (responded(node) ? number(node.lagEntries) : "–"), "number"],
+    ["Version", (node) => node.version || "–", "wide-only muted"],
+  ]);
+}
+
 /** @param {Status} status */
 function nodeTable({ nodes }) {
-  /** @param {NodeStatus} node */
-  const notes = (node) => [node.detail, ...node.alarms.map(({ name, detail }) => `${name}: ${detail}`)].filter(Boolean);
   return table(nodes, [
     ["Node", (node) => html`<b>${node.id}</b><small class="line nowrap">${node.client}</small>`],
     [
@@ -133,7 +150,8 @@ export function ClusterPage() {
       ${summary(data)}
       <div class="columns">
         ${card("Replication", topology(data), html`<small>Lag in log entries</small>`)}${card("Nodes", nodeTable(data))}
-      </div>`,
+      </div>
+      ${data.relays.length > 0 && card("Relays", relayTable(data))}`,
     )}
     ${card("On the command line", html`<dl class="commands">${commands}</dl>`)}`;
 }

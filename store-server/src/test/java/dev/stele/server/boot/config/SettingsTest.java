@@ -88,6 +88,9 @@ final class SettingsTest {
             "web.origins",
             List.of("", "http://a:80,https://b"),
             List.of("*", "null", "https://a/")),
+        // A valid value needs other keys too: see RelayOutageTest.
+        row("relay.upstreams", List.of(""), List.of("n0", "n0:0", "n0:65536", "n0:7400,")),
+        row("relay.advertise", List.of(""), List.of("r0", "r0:0", "a:1,b:2")),
         row("http.tls", List.of("false"), List.of("yes", "")),
         row("http.listen", List.of("127.0.0.1:0", "0.0.0.0:7402"), List.of("7402")),
         row(

@@ -22,7 +22,7 @@ import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;
-import dev.stele.server.peer.RenewalRelay;
+import dev.stele.server.peer.RenewalForwarder;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -38,7 +38,7 @@ import java.util.Optional;
 /** Parses requests about leases. */
 public final class LeaseParser {
   /** Maximum leases that one request of a stream may renew. */
-  public static final int KEEP_ALIVE_MAX_LEASES = RenewalRelay.MAX_LEASES_PER_REQUEST;
+  public static final int KEEP_ALIVE_MAX_LEASES = RenewalForwarder.MAX_LEASES_PER_REQUEST;
 
   /** The longest wait that a request may specify. The call itself ends sooner. */
   public static final Duration WAIT_MAX = Duration.ofDays(365);

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * cache. Those that were evicted are read from their file by a thread that may block. Ratis would
  * load their whole segment into the heap, and could see a partial write in the open one.
  */
-final class AppendReader {
+public final class AppendReader {
   /** Entries of one append; their bytes are bounded too. */
   private static final int MAX_ENTRIES = 256;
 
@@ -48,6 +48,18 @@ final class AppendReader {
 
   AppendReader(RaftLog log) {
     this.log = log;
+  }
+
+  /** Reads some committed entries from {@code first} on; none if that was purged. Blocks. */
+  public static List<LogEntryProto> committed(RaftLog log, long first, long last, int maxBytes)
+      throws IOException {
+    AppendReader reader = new AppendReader(log);
+    List<LogEntryProto> cached = reader.from(first, last + 1, maxBytes, Long.MAX_VALUE);
+    if (!reader.hasMissed()) {
+      return cached;
+    }
+    reader.readMissed();
+    return reader.from(first, last + 1, maxBytes, Long.MAX_VALUE);
   }
 
   /**

@@ -20,7 +20,7 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.lease.Renewal;
-import dev.stele.server.peer.RenewalRelay;
+import dev.stele.server.peer.RenewalForwarder;
 import dev.stele.server.port.ReadIndex;
 import io.grpc.ClientInterceptors;
 import io.grpc.stub.MetadataUtils;
@@ -38,7 +38,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** A follower relays its clients' lease renewals to the leader. */
-final class RenewalRelayTest {
+final class RenewalForwarderTest {
   private static final Duration SOON = Duration.ofSeconds(30);
 
   private final BlockingQueue<CompletableFuture<Renewal>> held = new LinkedBlockingQueue<>();
@@ -173,7 +173,7 @@ final class RenewalRelayTest {
     holdAnswers();
     KeepAliveCall waiting = open().send(1, lease("a", 1));
     CompletableFuture<Renewal> unanswered = nextHeld();
-    follower.nanos.addAndGet(RenewalRelay.TIMEOUT.toNanos());
+    follower.nanos.addAndGet(RenewalForwarder.TIMEOUT.toNanos());
     Refused refused = refusal(waiting);
     assertThat(refused.reason()).isEqualTo(Reason.NOT_LEADER);
     assertThat(refused.status().getDescription()).contains("n1, which did not answer within 4 s");

@@ -38,13 +38,13 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A renewal is answered only by the leader's answer to a batch that was sent after the renewal
  * arrived here. So the leader counts the TTL from a later moment than the holder does, which is all
- * that the proof in {@code Lessor} needs. The relay acknowledges nothing by itself, and never
+ * that the proof in {@code Lessor} needs. This class acknowledges nothing by itself, and never
  * reuses an answer.
  *
  * <p>Thread-safe: all state is confined to {@link #serial}. The caller bounds the number of
  * renewals in flight.
  */
-public final class RenewalRelay {
+public final class RenewalForwarder {
   /** Maximum leases that one request of a stream may renew. */
   public static final int MAX_LEASES_PER_REQUEST = 1_000;
 
@@ -59,7 +59,7 @@ public final class RenewalRelay {
   /** gRPC's demand is a count, which even the largest value would use up within weeks. */
   private static final int RESPONSES_AHEAD = 16;
 
-  private static final Logger log = LoggerFactory.getLogger(RenewalRelay.class);
+  private static final Logger log = LoggerFactory.getLogger(RenewalForwarder.class);
 
   private final SynchronizationContext serial = new SynchronizationContext(this::fault);
   private final ServerContext context;
@@ -77,7 +77,7 @@ public final class RenewalRelay {
   /** The unanswered renewals of one request. Several clients may renew the same lease. */
   private record Batch(long sentNanos, Map<LeaseRef, List<Pending>> unanswered) {}
 
-  public RenewalRelay(ServerContext context, PeerClient peers, ScheduledExecutorService timer) {
+  public RenewalForwarder(ServerContext context, PeerClient peers, ScheduledExecutorService timer) {
     this.context = context;
     this.peers = peers;
     this.timer = timer;
@@ -126,7 +126,7 @@ public final class RenewalRelay {
   private void send() {
     dropUnusableUpstream();
     if (upstream == null) {
-      upstream = leader().map(Upstream::new).orElse(null);
+      upstream = context.otherLeader().map(Upstream::new).orElse(null);
     }
     List<Pending> renewals = takeQueued();
     if (upstream == null) {
@@ -139,20 +139,11 @@ public final class RenewalRelay {
     }
   }
 
-  private Optional<NodeAddress> leader() {
-    return context
-        .leadership()
-        .standing()
-        .leader()
-        .filter(id -> !id.equals(context.selfId()))
-        .flatMap(context::node);
-  }
-
   private void dropUnusableUpstream() {
     if (upstream == null) {
       return;
     }
-    if (!leader().equals(Optional.of(upstream.leader))) {
+    if (!context.otherLeader().equals(Optional.of(upstream.leader))) {
       upstream.close("no longer leads");
     } else if (upstream.isOverdue()) {
       upstream.close("did not answer within " + TIMEOUT.toSeconds() + " s");
