@@ -202,6 +202,10 @@ public interface Fault {
     COMPACTION("history is compacted", false, new Compaction()),
     MEMBERS("a node joins, sometimes becomes the leader, and is removed", false, new NewNode()),
     VERSIONS("a rolling upgrade, with nodes of two releases", false, new Upgrade()),
+    RELAYS(
+        "clients use two relays; a relay or the leader is killed, paused or partitioned",
+        false,
+        new RelayFault()),
     TWO("two of these at a time", false, new TwoFaults(), "gcc", "tc");
 
     private static final Set<Faults> ON_DISKS =
@@ -283,6 +287,11 @@ public interface Fault {
      */
     public boolean needsStubbornNode() {
       return this == ISOLATION;
+    }
+
+    /** Whether the workloads call relays, which needs a cluster of its own. */
+    public boolean needsRelays() {
+      return this == RELAYS;
     }
 
     /** Whether it needs servers whose clocks and syncs can be changed. */

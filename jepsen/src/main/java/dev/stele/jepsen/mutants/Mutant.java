@@ -85,6 +85,10 @@ public enum Mutant {
       "a write that may have happened is reported as failed", Workloads.SET, Faults.DEAFNESS),
   RIGHTS_BY_LEADER(
       "only the leader authorizes a write, when it arrives", Workloads.RIGHTS, Faults.NONE),
+  RELAY_SKIPS_ENTRY(
+      "a relay skips a log entry, and compares no state hash", Workloads.WATCH, Faults.RELAYS),
+  RELAY_UNDERSTATES_AGE(
+      "a relay understates the age of its data", Workloads.REGISTER, Faults.RELAYS),
   ETCD_RANGE_LOCAL(
       "the etcd listener serves a linearizable range from the node's own state",
       Workloads.REGISTER,

@@ -18,10 +18,12 @@ import dev.stele.jepsen.run.SandboxRun.WorkloadCheck;
 import dev.stele.jepsen.sandbox.FollowerTunnel;
 import dev.stele.jepsen.sandbox.SandboxCluster;
 import dev.stele.jepsen.sandbox.ServerNode;
+import dev.stele.jepsen.workload.AgeProbe;
 import dev.stele.jepsen.workload.HistoryRecorder;
 import dev.stele.jepsen.workload.HistoryRecorder.Clock;
 import dev.stele.jepsen.workload.HistoryRecorder.Leaders;
 import dev.stele.jepsen.workload.Protocol;
+import dev.stele.jepsen.workload.RightsWorkload;
 import dev.stele.jepsen.workload.Workers;
 import dev.stele.jepsen.workload.Workers.Clients;
 import dev.stele.jepsen.workload.Workers.Clients.EtcdListener;
@@ -39,6 +41,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Executes one test run: load, injections, recovery and final reads. Used once, by one thread. */
 final class CellRun {
@@ -241,7 +244,9 @@ final class CellRun {
     if (!beside.stream().allMatch(Operation::isOk)) {
       return;
     }
-    for (ServerNode node : context.cluster().nodes()) {
+    for (ServerNode node :
+        Stream.concat(context.cluster().nodes().stream(), context.cluster().relays().stream())
+            .toList()) {
       if (node.hasFailed()) {
         Action fault = new Action.Fault(plan.fault().id());
         beside.add(neverOver(fault, began, node + " exited unexpectedly; see its log"));
@@ -348,6 +353,7 @@ final class CellRun {
 
     private final Optional<FollowerTunnel> tunnel;
     private final Clients clients;
+    private final Optional<AgeProbe> ages;
     private final List<Part> parts = new ArrayList<>();
 
     /** A workload that runs. */
@@ -363,9 +369,14 @@ final class CellRun {
       tunnel = plan.oneFollower() ? Optional.of(openTunnel(context)) : Optional.empty();
       clients =
           new Clients(
-              tunnel.map(open -> List.of(open.endpoint())).orElseGet(cluster::endpoints),
+              tunnel
+                  .map(open -> List.of(open.endpoint()))
+                  .orElseGet(() -> cluster.frontends().stream().map(ServerNode::endpoint).toList()),
               plan.protocol() == Protocol.ETCD ? etcdListeners(cluster) : Map.of(),
               cluster::identify);
+      if (plan.fault().needsRelays()) {
+        clients.route(RightsWorkload.WARDEN, cluster.endpoints());
+      }
       boolean shared = workloads.size() > 1;
       Duration pause = shared ? PAUSE_WHEN_SHARED : Duration.ZERO;
       for (Workloads workload : workloads) {
@@ -376,10 +387,16 @@ final class CellRun {
         Workers workers = new Workers(workload.in(space), recorder, clients, load, random.split());
         parts.add(new Part(workload, recorder, workers));
       }
+      ages =
+          plan.fault().needsRelays()
+              ? Optional.of(
+                  new AgeProbe(
+                      cluster, context.operator(), new KeySpace(prefix), parts.get(0).recorder()))
+              : Optional.empty();
     }
 
     private static Map<String, EtcdListener> etcdListeners(SandboxCluster cluster) {
-      return cluster.nodes().stream()
+      return cluster.frontends().stream()
           .collect(
               Collectors.toMap(
                   ServerNode::endpoint, node -> new EtcdListener(node.id(), node.etcdEndpoint())));
@@ -415,6 +432,7 @@ final class CellRun {
      * @param reads whether to make the final reads, which need a responsive cluster
      */
     void conclude(boolean reads) throws InterruptedException {
+      ages.ifPresent(AgeProbe::close);
       parts.forEach(part -> part.workers().stop());
       for (Part part : parts) {
         part.workers().conclude(reads);
@@ -451,6 +469,7 @@ final class CellRun {
 
     @Override
     public void close() throws IOException {
+      ages.ifPresent(AgeProbe::close);
       clients.close();
       if (tunnel.isPresent()) {
         tunnel.get().close();

@@ -91,6 +91,7 @@ public final class SandboxRun {
    */
   public void run(List<CellPlan> cells) throws IOException, InterruptedException {
     List<CellPlan> together = together(cells);
+    boolean hasRelays = together.get(0).fault().needsRelays();
     SandboxCluster cluster =
         SandboxCluster.create(
             new SandboxCluster.Plan(
@@ -105,7 +106,8 @@ public final class SandboxRun {
                 together.get(0).fault().needsOlderServers(),
                 together.get(0).fault().needsStubbornNode(),
                 together.get(0).isSecure(),
-                together.get(0).protocol() == Protocol.ETCD));
+                together.get(0).protocol() == Protocol.ETCD),
+            together.get(0).nodes() + 1 + (hasRelays ? SandboxCluster.RELAYS : 0));
     cluster.start();
     StoreClientBuilder asNode =
         StoreClient.builder().endpoints(cluster.endpoints()).requestTimeout(OPERATOR_TIMEOUT);
@@ -125,6 +127,9 @@ public final class SandboxRun {
                         .raw()
                         .put(Keys.bytes(key), KeySpace.bytes(body), PutOptions.none())
                         .join());
+      }
+      if (hasRelays) {
+        cluster.startRelays();
       }
       for (CellPlan cell : together) {
         run(cell, cluster, operator);
@@ -147,6 +152,7 @@ public final class SandboxRun {
                     && cell.protocol() == first.protocol()
                     && cell.isSecure() == first.isSecure()
                     && cell.fault().needsStubbornNode() == first.fault().needsStubbornNode()
+                    && cell.fault().needsRelays() == first.fault().needsRelays()
                     && !cell.fault().needsOlderServers())
         .toList();
   }

@@ -52,9 +52,15 @@ final class Certificates {
   }
 
   /** The settings of the node {@code id}, which others reach at {@code host}. */
-  List<String> settings(String id, String host) throws IOException {
+  List<String> settings(String id, String host, boolean isRelay) throws IOException {
     List<String> hosts = List.of(host, FollowerTunnel.HOST);
-    write(id, authority.node(CertificateName.node(cluster, id), hosts, since, LIFE));
+    write(
+        id,
+        authority.node(
+            isRelay ? CertificateName.relay(cluster, id) : CertificateName.node(cluster, id),
+            hosts,
+            since,
+            LIFE));
     return List.of(
         "tls.mode=require",
         "tls.ca=" + authorities(),

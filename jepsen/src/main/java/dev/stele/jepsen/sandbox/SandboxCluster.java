@@ -26,6 +26,9 @@ public final class SandboxCluster {
   /** The most nodes. */
   public static final int MAX_NODES = 9;
 
+  /** The number of relays, in a cluster that has them. */
+  public static final int RELAYS = 2;
+
   /** How long nodes may take to serve on a busy machine. */
   public static final Duration START_TIMEOUT = ServerNode.START_TIMEOUT;
 
@@ -55,6 +58,7 @@ public final class SandboxCluster {
   private final Optional<Certificates> certificates;
   private final List<Disk> disks = new ArrayList<>();
   private final List<ServerNode> nodes = new ArrayList<>();
+  private final List<ServerNode> relays = new ArrayList<>();
   private int newcomers;
 
   private SandboxCluster(
@@ -176,6 +180,34 @@ public final class SandboxCluster {
     return node(number, id, root.resolve("data"), joining);
   }
 
+  /** Starts relays on the network addresses after the newcomer's, and waits until they serve. */
+  public void startRelays() throws IOException {
+    for (int i = 1; i <= RELAYS; i++) {
+      int number = plan.size() + 1 + i;
+      Path data = Sandbox.root(plan.surroundings()).resolve("nodes").resolve("r" + i);
+      relays.add(
+          node(
+              number,
+              "r" + i,
+              data,
+              List.of(
+                  "relay.upstreams=" + String.join(",", endpoints()),
+                  "relay.advertise=" + network.host(number) + ":" + Network.API_PORT)));
+      relays.get(i - 1).start();
+    }
+    awaitReady();
+  }
+
+  /** Empty before {@link #startRelays}. */
+  public List<ServerNode> relays() {
+    return List.copyOf(relays);
+  }
+
+  /** The servers that workloads call: the relays if there are any, or else the nodes. */
+  public List<ServerNode> frontends() {
+    return relays.isEmpty() ? nodes() : relays();
+  }
+
   /**
    * Saves a backup of a secure cluster with {@code stele snapshot save}.
    *
@@ -222,7 +254,10 @@ public final class SandboxCluster {
       settings.add("etcd.listen=" + network.address(number) + ":" + Network.ETCD_PORT);
     }
     if (certificates.isPresent()) {
-      settings.addAll(certificates.get().settings(id, network.host(number)));
+      settings.addAll(
+          certificates
+              .get()
+              .settings(id, network.host(number), membership.get(0).startsWith("relay.")));
     }
     settings.addAll(plan.settings());
     List<String> flags = new ArrayList<>(List.of("--config", "/dev/null"));
@@ -297,6 +332,7 @@ public final class SandboxCluster {
    */
   public void awaitReady(Duration longest) throws IOException {
     awaitReady(nodes, longest);
+    awaitReady(relays, longest);
   }
 
   /** The same for any nodes. */
@@ -322,6 +358,9 @@ public final class SandboxCluster {
   public void killAll() throws IOException {
     for (ServerNode node : nodes) {
       node.kill();
+    }
+    for (ServerNode relay : relays) {
+      relay.kill();
     }
   }
 

@@ -69,9 +69,13 @@ public final class HistoryRecorder {
   /** Records a failure with which the client reports a violated guarantee. */
   void observe(SteleException failure) {
     if (failure.reason() == Reason.CORRUPT) {
-      synchronized (broken) {
-        broken.putIfAbsent(String.valueOf(failure.getMessage()), now());
-      }
+      violated(String.valueOf(failure.getMessage()));
+    }
+  }
+
+  void violated(String guarantee) {
+    synchronized (broken) {
+      broken.putIfAbsent(guarantee, now());
     }
   }
 

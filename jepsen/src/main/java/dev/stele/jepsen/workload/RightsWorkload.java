@@ -25,7 +25,7 @@ import java.util.concurrent.locks.LockSupport;
  */
 public final class RightsWorkload implements Workload {
   /** The caller that may write the permissions. */
-  private static final String WARDEN = "warden";
+  public static final String WARDEN = "warden";
 
   private static final int WARDENS_PROCESS = 0;
 
@@ -168,6 +168,8 @@ public final class RightsWorkload implements Workload {
         "read %1$s/\nwrite %1$s/".formatted(KeySpace.KIND),
         KIND + "grant/everybody",
         "name " + SandboxCluster.callerName(Clients.EVERYBODY) + "\nrole everything",
+        KIND + "grant/relays",
+        "name spiffe://jepsen/relay/*\nrole relay\nrole everything",
         KIND + "grant/warden",
         "name " + SandboxCluster.callerName(WARDEN) + "\nrole admin");
   }

@@ -334,6 +334,7 @@ public final class Workers {
     private final List<Named> all = new ArrayList<>();
     private final Named any;
     private final Map<String, Named> others = new ConcurrentHashMap<>();
+    private final Map<String, List<String>> routes = new ConcurrentHashMap<>();
 
     /** A client and its name in the history. */
     record Named(
@@ -405,7 +406,17 @@ public final class Workers {
     Named of(Named client, String caller) {
       return others.computeIfAbsent(
           client.name() + " " + caller,
-          key -> named(client.name(), client.endpoints(), client.sessions(), caller));
+          key ->
+              named(
+                  client.name(),
+                  routes.getOrDefault(caller, client.endpoints()),
+                  client.sessions(),
+                  caller));
+    }
+
+    /** Makes {@code caller} use other endpoints. Relays do not forward changes to permissions. */
+    public void route(String caller, List<String> endpoints) {
+      routes.put(caller, endpoints);
     }
 
     /** The names of the clients that get any answer from a node, even a refusal. */
