@@ -60,7 +60,8 @@ final class EtcdUsersIT {
         "kubeadm",
         "round-trip",
         "patroni",
-        "patroni-tls"
+        "patroni-tls",
+        "tenants"
       })
   void etcdUsersWorkInHarderScenarios(String scenario) throws IOException, InterruptedException {
     theyWork(scenario);
