@@ -73,7 +73,7 @@ public final class SteleServers implements Servers {
             .orElse(List.of());
     description =
         new Description(
-            version + " on Java " + jvm.version(),
+            version,
             List.of(
                 "as 'stele dev' starts them, with the etcd listener, and up to "
                     + SteleCluster.MAX_FACTS

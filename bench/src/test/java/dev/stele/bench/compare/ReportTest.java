@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import javax.imageio.ImageIO;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -120,6 +121,19 @@ final class ReportTest {
   void reportsResultsAboveAnAbsoluteLimit() {
     assertThat(Goal.shortfalls(results(Row.GC_PAUSE, "40 50 60", "90 100 110")))
         .containsExactly("longest GC pause under load: 50.0 ms, must be at most 30");
+  }
+
+  @Test
+  void drawsThePngChartOrReportsThatFontsAreMissing() throws IOException {
+    Path file = folder.resolve("chart.png");
+    try {
+      BarChart.png(results(Row.PUT_64, "130 140 150", "90 100 110"), file);
+    } catch (IOException failure) {
+      assertThat(failure).hasMessageMatching("(?is).*(font|awt|freetype).*");
+      assertThat(file).doesNotExist();
+      return;
+    }
+    assertThat(ImageIO.read(file.toFile()).getWidth()).isEqualTo(1_500);
   }
 
   @Test
