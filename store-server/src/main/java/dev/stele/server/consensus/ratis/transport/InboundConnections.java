@@ -551,8 +551,12 @@ final class InboundConnections {
       }
       long term = taken ? leaderTerm : 0;
       if (settings.votes().isDurable(term)) {
-        // The addresses are most of a response, and the connection implies them.
-        append.caller().answer(append.call(), reply.toBuilder().clearServerReply().build());
+        // The addresses are most of a response. Only Ratis's own reads use them, in heartbeats.
+        append
+            .caller()
+            .answer(
+                append.call(),
+                reply.getIsHearbeat() ? reply : reply.toBuilder().clearServerReply().build());
       } else {
         block(
             append.caller(),

@@ -358,6 +358,9 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
 
   @Override
   public void dealtWith(AppendEntriesReplyProto reply) {
+    if (reply.hasServerReply()) {
+      getLeaderState().onAppendEntriesReply(this, reply);
+    }
 
     notifyLogAppender();
   }
