@@ -26,6 +26,11 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 final class RolesTest {
   private static final byte[] NOTHING = new byte[0];
+
+  /** Even nodes may not call these. */
+  private static final List<String> RELAYS_ONLY =
+      List.of("stele.peer.v1.Peer/Entries", "stele.peer.v1.Peer/RegisterRelay");
+
   private static TestNode node;
 
   @BeforeAll
@@ -113,6 +118,9 @@ final class RolesTest {
     } else {
       assertThat(RawCall.call(node.channel(), method, new Metadata(), NOTHING).status().getCode())
           .isNotIn(Status.Code.UNAUTHENTICATED, Status.Code.PERMISSION_DENIED);
+    }
+    if (RELAYS_ONLY.contains(method.getFullMethodName())) {
+      return;
     }
     for (Metadata peer : List.of(peerHeaders("n2", TestNode.SECRET), proof("n2", "n1"))) {
       assertThat(RawCall.call(node.channel(), method, peer, NOTHING).status().getCode())

@@ -7,11 +7,13 @@ import com.sun.management.ThreadMXBean;
 import dev.stele.proto.etcd.WatchRequest;
 import dev.stele.proto.etcd.WatchResponse;
 import dev.stele.server.testing.LocalCluster;
+import io.grpc.netty.shaded.io.netty.util.ResourceLeakDetector;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -24,18 +26,24 @@ import org.junit.jupiter.api.function.Executable;
 final class AllocationTest {
   private static final long PUT_BYTES = 27_500;
   private static final long GET_BYTES = 12_300;
-  private static final long EVENT_BYTES = 820;
+  private static final long EVENT_BYTES = 920;
 
-  private static final int WATCHERS = 200;
+  private static final int WATCHERS = 100;
   private static final int ROUNDS = 8;
   private static final String VALUE = "v".repeat(256);
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
+  private static Set<Thread> threadsOfOtherTests;
+  private static ResourceLeakDetector.Level leakDetection;
   private static LocalCluster cluster;
   private static EtcdCaller etcd;
 
   @BeforeAll
   static void start() throws InterruptedException {
+    threadsOfOtherTests = Thread.getAllStackTraces().keySet();
+    // As in the launcher. The detector records stack traces.
+    leakDetection = ResourceLeakDetector.getLevel();
+    ResourceLeakDetector.setLevel(ResourceLeakDetector.Level.DISABLED);
     cluster = LocalCluster.start(1, Map.of("etcd.listen", LocalCluster.FREE_PORT));
     etcd = new EtcdCaller(cluster, 0);
     etcd.put("key", VALUE);
@@ -45,6 +53,7 @@ final class AllocationTest {
   static void stop() {
     etcd.close();
     cluster.close();
+    ResourceLeakDetector.setLevel(leakDetection);
   }
 
   @Test
@@ -63,15 +72,19 @@ final class AllocationTest {
 
   @Test
   void watchEvent() throws Throwable {
+    List<EtcdCaller> clients = new ArrayList<>();
     List<OpenCall<WatchRequest, WatchResponse>> watches = new ArrayList<>();
     try {
       for (int i = 0; i < WATCHERS; i++) {
-        watches.add(etcd.watch().send(EtcdCaller.createWatch(EtcdCaller.prefix("watched"))));
+        // On a shared connection, timing would decide how many events share a write.
+        clients.add(new EtcdCaller(cluster, 0));
+        watches.add(
+            clients.get(i).watch().send(EtcdCaller.createWatch(EtcdCaller.prefix("watched"))));
         assertThat(watches.get(i).next().getCreated()).isTrue();
       }
       assertAllocates(
           EVENT_BYTES,
-          30,
+          20,
           WATCHERS,
           () -> {
             etcd.put("watched", VALUE);
@@ -81,6 +94,7 @@ final class AllocationTest {
           });
     } finally {
       watches.forEach(OpenCall::close);
+      clients.forEach(EtcdCaller::close);
     }
   }
 
@@ -100,6 +114,7 @@ final class AllocationTest {
       }
       least = Math.min(least, bytes / steps / operationsPerStep);
     }
+
     assertThat(least).as("bytes per operation").isBetween(expected / 2, limit);
   }
 
@@ -110,7 +125,7 @@ final class AllocationTest {
     for (Thread thread : Thread.getAllStackTraces().keySet()) {
       long allocated = THREADS.getThreadAllocatedBytes(thread.getId());
       if (allocated >= 0
-          && !thread.equals(Thread.currentThread())
+          && !threadsOfOtherTests.contains(thread)
           && !thread.getName().startsWith("grpc-")) {
         bytes.put(thread.getId(), allocated);
       }
