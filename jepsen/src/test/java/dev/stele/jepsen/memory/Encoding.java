@@ -101,7 +101,8 @@ enum Encoding {
       headers.put("grpc-timeout", "60S");
     }
     if (endpoint.rpc().startsWith("stele.peer.")) {
-      headers.put(PeerIdentity.MEMBER_HEADER, "n0");
+      boolean ofRelay = endpoint.rpc().matches(".*/(Entries|RegisterRelay)");
+      headers.put(PeerIdentity.MEMBER_HEADER, ofRelay ? PeerIdentity.RELAY + "r0" : "n0");
       headers.put(PeerIdentity.SECRET_HEADER, MeasuredNode.SECRET);
     }
     if (this == GZIP) {
