@@ -411,7 +411,12 @@ public final class RocksDatabase implements AutoCloseable {
    */
   public static final class RocksOptions {
     /** Write buffers of one family. One takes writes while two wait for a slow disk. */
-    private static final int BUFFERS_PER_FAMILY = 3;
+    private static final int MIN_BUFFERS = 3;
+
+    private static final int MAX_BUFFERS = 8;
+
+    /** While flushes keep up, a family uses only two buffers, so small ones save memory. */
+    private static final long BUFFER_BYTES = 4 << 20;
 
     /**
      * Facts, history and sessions. The other families hold little: the meta row is overwritten with
@@ -485,11 +490,12 @@ public final class RocksDatabase implements AutoCloseable {
         // Puts of new keys, and compares for absence, look for keys that don't exist.
         table.setFilterPolicy(bloom).setPartitionFilters(true);
       }
+      long familyBytes = settings.writeBufferBytes() / FAMILIES_THAT_GROW;
+      int buffers = (int) Math.max(MIN_BUFFERS, Math.min(MAX_BUFFERS, familyBytes / BUFFER_BYTES));
       return withBottommostDelay()
           .setTableFormatConfig(table)
-          .setWriteBufferSize(
-              settings.writeBufferBytes() / (BUFFERS_PER_FAMILY * FAMILIES_THAT_GROW))
-          .setMaxWriteBufferNumber(BUFFERS_PER_FAMILY)
+          .setWriteBufferSize(familyBytes / buffers)
+          .setMaxWriteBufferNumber(buffers)
           .setCompressionType(
               switch (settings.compression()) {
                 case NONE -> CompressionType.NO_COMPRESSION;

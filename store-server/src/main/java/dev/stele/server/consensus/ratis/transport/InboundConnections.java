@@ -113,6 +113,7 @@ final class InboundConnections {
    * network of a test, if there is one.
    */
   static final class InboundConnection {
+    private final AppendParser appends = new AppendParser();
     private final String node;
     private final String selfId;
     private final Network network;
@@ -360,8 +361,7 @@ final class InboundConnections {
         throws IOException {
       switch (Objects.requireNonNullElse(kind, FrameKind.FAILURE)) {
         case APPEND -> {
-          AppendEntriesRequestProto request =
-              AppendEntriesRequestProto.parser().parseFrom(frame.nioBuffer());
+          AppendEntriesRequestProto request = caller.appends.parse(frame);
           checkAddresses(caller, request.getServerRequest());
           long now = settings.ticker().nanos();
           caller.arrive(() -> append(new Append(caller, call, request, now)));

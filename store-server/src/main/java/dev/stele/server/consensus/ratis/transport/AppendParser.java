@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus.ratis.transport;
+
+import java.io.IOException;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
+import org.apache.ratis.thirdparty.io.netty.buffer.ByteBuf;
+import org.apache.ratis.thirdparty.io.netty.buffer.ByteBufUtil;
+import org.apache.ratis.thirdparty.io.netty.buffer.Unpooled;
+
+/**
+ * Parses the appends of one connection. Consecutive appends begin with the same addresses, which
+ * take more memory than a small entry, so those are parsed only when they change.
+ */
+final class AppendParser {
+  private RaftRpcRequestProto addresses = RaftRpcRequestProto.getDefaultInstance();
+
+  /** An append that has only {@link #addresses}. */
+  private ByteBuf prefix = Unpooled.EMPTY_BUFFER;
+
+  AppendEntriesRequestProto parse(ByteBuf frame) throws IOException {
+    int known = prefix.readableBytes();
+    int start = frame.readerIndex();
+    if (known > 0 && ByteBufUtil.equals(frame, start, prefix, 0, known)) {
+      return AppendEntriesRequestProto.newBuilder()
+          .setServerRequest(addresses)
+          .mergeFrom(
+              CodedInputStream.newInstance(
+                  frame.nioBuffer(start + known, frame.readableBytes() - known)))
+          .build();
+    }
+    AppendEntriesRequestProto request = AppendEntriesRequestProto.parseFrom(frame.nioBuffer());
+    addresses = request.getServerRequest();
+    prefix =
+        Unpooled.wrappedBuffer(
+            AppendEntriesRequestProto.newBuilder()
+                .setServerRequest(addresses)
+                .build()
+                .toByteArray());
+    return request;
+  }
+}

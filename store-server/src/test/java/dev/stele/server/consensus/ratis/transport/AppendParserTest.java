@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.consensus.ratis.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.thirdparty.io.netty.buffer.Unpooled;
+import org.junit.jupiter.api.Test;
+
+final class AppendParserTest {
+  @Test
+  void parsesAppendsWithRepeatedAndChangedAddresses() throws IOException {
+    AppendParser parser = new AppendParser();
+    long commit = 0;
+    for (String sender : new String[] {"n1", "n1", "n2", "a-longer-id", "", "", "n1", "n1"}) {
+      AppendEntriesRequestProto append =
+          AppendEntriesRequestProto.newBuilder()
+              .setServerRequest(
+                  RaftRpcRequestProto.newBuilder().setRequestorId(ByteString.copyFromUtf8(sender)))
+              .setLeaderCommit(commit++)
+              .build();
+
+      assertThat(parser.parse(Unpooled.wrappedBuffer(append.toByteArray()))).isEqualTo(append);
+    }
+  }
+}
