@@ -410,7 +410,7 @@ public final class RocksDatabase implements AutoCloseable {
    * here.
    */
   public static final class RocksOptions {
-    /** Write buffers of one family. One takes writes while two wait for a slow disk. */
+    /** The fewest write buffers of one family. One takes writes while two wait for a slow disk. */
     private static final int MIN_BUFFERS = 3;
 
     private static final int MAX_BUFFERS = 8;

@@ -58,10 +58,10 @@ final class ConfigLoaderTest {
     }
   }
 
-  /** Leaves out the row cache, whose default size changed in 0.4.0. It affects only speed. */
+  /** Leaves out two caches, whose default sizes changed in 0.4.0. They affect only speed. */
   private static List<String> effective(ConfigSources sources) {
     return ConfigLoader.load(sources).values().stream()
-        .filter(value -> !value.key().equals("storage.row-cache"))
+        .filter(value -> !value.key().matches("storage.(row|block)-cache"))
         .map(value -> value.key() + " = " + value.value())
         .toList();
   }
