@@ -1,5 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.testing;
+import java.nio.file.StandardOpenOption;
+import java.nio.channels.FileChannel;
+import java.nio.ByteBuffer;
+import java.nio.file.NoSuchFileException;
+import com.google.common.base.Throwables;
 
 import static dev.stele.server.testing.RawClient.reason;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -37,6 +42,7 @@ final class DifferingNodesTest {
   /** The time that guarantee G10 names. */
   private static final Duration FOUND = Duration.ofSeconds(10);
 
+  private static final int OFFSET = 20;
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final int RESTARTS = 5;
 
@@ -178,12 +184,12 @@ final class DifferingNodesTest {
   }
 
   private void awaitAlarm(int node, String alarm, Duration within) {
-    await()
-        .atMost(within)
-        .until(
-            () ->
-                status(node, node).getAlarmsList().stream()
-                    .anyMatch(raised -> raised.getName().equals(alarm)));
+    await().atMost(within).until(() -> hasAlarm(node, alarm));
+  }
+
+  private boolean hasAlarm(int node, String alarm) {
+    return status(node, node).getAlarmsList().stream()
+        .anyMatch(raised -> raised.getName().equals(alarm));
   }
 
   @Test
@@ -198,27 +204,43 @@ final class DifferingNodesTest {
     int damaged = (cluster.awaitLeader(PATIENCE) + 1) % 3;
     clients.get(damaged).put("config/a", "x".repeat(10_000));
     Path store = cluster.directory().resolve("n" + damaged);
-    await().atMost(PATIENCE).until(() -> dataFile(store).isPresent());
-    flip(dataFile(store).orElseThrow());
-    awaitAlarm(damaged, "CORRUPT", PATIENCE);
+    List<Path> flipped = new ArrayList<>();
+    await()
+        .atMost(PATIENCE)
+        .ignoreExceptionsMatching(e -> Throwables.getRootCause(e) instanceof NoSuchFileException)
+        .until(
+            () -> {
+              // A compaction may replace the file before the scrub reads it.
+              if (flipped.stream().noneMatch(Files::exists)) {
+                flipOneByte(store).ifPresent(flipped::add);
+              }
+              return hasAlarm(damaged, "CORRUPT");
+            });
+
     assertThat(ready(damaged)).contains("CORRUPT, file ", ".sst of ", " is damaged");
     assertRefused(() -> clients.get(damaged).get("config/a"));
     clients.get((damaged + 1) % 3).put("config/b", "x");
   }
 
-  private static Optional<Path> dataFile(Path store) throws IOException {
+  /** Returns the damaged file. Empty if RocksDB has not written one yet. */
+  private static Optional<Path> flipOneByte(Path store) throws IOException {
+    Optional<Path> found;
     try (Stream<Path> files = Files.walk(store)) {
-      return files.filter(file -> file.toString().endsWith(".sst")).findFirst();
+      // RocksDB would overwrite the byte in a file that it has only just created.
+      found =
+          files
+              .filter(file -> file.toString().endsWith(".sst") && file.toFile().length() > OFFSET)
+              .findFirst();
     }
-  }
-
-  private static void flip(Path file) throws IOException {
-    try (RandomAccessFile bytes = new RandomAccessFile(file.toFile(), "rw")) {
-      bytes.seek(20);
-      int before = bytes.read();
-      bytes.seek(20);
-      bytes.write(before ^ 1);
+    if (found.isPresent()) {
+      try (FileChannel file =
+          FileChannel.open(found.get(), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+        ByteBuffer one = ByteBuffer.allocate(1);
+        file.read(one, OFFSET);
+        file.write(one.put(0, (byte) (one.get(0) ^ 1)).rewind(), OFFSET);
+      }
     }
+    return found;
   }
 
   private NodeStatus status(int asked, int node) {
