@@ -6,6 +6,8 @@ import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandler;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.EventLoopGroup;
 import io.grpc.netty.shaded.io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -22,7 +24,8 @@ final class Clients implements AutoCloseable {
   private final EventLoopGroup loop = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
 
   /** One connection. */
-  record Connection(Channel channel, Protocol protocol) implements AutoCloseable {
+  record Connection(Channel channel, Protocol protocol, Greeting greeting)
+      implements AutoCloseable {
     Call send(Call.Request request) {
       Call call = new Call(request);
       channel
@@ -49,6 +52,37 @@ final class Clients implements AutoCloseable {
     }
   }
 
+  /**
+   * Notices a connection that the node closes promptly and without a byte, as it does on accept.
+   */
+  static final class Greeting extends ChannelInboundHandlerAdapter {
+    private static final long PROMPT_NANOS = TimeUnit.SECONDS.toNanos(8);
+
+    private final long startNanos = System.nanoTime();
+    private boolean heard;
+    private volatile boolean refused;
+
+    @Override
+    public void handlerAdded(ChannelHandlerContext context) {
+      ChannelFuture unused =
+          context
+              .channel()
+              .closeFuture()
+              .addListener(
+                  closed -> refused = !heard && System.nanoTime() - startNanos < PROMPT_NANOS);
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object bytes) {
+      heard = true;
+      context.fireChannelRead(bytes);
+    }
+
+    boolean wasRefused() {
+      return refused;
+    }
+  }
+
   /** The client side of one connection. Used on the event loop. */
   interface Protocol {
     String DISCONNECTED = "DISCONNECTED";
@@ -66,13 +100,20 @@ final class Clients implements AutoCloseable {
         http1 || listener == Endpoint.Listener.METRICS
             ? new Http1Client(behavior)
             : new Http2Client(behavior);
+    Greeting greeting = new Greeting();
     Bootstrap bootstrap =
         new Bootstrap()
             .group(loop)
             .channel(NioSocketChannel.class)
             // No port stays in TIME_WAIT, and the node sees the end even if it does not read.
             .option(ChannelOption.SO_LINGER, 0)
-            .handler(protocol.handler());
+            .handler(
+                new ChannelInitializer<>() {
+                  @Override
+                  protected void initChannel(Channel channel) {
+                    channel.pipeline().addLast(greeting, protocol.handler());
+                  }
+                });
     if (behavior.isSlow()) {
       bootstrap.option(ChannelOption.SO_RCVBUF, 16 << 10);
     }
@@ -81,7 +122,7 @@ final class Clients implements AutoCloseable {
             .connect(InetAddress.getLoopbackAddress(), firstPort + listener.offset)
             .awaitUninterruptibly()
             .channel();
-    return new Connection(channel, protocol);
+    return new Connection(channel, protocol, greeting);
   }
 
   /** Waits until the calls that were sent so far have been handed to their connections. */

@@ -54,6 +54,7 @@ final class SaturationIT {
   private List<Integer> ports;
   private List<Endpoint> endpoints;
   private Catalog catalog;
+  private int refusedConnections;
 
   /** A load on one node, whose clients disconnect at {@code endNanos}. */
   private record Wave(int port, Load.Held held, long endNanos) {}
@@ -93,6 +94,13 @@ final class SaturationIT {
     survives(() -> mix(shapes));
     System.out.println("outcomes " + outcomes);
     assertThat(unexpected).as("errors that are not retryable").isEmpty();
+    double counted = 0;
+    for (int port : ports) {
+      counted += metric(port, "stele_rejected_total", "TOO_MANY_CONNECTIONS");
+    }
+    assertThat(counted)
+        .as("connections refused on accept")
+        .isGreaterThanOrEqualTo(refusedConnections);
   }
 
   @Test
@@ -225,8 +233,16 @@ final class SaturationIT {
     // The metrics listener closes its oldest connection when it has too many.
     boolean mayBeCut =
         load.behavior().isSlow() || shape.endpoint().listener() == Endpoint.Listener.METRICS;
-    for (Call call : wave.held.calls()) {
+    List<Clients.Connection> connections = wave.held.connections();
+    for (int i = 0; i < wave.held.calls().size(); i++) {
+      Call call = wave.held.calls().get(i);
       String state = call.state();
+      if (!mayBeCut
+          && call.wasCut()
+          && connections.get(i % connections.size()).greeting().wasRefused()) {
+        refusedConnections += i < connections.size() ? 1 : 0;
+        continue;
+      }
       outcomes.merge(state, 1L, Long::sum);
       boolean isExpected =
           !call.outcome.isDone()
@@ -241,8 +257,13 @@ final class SaturationIT {
     wave.held.close();
   }
 
-  /** NaN if the node does not export it. */
   private static double metric(int port, String name) throws IOException, InterruptedException {
+    return metric(port, name, "");
+  }
+
+  /** The sum of the series that have {@code label}. NaN if the node exports none. */
+  private static double metric(int port, String name, String label)
+      throws IOException, InterruptedException {
     URI page =
         URI.create("http://127.0.0.1:" + (port + Endpoint.Listener.METRICS.offset) + "/metrics");
     return HttpClient.newBuilder()
@@ -251,6 +272,7 @@ final class SaturationIT {
         .send(HttpRequest.newBuilder(page).build(), BodyHandlers.ofLines())
         .body()
         .filter(line -> line.startsWith(name + " ") || line.startsWith(name + "{"))
+        .filter(line -> line.contains(label))
         .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' '))))
         .reduce(Double::sum)
         .orElse(Double.NaN);

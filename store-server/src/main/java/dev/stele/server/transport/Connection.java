@@ -14,6 +14,7 @@ import io.grpc.Attributes;
 import io.grpc.Grpc;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.MaxMessagesRecvByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.util.AttributeKey;
 import java.net.SocketAddress;
 import java.time.Duration;
@@ -231,6 +232,10 @@ public final class Connection {
     if (!ofNode) {
       ofNode = true;
       memory.assign(client.origin().name(), Account.Priority.PEER);
+      if (channel.config().getRecvByteBufAllocator()
+          instanceof MaxMessagesRecvByteBufAllocator reads) {
+        reads.maxMessagesPerRead(TransportLimits.PEER_READS);
+      }
     }
     if (onProbation) {
       onProbation = false;
@@ -252,6 +257,19 @@ public final class Connection {
       // The event loop has just stopped.
       task.run();
     }
+  }
+
+  /**
+   * As {@link #execute}, but the loop first polls its sockets. For work that frees the memory which
+   * more of the same waits for: as plain tasks, such a chain would starve the other connections.
+   */
+  public void executeAfterIo(Runnable task) {
+    execute(
+        () -> {
+          if (schedule(task, 0) == null) {
+            task.run();
+          }
+        });
   }
 
   /** Runs {@code task} on the event loop later. Null if that has stopped. */

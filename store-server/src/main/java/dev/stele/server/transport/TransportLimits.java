@@ -24,15 +24,22 @@ public final class TransportLimits {
   public static final int WINDOW_BYTES = 256 << 10;
 
   /**
-   * A connection that has sent half a frame keeps a buffer of this size. Limiting consecutive reads
-   * frees the event loop for other connections sooner.
+   * Reads of a node's connection in one turn of the event loop. It carries the calls of many
+   * clients, each of which has one read on a connection of its own.
    */
-  public static final RecvByteBufAllocator READ_BUFFERS =
-      new AdaptiveRecvByteBufAllocator(1 << 10, 4 << 10, 16 << 10).maxMessagesPerRead(4);
+  static final int PEER_READS = 32;
 
   /** Reads from a connection pause while its unwritten bytes exceed the high watermark. */
   public static final WriteBufferWaterMark WRITE_BUFFERS =
       new WriteBufferWaterMark(16 << 10, 32 << 10);
 
   private TransportLimits() {}
+
+  /**
+   * For one connection, which keeps a buffer of this size if it has sent half a frame. One read in
+   * each turn of the event loop keeps the turns short while many connections are busy.
+   */
+  public static RecvByteBufAllocator readBuffers() {
+    return new AdaptiveRecvByteBufAllocator(1 << 10, 4 << 10, 16 << 10).maxMessagesPerRead(1);
+  }
 }

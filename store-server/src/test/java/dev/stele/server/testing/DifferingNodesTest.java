@@ -1,28 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.testing;
-import java.nio.file.StandardOpenOption;
-import java.nio.channels.FileChannel;
-import java.nio.ByteBuffer;
-import java.nio.file.NoSuchFileException;
-import com.google.common.base.Throwables;
 
 import static dev.stele.server.testing.RawClient.reason;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
+import com.google.common.base.Throwables;
 import dev.stele.proto.v1.NodeAlarm;
 import dev.stele.proto.v1.NodeStatus;
 import dev.stele.server.integrity.DifferingStore;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.io.RandomAccessFile;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -130,7 +130,11 @@ final class PieceWriter {
     control
         .memory()
         .reserve(
-            control.responsePurpose(), cost, memoryWait, control.connection()::execute, this::load);
+            control.responsePurpose(),
+            cost,
+            memoryWait,
+            control.connection()::executeAfterIo,
+            this::load);
   }
 
   private void load(@Nullable Reservation granted) {

@@ -103,7 +103,11 @@ public final class ResponseStream {
       awaitsMemory = true;
       memory()
           .reserve(
-              control.responsePurpose(), cost, Deadlines.MAX, connection()::execute, this::resume);
+              control.responsePurpose(),
+              cost,
+              Deadlines.MAX,
+              connection()::executeAfterIo,
+              this::resume);
     }
     return reserved;
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.transport.call;
 
+import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
@@ -47,6 +48,8 @@ public final class UnaryCall<Q extends Message, R extends Message>
   private static final Pattern TIMED =
       Pattern.compile(
           ".*\\.((Facts|Leases|Members|Claims|KV|Lease|Lock|Election)/.*|EtcdPeer/Forward)");
+
+  private static final int REPARSED_FIELDS_MAX = 4_096;
 
   private final MethodDescriptor<Q, R> method;
   private final CallTiming timing;
@@ -328,7 +331,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
               Purpose.RESPONSE,
               cost,
               call.memoryWait(),
-              control.connection()::execute,
+              control.connection()::executeAfterIo,
               granted -> {
                 if (granted == null) {
                   refuse(Failure.noMemory(control.memory()));
@@ -417,9 +420,13 @@ public final class UnaryCall<Q extends Message, R extends Message>
       return method.getFullMethodName();
     }
 
-    /** Parses the request again, so that fast calls need not keep it. */
+    /** Parses the request again, unless that is slow, so that fast calls need not keep it. */
     @Override
     public Bytes key() {
+      CodedInputStream fields = CodedInputStream.newInstance(request);
+      if (FieldCount.of(fields, prototype.getDescriptorForType()) > REPARSED_FIELDS_MAX) {
+        return Bytes.EMPTY;
+      }
       try {
         return RequestKeys.first(RequestBytes.parse(prototype, request, true));
       } catch (RefusedException malformed) {

@@ -46,6 +46,7 @@ abstract class Exchange {
   private boolean begun;
   private boolean finished;
   private boolean over;
+  private boolean refused;
 
   /** When the client last read a part of the response, or had nothing left to read. */
   private long progressNanos;
@@ -99,6 +100,7 @@ abstract class Exchange {
       link.execute(
           () -> {
             link.channel.flush();
+            refused = !over && admission == null;
             reset();
           });
     }
@@ -158,6 +160,11 @@ abstract class Exchange {
 
   final boolean isFinished() {
     return finished;
+  }
+
+  /** Whether the exchange was reset before it could change anything. */
+  final boolean isRefused() {
+    return refused;
   }
 
   final boolean isOver() {

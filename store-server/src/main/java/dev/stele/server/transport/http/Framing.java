@@ -204,16 +204,13 @@ interface Framing {
     }
 
     private static boolean findStart(ByteBuf in) {
-      for (; in.isReadable(); in.skipBytes(1)) {
-        byte next = in.getByte(in.readerIndex());
-        if (next == '{') {
-          return true;
-        }
-        if (next != ' ' && next != '\n' && next != '\r' && next != '\t') {
-          throw malformed("each request of a stream must be a JSON object");
-        }
+      int start =
+          in.forEachByte(next -> next == ' ' || next == '\n' || next == '\r' || next == '\t');
+      in.readerIndex(start < 0 ? in.writerIndex() : start);
+      if (start >= 0 && in.getByte(start) != '{') {
+        throw malformed("each request of a stream must be a JSON object");
       }
-      return false;
+      return start >= 0;
     }
 
     private void scan(byte next) {

@@ -417,7 +417,10 @@ final class Http1Handler extends ChannelDuplexHandler {
     @Override
     void consumed(int bytes) {
       unconsumed -= bytes;
-      readOrNot();
+      // Each change is a system call, and advance() decides when it ends.
+      if (!advancing) {
+        readOrNot();
+      }
     }
 
     @Override

@@ -514,7 +514,8 @@ final class Http2Handler extends Http2ConnectionHandler {
     /** etcd's clients resume a watch after INTERNAL_ERROR, but not after CANCEL. */
     private void closeStream(boolean sent) {
       if (stream.state() != Http2Stream.State.CLOSED && link.channel.isActive()) {
-        resetStream(context, stream, sent ? Http2Error.NO_ERROR : Http2Error.INTERNAL_ERROR);
+        Http2Error aborted = isRefused() ? Http2Error.REFUSED_STREAM : Http2Error.INTERNAL_ERROR;
+        resetStream(context, stream, sent ? Http2Error.NO_ERROR : aborted);
       }
     }
   }

@@ -130,12 +130,19 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
 
   /** Ends the call without its handler, and drops the responses that the client has not read. */
   private void fail(Failure failure) {
+    // With nothing to drop, a stream can end with its error line.
+    fail(failure, format.isText() && exchange.isDrained());
+  }
+
+  /**
+   * @param orderly whether a response that has begun ends with a status instead of a reset
+   */
+  private void fail(Failure failure, boolean orderly) {
     if (over) {
       return;
     }
     end(false);
-    if (exchange.hasBegun() && format.isText() && exchange.isDrained()) {
-      // Nothing needs to be dropped, so the stream can end with its error line.
+    if (exchange.hasBegun() && orderly) {
       format.close(StatusMapping.status(failure), StatusMapping.trailers(failure));
     } else if (exchange.hasBegun()) {
       exchange.reset();
@@ -363,7 +370,7 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
 
     @Override
     public void cut(Failure failure) {
-      fail(failure);
+      fail(failure, true);
     }
   }
 

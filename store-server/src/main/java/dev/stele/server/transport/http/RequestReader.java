@@ -275,7 +275,7 @@ final class RequestReader {
         Purpose.REQUEST,
         more,
         receiver.memoryWait(),
-        exchange.link::execute,
+        exchange.link.connection::executeAfterIo,
         granted -> {
           paused = false;
           if (granted != null && isOpen()) {
@@ -309,7 +309,7 @@ final class RequestReader {
     CompletableFuture<byte[]> unused =
         message.whenComplete(
             (bytes, thrown) ->
-                exchange.link.execute(
+                exchange.link.connection.executeAfterIo(
                     () -> {
                       paused = false;
                       converted(framed, message);

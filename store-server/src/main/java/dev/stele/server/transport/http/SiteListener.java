@@ -58,13 +58,13 @@ public final class SiteListener {
         new ServerBootstrap()
             .group(loops.group())
             .channelFactory(() -> loops.serverChannel(acceptor))
-            .childOption(ChannelOption.RECVBUF_ALLOCATOR, TransportLimits.READ_BUFFERS)
             .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, TransportLimits.WRITE_BUFFERS)
             .childOption(ChannelOption.SO_KEEPALIVE, true)
             .childHandler(
                 new ChannelInitializer<>() {
                   @Override
                   protected void initChannel(Channel channel) {
+                    channel.config().setRecvByteBufAllocator(TransportLimits.readBuffers());
                     Link link = new Link(channel, runtime);
                     channel
                         .pipeline()
