@@ -69,7 +69,7 @@ final class ControllerFiguresTest {
     return StoreClient.builder().endpoints(endpoints).requestTimeout(Duration.ofMinutes(1)).build();
   }
 
-  /** Of this thread: what one thread does is told by the processor, whatever else runs there. */
+  /** The CPU time of this thread, which other processes do not affect. */
   private static long cpuNanos() {
     return ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
   }
@@ -206,7 +206,7 @@ final class ControllerFiguresTest {
     }
   }
 
-  /** What happens in a controller, for whoever waits for it. */
+  /** The events of a controller, for tests to wait on. */
   private static final class Passes {
     private final Map<Long, Long> begunNanos = new ConcurrentHashMap<>();
     private volatile CountDownLatch left = new CountDownLatch(1);

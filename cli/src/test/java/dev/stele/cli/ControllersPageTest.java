@@ -23,7 +23,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The code in docs/guides/controllers.md compiles as it stands there, and does what it says. */
+/** The code in docs/guides/controllers.md compiles unchanged, and behaves as described. */
 final class ControllersPageTest {
   @TempDir Path directory;
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class QuickStartIT {
   @ParameterizedTest
   @ValueSource(strings = {"README.md", "docs/guides/quick-start.md"})
-  void theCommandsPrintWhatThePageShows(String page, @TempDir Path directory) throws Exception {
+  void commandOutputMatchesThePage(String page, @TempDir Path directory) throws Exception {
     Console console = new Console(directory);
     try {
       assertThat(console.follow(page)).isGreaterThan(4);

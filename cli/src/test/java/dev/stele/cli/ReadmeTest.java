@@ -27,8 +27,7 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 import org.junit.platform.launcher.listeners.TestExecutionSummary;
 
 /**
- * The Java code in the README and in the Java guides compiles as it stands there, and does what it
- * says.
+ * The Java code in the README and in the Java guides compiles unchanged, and behaves as described.
  */
 final class ReadmeTest {
   /** Addresses that a reader has a cluster at, and a test has not. */
@@ -65,7 +64,7 @@ final class ReadmeTest {
   }
 
   @Test
-  void theClientsLinesWriteWhatTheySay() throws Exception {
+  void clientExampleWritesAsDescribed() throws Exception {
     try (LocalCluster cluster = LocalCluster.start(3)) {
       String endpoints = String.join(",", cluster.endpoints());
       code().run(theOneWith(READERS_CLUSTER).replace(READERS_CLUSTER, "\"" + endpoints + "\""));

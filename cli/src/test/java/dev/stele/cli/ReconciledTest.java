@@ -18,11 +18,11 @@ import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Whoever has written something can wait until a controller has reconciled it. */
+/** A writer can wait until a controller has reconciled its write. */
 @Tag("long")
 final class ReconciledTest {
   @Test
-  void theStoreKnowsWhatANamedControllerHasReconciled() throws Exception {
+  void storeTracksTheReconciledRevisionOfANamedController() throws Exception {
     try (LocalCluster cluster = LocalCluster.start(1);
         StoreClient store = PatientClient.connect(cluster);
         Controller controller =

@@ -163,7 +163,7 @@ final class RolloutTest {
   }
 
   @Test
-  void whatAProgramRefusesGoesBack() throws Exception {
+  void rejectedChangeIsRolledBack() throws Exception {
     FactKey<ConfigDocument> fresh = Keys.config("b/fresh");
     FactKey<ConfigDocument> all = Keys.config("b/all");
     Calls.await(store.facts().put(all, port(80)));
@@ -215,7 +215,7 @@ final class RolloutTest {
   }
 
   @Test
-  void itGoesOnAfterARestartOfTheWholeClusterAndWithAnotherLeader() throws Exception {
+  void resumesAfterClusterRestartAndLeaderChange() throws Exception {
     FactKey<ConfigDocument> one = Keys.config("d/one");
     FactKey<ConfigDocument> two = Keys.config("d/two");
     Calls.await(
@@ -241,7 +241,7 @@ final class RolloutTest {
   }
 
   @Test
-  void aPersonDecidesWhereNobodyAppliesItOrSomebodyElseWrites() throws Exception {
+  void unappliedOrOverwrittenChangeNeedsAnOperator() throws Exception {
     FactKey<ConfigDocument> first = Keys.config("c/first");
     FactKey<ConfigDocument> second = Keys.config("c/second");
     Calls.await(store.facts().put(first, port(80)));

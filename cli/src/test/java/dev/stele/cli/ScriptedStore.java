@@ -56,7 +56,7 @@ public final class ScriptedStore {
   private final Deque<Object> answers = new ArrayDeque<>();
   private final Deque<Consumer<WatchListener>> watches = new ArrayDeque<>();
 
-  /** Who answers, at revision 7. */
+  /** The responding node, at revision 7. */
   public static ResponseInfo info() {
     return new ResponseInfo(
         "c-1", 1, "n0", "n1", "127.0.0.1:7410", 3, 7, 60_000, Duration.ofMillis(250));

@@ -64,7 +64,7 @@ final class SecureExtensionTest {
   }
 
   @Test
-  void eachClientMayDoWhatItsRulesSay() throws InterruptedException {
+  void eachClientIsLimitedToItsRules() throws InterruptedException {
     try (StoreClient deployer = open(STORE.client("deployer", "read /", "write desired/prod/"));
         StoreClient stranger = open(STORE.cluster().client("stranger"));
         StoreClient admin = open(STORE.admin("root"))) {

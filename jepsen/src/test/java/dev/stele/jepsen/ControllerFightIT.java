@@ -32,10 +32,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Two controllers fight over a thousand keys, while the store's leaders are killed, and whoever of
- * the two leads is killed or paused for longer than its lease lives. What they act on is outside of
- * the store, and judges. {@code -Dfight.seconds=3600} fights for longer, {@code -Dseed=N} repeats
- * who wishes for what.
+ * Two controllers compete for a thousand keys, while the store's leaders are killed, and the
+ * leading controller is killed or paused for longer than its lease's TTL. What they act on is
+ * outside of the store, and judges. {@code -Dfight.seconds=3600} fights for longer, {@code
+ * -Dseed=N} repeats who wishes for what.
  */
 @Tag("long")
 final class ControllerFightIT {

@@ -162,7 +162,7 @@ final class MemberKillIT {
   }
 
   @Test
-  void aMemberThatIsBackBeforeItsTimeReplacesWhatItLeftInOneRevision() {
+  void memberThatReturnsBeforeExpiryReplacesItsStateInOneRevision() {
     definePools("node8");
     Life former = live("node8", LONG_TTL, "--endpoint", "admin=127.0.0.1:8081");
     former.kill();

@@ -130,7 +130,7 @@ final class RollingUpgradeIT {
     makeCertificates();
     tls = "allow";
     replaceAll(launcher);
-    // Clients change one by one: old ones go on until TLS is required.
+    // Clients change one by one: old ones keep working until TLS is required.
     Running next = startLoad(launcher.with(client("alice")), 1, 2, SECURED_LOAD);
     assertNothingLost(old.await(LOAD.plus(PATIENCE)));
     tls = "require";
@@ -216,7 +216,7 @@ final class RollingUpgradeIT {
       };
       assertThat(run(unpack)).isZero();
       Launcher installed = new Launcher(home.resolve("bin/stele")).with(ENVIRONMENT);
-      // As the package does when it is installed, and not while a node is away.
+      // Like the package's installation, and not while a node is down.
       assertThat(installed.run(PATIENCE, "--archive-classes").exitCode()).isZero();
       return installed;
     }

@@ -75,7 +75,7 @@ final class SecuredHostsIT {
     Files.writeString(folder.resolve("after.sh"), after);
   }
 
-  /** What stands behind the prompts. The script starts the servers itself. */
+  /** The commands after the prompts. The script starts the servers itself. */
   private static String commands(String console) {
     return console
         .lines()

@@ -130,7 +130,7 @@ final class WatchKillIT {
     assertThat(told(late.await(LONG))).isEqualTo(told(watchFrom(250, 60, leader).await(LONG)));
   }
 
-  /** The process has nothing to do any more but to wait for the node that stands still. */
+  /** The process only waits for the paused node now. */
   private static void awaitWaiting(Running watch) {
     Duration[] before = {Duration.ZERO};
     await()

@@ -84,7 +84,7 @@ final class EncryptionTest {
   }
 
   @Test
-  void truncationAtAChunkBoundaryIsToldFromDamage() throws IOException {
+  void distinguishesTruncationAtAChunkBoundaryFromCorruption() throws IOException {
     byte[] file = encrypted(600);
     long plainBytes = identity.decrypt(new ByteArrayInputStream(file)).readAllBytes().length;
     int lastChunk = (int) (plainBytes % (64 << 10)) + 16;

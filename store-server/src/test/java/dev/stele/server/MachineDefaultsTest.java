@@ -30,7 +30,7 @@ final class MachineDefaultsTest {
               "::(formatted|format|toLowerCase|toUpperCase|getBytes)\\b",
               "\\.printf\\(\\s*+(?!Locale\\.)",
               "\\bSystem\\.(out|err)\\s*\\.format\\(\\s*+(?!Locale\\.)",
-              // The compiler looks at formats that stand where they are used.
+              // The compiler checks format strings that are literals at their use.
               "\\bString\\.format\\(\\s*+(?!Locale\\.|\")",
               "[\\w\\]]\\s*\\.formatted\\("));
 

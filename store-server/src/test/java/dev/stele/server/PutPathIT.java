@@ -49,12 +49,12 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Counts the source files that a put passes, from the leader's socket to the answer, in a cluster
- * of three nodes. Who wants to understand a put has to read them.
+ * of three nodes. A reader must know them all to understand a put.
  *
  * <p>The nodes run in a JVM of their own, where each method of the server notes that it was called.
- * A file counts when one of its methods runs during every put, and is not called as often in a
- * pause of the same length: heartbeats and timers go on all the time. The threads of watches don't
- * count: no answer waits for them.
+ * A file counts when one of its methods runs during every put, and less often in an idle period of
+ * the same length, because heartbeats and timers always run. The threads of watches don't count: no
+ * answer waits for them.
  *
  * <p>Counted apart are <b>values and meters</b>: the packages {@code core.model} and {@code
  * core.kind} (keys, facts, bytes, policies), files of which a put only makes records and reads
@@ -71,7 +71,7 @@ final class PutPathIT {
   private static final Duration PATIENCE = Duration.ofSeconds(90);
 
   @Test
-  void a_put_passes_few_files(@TempDir Path directory) throws Exception {
+  void putPassesFewFiles(@TempDir Path directory) throws Exception {
     Path report = Path.of("target", "put-path.txt").toAbsolutePath();
     Files.createDirectories(report.getParent());
     Files.deleteIfExists(report);

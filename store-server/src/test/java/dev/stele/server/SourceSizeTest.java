@@ -31,7 +31,7 @@ final class SourceSizeTest {
   private static final int MAX_PACKAGE_LINES = 6_000;
 
   @Test
-  void no_method_is_longer_than_sixty_lines() throws IOException {
+  void noMethodIsLongerThanSixtyLines() throws IOException {
     JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
     assertThat(compiler).as("a JDK, not a JRE").isNotNull();
     List<String> tooLong = new ArrayList<>();
@@ -56,7 +56,7 @@ final class SourceSizeTest {
 
   /** Subpackages count separately. */
   @Test
-  void no_server_package_is_longer_than_six_thousand_lines() throws IOException {
+  void noServerPackageIsLongerThanSixThousandLines() throws IOException {
     Path server = Path.of("src/main/java").toRealPath();
     Map<Path, Integer> lines = new TreeMap<>();
     for (Path source : productionSources()) {

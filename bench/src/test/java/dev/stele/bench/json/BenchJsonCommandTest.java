@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 final class BenchJsonCommandTest {
   @Test
   @Tag("long")
-  void itReportsBothProtocolsAndFailsWithoutOne() throws InterruptedException {
+  void reportsBothProtocolsAndFailsIfOneIsMissing() throws InterruptedException {
     try (LocalCluster cluster =
         LocalCluster.start(1, Map.of("web.listen", LocalCluster.FREE_PORT))) {
       String grpc = cluster.endpoints().get(0);

@@ -14,7 +14,7 @@ final class FakeStore implements Driver, WatchFeed {
   /** The how-manieth event of the first watch is not told; 0: all are. */
   int dropped;
 
-  /** Whether the first watch is told each event twice. */
+  /** Whether the first watch gets each event twice. */
   boolean twice;
 
   /** Whether writes fail. */

@@ -214,7 +214,7 @@ final class LoadRunTest {
   }
 
   @Test
-  void progressIsTold() throws Exception {
+  void reportsProgress() throws Exception {
     List<Progress> told = new ArrayList<>();
     new LoadRun(
             options(LoadOperation.PUT, 1, 1, false),

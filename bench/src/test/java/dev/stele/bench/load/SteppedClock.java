@@ -9,8 +9,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * A clock that goes on only while somebody waits by it, and only after the threads of the load have
- * had a turn. So a short measured time has work in it however busy the machine is.
+ * A clock that advances only while a thread waits on it, and only after the load threads have run.
+ * So a short measured time has work in it however busy the machine is.
  */
 public class SteppedClock implements LoadClock {
   private static final long LEAST_STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(1);

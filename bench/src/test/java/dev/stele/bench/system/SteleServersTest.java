@@ -16,7 +16,7 @@ final class SteleServersTest {
   @TempDir private Path folder;
 
   @Test
-  void withoutALauncherItSaysSoAndDoesNotStart() throws IOException {
+  void reportsAMissingLauncherAndDoesNotStart() throws IOException {
     Servers stele = SteleServers.find(Map.of(), null);
     assertThat(stele.missing().orElseThrow()).contains("STELE_LAUNCHER");
     assertThatThrownBy(() -> stele.start(folder, 1, 3, Security.NONE))

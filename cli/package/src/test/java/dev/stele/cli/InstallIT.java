@@ -39,7 +39,7 @@ final class InstallIT {
   }
 
   @Test
-  void anotherProjectTestsWithWhatAClonePublishes() throws Exception {
+  void anotherProjectCanTestWithThePublishedArtifacts() throws Exception {
     String archive = Path.of(packed("-linux-x64.tar.gz")).getFileName().toString();
     run("consumer", "../..", archive.replace("stele-", "").replace("-linux-x64.tar.gz", ""));
   }

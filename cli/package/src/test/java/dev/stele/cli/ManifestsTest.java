@@ -106,7 +106,7 @@ final class ManifestsTest {
   }
 
   @Test
-  void probesAskWhatANodeServes() {
+  void probesUseRoutesThatANodeServes() {
     assertThat(container().getLivenessProbe().getHttpGet().getPath()).isEqualTo("/livez");
     assertThat(container().getReadinessProbe().getHttpGet().getPath()).isEqualTo("/readyz");
     assertThat(container().getPorts())
@@ -143,7 +143,7 @@ final class ManifestsTest {
   }
 
   @Test
-  void theImageIsWhatTheManifestsStart() throws IOException {
+  void manifestsStartTheBuiltImage() throws IOException {
     Map<String, String> instructions = new HashMap<>();
     String file = Files.readString(Path.of("../../config/container/Containerfile"));
     for (String line : file.replace("\\\n", "").lines().toList()) {

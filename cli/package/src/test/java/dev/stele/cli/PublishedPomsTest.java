@@ -56,7 +56,7 @@ final class PublishedPomsTest {
   }
 
   @Test
-  void whatIsPublishedSaysWhatItIsAndWhoseItIs() throws Exception {
+  void publishedPomsHaveDescriptiveMetadata() throws Exception {
     for (String module : texts(pom(""), "/project/modules/module")) {
       Document pom = pom(module);
       if (!texts(pom, "//maven.deploy.skip").contains("true")) {

@@ -25,7 +25,7 @@ import org.yaml.snakeyaml.Yaml;
 /** The manifest for relays has Kubernetes' types, and gives each pod a valid configuration. */
 final class RelayManifestTest {
   @Test
-  void each_pod_is_a_relay_that_the_service_selects() throws IOException {
+  void eachPodIsARelayThatTheServiceSelects() throws IOException {
     List<Object> documents = new ArrayList<>();
     new Yaml()
         .loadAll(Files.readString(Path.of("../../config/kubernetes/stele-relays.yaml")))

@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.UUID;
 
 /**
- * Who is denied. A denial has one line, so the owner of a certificate is kept in the fact's name:
- * {@code deny/of/OWNER/KEY/key} denies the key, and {@code deny/of/OWNER/KEY/CERTIFICATE} one
+ * The denied callers. A denial has one line, so the owner of a certificate is kept in the fact's
+ * name: {@code deny/of/OWNER/KEY/key} denies the key, and {@code deny/of/OWNER/KEY/CERTIFICATE} one
  * certificate for it.
  */
 final class Denials {

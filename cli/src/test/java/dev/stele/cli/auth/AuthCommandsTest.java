@@ -134,7 +134,7 @@ final class AuthCommandsTest {
   }
 
   @Test
-  void theFirstAdminIsMadeByANodeAndNobodyWithoutARoleDoesAnythingOnceTheStoreEnforces() {
+  void nodeCreatesTheFirstAdminAndEnforceModeRejectsCallersWithoutARole() {
     refused("alice", "auth grant admin alice", ALICE + " may not", "requires the role admin");
     refused(NODE, "auth mode enforce", "no caller has the role admin", "stele auth grant admin");
     assertThat(did(NODE, "auth grant admin alice")).isEqualTo(ALICE + " now has the role admin\n");
@@ -182,7 +182,7 @@ final class AuthCommandsTest {
   }
 
   @Test
-  void whoIsDeniedDoesNothingUntilAllowedAgain() {
+  void deniedCallerIsRejectedUntilAllowedAgain() {
     did(NODE, "auth grant admin alice bob");
     assertThat(did("alice", "auth deny bob")).isEqualTo(BOB + " is denied\n");
     refused("bob", "put desired/a --replicas 1", BOB + " is denied", "stele auth allow");
@@ -316,7 +316,7 @@ final class AuthCommandsTest {
   }
 
   @Test
-  void backupsGoOnUntilRulesAreEnforcedAndThenTakeTheRoleBackup() throws IOException {
+  void backupsNeedTheBackupRoleOnlyOnceRulesAreEnforced() throws IOException {
     did(NODE, "auth grant admin alice");
     Path last = folder.resolve("data").resolve("last-backup");
     Files.deleteIfExists(last);
@@ -355,7 +355,7 @@ final class AuthCommandsTest {
   }
 
   @Test
-  void whatCannotMeanWhatItSaysIsRefusedOrQuestioned() throws IOException {
+  void suspiciousInputIsRejectedOrWarnedAbout() throws IOException {
     did(NODE, "auth grant admin alice");
     refused("alice", "auth role set r 'read desired/prod/*'", "write 'desired/prod/'");
     refused("alice", "auth role set a,b 'read /'", "comma");
@@ -438,7 +438,7 @@ final class AuthCommandsTest {
   }
 
   @Test
-  void beforeItIsEnforcedTheModeTellsWhatWouldBeRefused() {
+  void reportsWouldBeDenialsBeforeEnforcement() {
     did(NODE, "auth grant admin alice");
     did("alice", "auth mode observe");
     did("bob", "put desired/a --replicas 1");

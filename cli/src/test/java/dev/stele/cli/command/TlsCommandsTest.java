@@ -179,7 +179,7 @@ final class TlsCommandsTest {
   }
 
   @Test
-  void aClientWithoutTlsIsToldWhatItNeeds() {
+  void plaintextClientGetsAHintToUseTls() {
     try (StoreClient plain = StoreClient.connect(endpoint)) {
       assertThatThrownBy(
               () -> plain.facts().put(Keys.desired("a"), DesiredState.replicas(1)).join())
@@ -189,7 +189,7 @@ final class TlsCommandsTest {
   }
 
   @Test
-  void aClientWithTlsIsToldThatANodeHasNone(@TempDir Path data) throws InterruptedException {
+  void tlsClientGetsAHintThatTheNodeIsPlaintext(@TempDir Path data) throws InterruptedException {
     StoreConfig open = StoreConfig.builder().dataDir(data).ports(FreePorts.findRow(3)).build();
     try (StoreServer other = StoreServer.start(open)) {
       String address = other.apiAddress().toString();
@@ -211,7 +211,7 @@ final class TlsCommandsTest {
   }
 
   @Test
-  void aMistakeIsTold() {
+  void reportsInvalidInput() {
     assertThat(put("--endpoints", endpoint, "--ca", file("none.crt")).err())
         .contains("there is no file", "none.crt");
     assertThat(put("--endpoints", endpoint, "--cert", file("alice.crt")).err())

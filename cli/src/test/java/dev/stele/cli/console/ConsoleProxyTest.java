@@ -175,7 +175,7 @@ final class ConsoleProxyTest {
   }
 
   @Test
-  void itLeavesADeadNodeAndServesLocalReadsFromTheLastOne() throws Exception {
+  void failsOverFromADeadNodeAndServesLocalReadsFromTheLastOne() throws Exception {
     try (Tab tab = new Tab(admin);
         BufferedReader watch = tab.watch(STAY)) {
       assertThat(tab.node()).isZero();
@@ -198,7 +198,7 @@ final class ConsoleProxyTest {
   }
 
   @Test
-  void itLeavesANodeThatIsCutOff() throws Exception {
+  void failsOverFromAPartitionedNode() throws Exception {
     try (Tab tab = new Tab(admin)) {
       cluster.isolate(tab.node());
       assertThat(tab.ok("facts/list", "{'limit':1}").at("/header/member").asText())

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Node processes are stood in for by shell scripts; what the real ones do is the smoke's. */
+/** Shell scripts replace the node processes; the smoke test covers real ones. */
 final class DevCommandTest {
   /** Ten for each node, of which it uses three. */
   private static final int PORTS_OF_THREE = 23;
@@ -93,7 +93,7 @@ final class DevCommandTest {
   }
 
   @Test
-  void freshDeletesWhatTheClusterWrote() throws IOException {
+  void freshDeletesTheClusterData() throws IOException {
     DevPlan.create(folder.resolve(".stele/dev"), 1, port).save();
     Files.writeString(folder.resolve(".stele/dev/dev.lock"), "");
     assertThat(cli.run("dev", "--stop", "--fresh").code()).isZero();

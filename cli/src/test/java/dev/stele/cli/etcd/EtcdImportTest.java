@@ -166,7 +166,7 @@ final class EtcdImportTest {
   }
 
   @Test
-  void itAuthenticatesWithAPasswordAlsoAfterItsTokenWasInvalidated() throws Exception {
+  void authenticatesWithAPasswordAgainAfterTokenInvalidation() throws Exception {
     try (RealEtcd etcd = RealEtcd.start(folder, "--bcrypt-cost=4")) {
       etcd.client.put("/secret", "v");
       List<KeyValue> keys = etcd.client.all();
@@ -198,7 +198,7 @@ final class EtcdImportTest {
   }
 
   @Test
-  void itConnectsWithAClientCertificate() throws Exception {
+  void connectsWithAClientCertificate() throws Exception {
     Instant since = Instant.now().minusSeconds(60);
     Duration life = Duration.ofDays(1);
     CertificateIssuer ca = CertificateIssuer.create("etcd", since, life);

@@ -70,7 +70,7 @@ final class BodyFormatTest {
     }
   }
 
-  /** Who misses a count takes it for 1, and never scales to none. */
+  /** A missing count means 1, so nothing is ever scaled to zero. */
   @Test
   void zeroAndEmptyFieldsAreShown() {
     assertThat(Json.write(BodyFormat.decode("desired", BodyFormat.replicas(0))))

@@ -49,7 +49,7 @@ final class RelayOutageTest {
   }
 
   @Test
-  void a_relay_that_restarts_without_the_nodes_loads_a_new_replica_which_then_misses_nothing()
+  void relayThatRestartsWithoutTheNodesLoadsANewReplicaWhichThenMissesNothing()
       throws InterruptedException {
     try (LocalCluster cluster = cluster(Map.of());
         LocalRelay relay = new LocalRelay(cluster, "r0").start().ready();
@@ -99,7 +99,7 @@ final class RelayOutageTest {
 
   @Test
   @Tag("long")
-  void a_relay_that_is_behind_the_log_installs_a_snapshot() throws InterruptedException {
+  void relayThatIsBehindTheLogInstallsASnapshot() throws InterruptedException {
     try (LocalCluster cluster =
             cluster(
                 Map.of(
@@ -139,7 +139,7 @@ final class RelayOutageTest {
 
   @Test
   @Tag("long")
-  void a_relay_follows_a_restore_but_keeps_its_data_from_another_cluster(@TempDir Path directory)
+  void relayFollowsARestoreButKeepsItsDataFromAnotherCluster(@TempDir Path directory)
       throws InterruptedException {
     try (LocalCluster cluster = cluster(Map.of());
         LocalRelay relay = new LocalRelay(cluster, "r0").start().ready()) {
@@ -180,7 +180,7 @@ final class RelayOutageTest {
 
   @Test
   @Tag("long")
-  void a_relay_needs_feature_level_5_and_its_own_data_directory() throws InterruptedException {
+  void relayNeedsFeatureLevel5AndItsOwnDataDirectory() throws InterruptedException {
     try (LocalCluster cluster = cluster(Map.of("node.max-feature-level", "4"));
         LocalRelay relay = new LocalRelay(cluster, "n0")) {
       try (LocalRelay early = new LocalRelay(cluster, "r0").start()) {
@@ -193,7 +193,7 @@ final class RelayOutageTest {
   }
 
   @Test
-  void the_configuration_of_a_relay_needs_a_credential_and_an_address() {
+  void configurationOfARelayNeedsACredentialAndAnAddress() {
     assertThatThrownBy(
             () ->
                 StoreConfig.of(

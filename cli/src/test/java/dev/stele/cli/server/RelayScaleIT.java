@@ -61,7 +61,7 @@ final class RelayScaleIT {
   @TempDir Path data;
 
   @Test
-  void the_nodes_do_not_notice_the_clients_of_a_relay() throws Exception {
+  void nodesDoNotNoticeTheClientsOfARelay() throws Exception {
     JsonNode dev =
         Json.read(
             dev(

@@ -100,7 +100,7 @@ final class RelaySecurityTest {
   }
 
   @Test
-  void a_write_needs_the_permission_of_both_the_caller_and_the_relay() throws InterruptedException {
+  void writeNeedsThePermissionOfBothTheCallerAndTheRelay() throws InterruptedException {
     try (StoreClient alice =
         as(
             cluster.client(
@@ -120,7 +120,7 @@ final class RelaySecurityTest {
   }
 
   @Test
-  void a_renewal_needs_the_permission_of_the_relay() {
+  void renewalNeedsThePermissionOfTheRelay() {
     try (StoreClient direct = as(admin, cluster.endpoints().get(0));
         StoreClient relayed = as(admin, relay.endpoint());
         LeaseHandle allowed = direct.leases().acquire("edge/a", LeaseOptions.ttl(TIMEOUT)).join();
@@ -132,7 +132,7 @@ final class RelaySecurityTest {
   }
 
   @Test
-  void no_relay_forwards_a_change_to_permissions_or_a_call_of_a_node() {
+  void noRelayForwardsAChangeToPermissionsOrACallOfANode() {
     TlsFiles node = cluster.node(0).config().tls().files();
     try (StoreClient root = as(admin, relay.endpoint());
         StoreClient asNode = as(node, relay.endpoint())) {
@@ -144,7 +144,7 @@ final class RelaySecurityTest {
   }
 
   @Test
-  void the_leader_reaches_the_relay_and_ignores_a_listing_by_a_client() {
+  void leaderReachesTheRelayAndIgnoresAListingByAClient() {
     try (StoreClient root = as(admin, cluster.endpoints().get(0));
         LeaseHandle forged =
             root.leases().acquire("stele-relay/forged", LeaseOptions.ttl(TIMEOUT)).join()) {
@@ -157,7 +157,7 @@ final class RelaySecurityTest {
   }
 
   @Test
-  void a_certificate_is_valid_only_for_the_ids_that_it_names() {
+  void certificateIsValidOnlyForTheIdsThatItNames() {
     try (LocalRelay wrong = relay("asia", "asiatic")) {
       assertThatThrownBy(wrong::start)
           .hasMessageContaining("must be for spiffe://stele/relay/asiatic");
@@ -165,7 +165,7 @@ final class RelaySecurityTest {
   }
 
   @Test
-  void a_relay_whose_role_is_revoked_is_not_ready() throws InterruptedException {
+  void relayWhoseRoleIsRevokedIsNotReady() throws InterruptedException {
     administer("auth", "grant", "relay", "spiffe://stele/relay/us");
     try (LocalRelay revoked = relay("us", "us").start().ready()) {
       administer("auth", "revoke", "relay", "spiffe://stele/relay/us");

@@ -65,7 +65,7 @@ final class RelayTest {
   }
 
   @Test
-  void serves_every_consistency_level() {
+  void servesEveryConsistencyLevel() {
     assertThat(read(atRelay, "app/old", ReadMode.local())).isEqualTo("from the snapshot");
     for (int i = 0; i < 20; i++) {
       long revision = put(atNodes, "app/read", "v" + i);
@@ -80,7 +80,7 @@ final class RelayTest {
   }
 
   @Test
-  void applies_entries_that_are_larger_than_a_response() {
+  void appliesEntriesThatAreLargerThanAResponse() {
     String large = "x".repeat(200_000);
     atNodes.facts().put(Keys.kind("large"), KindPolicy.bytes().withMaxBodyBytes(256 << 10)).join();
     IntStream.range(0, 12)
@@ -96,7 +96,7 @@ final class RelayTest {
   }
 
   @Test
-  void forwards_writes_and_renewals() {
+  void forwardsWritesAndRenewals() {
     put(atRelay, "app/written", "through the relay");
     assertThat(read(atNodes, "app/written", ReadMode.linearizable()))
         .isEqualTo("through the relay");
@@ -114,7 +114,7 @@ final class RelayTest {
   }
 
   @Test
-  void serves_json_and_etcd_clients_and_names_no_node() {
+  void servesJsonAndEtcdClientsAndNamesNoNode() {
     String written = relay.http("etcd", "/v3/kv/put", "{\"key\":\"aw==\",\"value\":\"dg==\"}");
     String range = relay.http("etcd", "/v3/kv/range", "{\"key\":\"aw==\"}");
     String members = relay.http("etcd", "/v3/cluster/member/list", "{}");
@@ -132,7 +132,7 @@ final class RelayTest {
 
   @Test
   @Tag("long")
-  void a_client_does_not_fall_back_on_the_nodes_when_its_relay_dies() throws InterruptedException {
+  void clientDoesNotFallBackOnTheNodesWhenItsRelayDies() throws InterruptedException {
     try (LocalRelay dying = new LocalRelay(cluster, "dying").start().ready();
         StoreClient client =
             client(List.of(dying.endpoint())).requestTimeout(Duration.ofSeconds(3)).build()) {
@@ -146,7 +146,7 @@ final class RelayTest {
   }
 
   @Test
-  void counts_named_watchers_and_waits_for_a_dead_relay_only_until_its_lease_expires()
+  void countsNamedWatchersAndWaitsForADeadRelayOnlyUntilItsLeaseExpires()
       throws InterruptedException {
     try (LocalRelay other = new LocalRelay(cluster, "other").start().ready();
         StoreClient behind = client(List.of(other.endpoint())).build();
@@ -179,7 +179,7 @@ final class RelayTest {
   }
 
   @Test
-  void status_lists_the_relay_and_is_refused_there() {
+  void statusListsTheRelayAndIsRefusedThere() {
     assertThat(stele("cluster", "status", "--endpoints", cluster.endpoints().get(1)))
         .containsPattern("RELAY .* LAG")
         .containsPattern("r0 +" + relay.endpoint() + " +yes");
@@ -193,7 +193,7 @@ final class RelayTest {
 
   @Test
   @Tag("long")
-  void prefers_a_follower() throws InterruptedException {
+  void prefersAFollower() throws InterruptedException {
     await()
         .atMost(TIMEOUT)
         .untilAsserted(
@@ -205,7 +205,7 @@ final class RelayTest {
   }
 
   @Test
-  void a_misconfigured_relay_says_why_it_is_not_ready() {
+  void misconfiguredRelaySaysWhyItIsNotReady() {
     refused("a", "cluster.secret", "not-the-secret-of-this-cluster", "wrong cluster secret");
     refused("b", "cluster.name", "other", "the relay's cluster.name is other");
     refused("c", "node.max-feature-level", "4", "upgrade the relay");
@@ -222,7 +222,7 @@ final class RelayTest {
 
   @Test
   @Tag("long")
-  void a_relay_whose_state_differs_starts_over() throws InterruptedException {
+  void relayWhoseStateDiffersStartsOver() throws InterruptedException {
     AtomicBoolean damage = new AtomicBoolean();
     try (LocalRelay wrong =
             new LocalRelay(cluster, "wrong")

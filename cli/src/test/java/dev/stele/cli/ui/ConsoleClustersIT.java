@@ -38,7 +38,7 @@ final class ConsoleClustersIT {
   }
 
   @Test
-  void itKeepsWorkingWhileNodesDie() throws Exception {
+  void keepsWorkingWhileNodesFail() throws Exception {
     try (WebCluster cluster = WebCluster.start()) {
       LocalCluster nodes = cluster.nodes();
       int leader = nodes.awaitLeader(Browser.PATIENCE);

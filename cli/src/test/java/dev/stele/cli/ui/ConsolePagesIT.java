@@ -189,7 +189,7 @@ final class ConsolePagesIT {
 
   @Test
   @Tag("long")
-  void aLostMemberShowsWhatItOwned() {
+  void lostMemberShowsItsFormerClaims() {
     store.claims().define("shards", new Pool(Pool.Loss.IDLE, 0, 0, new Pool.Numbers(7, 9))).join();
     MemberHandle member =
         store

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * An upgrade as the runbook has it, under a client's load: node by node to the next feature level,
- * back, and forth again, and then the level is raised. The release before is played by nodes that
- * are told to know its rules only.
+ * back, and forth again, and then the level is raised. Nodes that are limited to the previous
+ * feature level simulate the previous release.
  */
 @Tag("long")
 final class RollingUpgradeTest {
@@ -29,7 +29,7 @@ final class RollingUpgradeTest {
   /** An election takes 1.3 s at most; the rest is for a machine that others use too. */
   private static final Duration LONGEST_STALL = Duration.ofSeconds(4);
 
-  /** With the election timeouts that a server process has unless it is told others. */
+  /** With the default election timeouts of a server process. */
   private static final Map<String, String> SETTINGS =
       Map.of(
           "node.max-feature-level",

@@ -100,7 +100,7 @@ final class NetworkFaults {
 
   /** Some links between nodes are cut, by a pattern; clients reach all nodes. */
   static final class GroupPartition implements Fault {
-    /** Who reaches whom. */
+    /** Which node reaches which. */
     enum Shape {
       /** Two groups, one of them without a majority. */
       HALVES("the nodes are partitioned into two groups"),

@@ -97,7 +97,7 @@ final class LinearizationSearchTest {
   }
 
   @Test
-  void theEvidenceIsTheLongestOrderAndWhatDoesNotFit() {
+  void evidenceHasTheLongestOrderAndTheConflictingOperations() {
     Verdict verdict =
         judge(
             Operation.ok(1, 0, 1, 0, new Action.Write("k", "a")),

@@ -15,8 +15,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Many who take claims of one pool and give them back, a few under each client. They die by
- * clients: whoever is under one that is closed releases nothing.
+ * Many who take claims of one pool and give them back, a few under each client. They fail by
+ * client: a claimer whose client is closed releases nothing.
  */
 public final class Claimers implements AutoCloseable {
   /** More than any call takes; what is under way ends by then. */

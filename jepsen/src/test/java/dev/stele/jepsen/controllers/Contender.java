@@ -97,7 +97,7 @@ public final class Contender {
     return holding;
   }
 
-  /** Lets it go on. */
+  /** Resumes it. */
   public void wake() throws IOException, InterruptedException {
     signal("CONT");
     CountDownLatch wakeUp = held;

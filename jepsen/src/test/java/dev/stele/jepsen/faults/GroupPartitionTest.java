@@ -8,7 +8,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Who hears whom when nodes are cut off from each other. */
+/** Which nodes can communicate during a partition. */
 final class GroupPartitionTest {
   @ParameterizedTest
   @ValueSource(ints = {3, 4, 5, 7, 9})

@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The way to one node, on which the requests of clients are counted: HTTP/2 in plain text, of which
- * each request begins with a HEADERS frame. While the node is away, connections end at once.
+ * each request begins with a HEADERS frame. While the node is down, connections end immediately.
  */
 public final class CountedWay implements AutoCloseable {
   private static final int PREFACE_BYTES = 24;

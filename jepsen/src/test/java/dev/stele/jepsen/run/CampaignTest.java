@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A long campaign goes on after a break, if the build is the same. */
+/** A long campaign resumes after an interruption, if the build is the same. */
 final class CampaignTest {
   private static final CellPlan CELL =
       new CellPlan(3, List.of(Workloads.REGISTER), Faults.NONE, CellPlan.MIN, 1);

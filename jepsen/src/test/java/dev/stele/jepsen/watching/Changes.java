@@ -58,7 +58,7 @@ public final class Changes {
         .toList();
   }
 
-  /** What stood at a revision, by key. */
+  /** The state at a revision, by key. */
   public List<Change> stateAt(long revision) {
     TreeMap<String, Change> state = new TreeMap<>();
     for (Change change : between(0, revision)) {

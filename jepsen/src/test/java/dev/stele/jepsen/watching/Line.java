@@ -49,7 +49,7 @@ public record Line(JsonNode json) {
     return json.get("node").asText();
   }
 
-  /** Whether it is one of the facts that stood when the watch began. */
+  /** Whether the fact is part of the watch's initial state. */
   public boolean isInitial() {
     return json.has("initial");
   }

@@ -20,7 +20,7 @@ final class MortalDisk implements FileOperations {
   private final int last;
   private final Set<Path> unsynced = new HashSet<>();
 
-  /** What stood, before the last rename, where it went to; null: nothing. */
+  /** The former content of the last rename's target; null if there was none. */
   private final Map<Path, byte @Nullable []> renamedOver = new HashMap<>();
 
   private int steps;

@@ -16,7 +16,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Wherever a publisher dies, the pointer names a whole snapshot, and the next one goes on. */
+/**
+ * Wherever a publisher crashes, the pointer names a complete snapshot, and the next publisher
+ * continues.
+ */
 final class PublisherKilledTest {
   /** What a publication takes of steps, at least: fewer would mean that nothing was tried. */
   private static final int MIN_STEPS = 30;

@@ -87,7 +87,7 @@ final class SnapshotPlacesTest {
   }
 
   @Test
-  void withoutTheSdkABucketIsRefusedWithWhatIsMissingAndFoldersWork() throws Exception {
+  void withoutTheSdkBucketsAreRejectedAndFoldersWork() throws Exception {
     URL classes = SnapshotReader.class.getProtectionDomain().getCodeSource().getLocation();
     try (URLClassLoader bare =
         new URLClassLoader(new URL[] {classes}, ClassLoader.getPlatformClassLoader())) {

@@ -111,7 +111,7 @@ final class SnapshotPublisherTest {
   }
 
   @Test
-  void itPublishesAtOnceAndThenOnTheInterval() throws Exception {
+  void publishesImmediatelyAndThenPeriodically() throws Exception {
     assertThat(publisher.work()).isEqualTo(SnapshotPublisher.REVISION_LOOK);
     assertThat(events.get(0)).isInstanceOf(TookOver.class);
     revision = 101;

@@ -59,7 +59,7 @@ final class ChainCoordinatorTest {
   }
 
   @Test
-  void whoDoesNotApplyTheOrderIsLeftOutUntilItDoes() throws Exception {
+  void nodeIsExcludedUntilItAppliesTheOrder() throws Exception {
     try (StoreClient store = StoreClient.connect(cluster.endpoints());
         ChainCoordinator coordinator = new ChainCoordinator(store, Duration.ofSeconds(5));
         Node a = node(store, "a")) {
@@ -106,7 +106,7 @@ final class ChainCoordinatorTest {
     }
   }
 
-  /** The same client, which opens {@code latch} when it is told that a watcher has refused. */
+  /** The same client, which opens {@code latch} when it learns that a watcher has refused. */
   private static StoreClient onRefusal(StoreClient store, CountDownLatch latch) {
     Function<AppliedReport, AppliedReport> notice =
         report -> {

@@ -37,7 +37,7 @@ final class GatewayTest {
   }
 
   @Test
-  void itRoutesByTheLastGoodVersionAlsoWhileTheStoreIsAway() throws Exception {
+  void routesByTheLastGoodVersionDuringAStoreOutage() throws Exception {
     HttpServer shop = shop();
     String address = "127.0.0.1:" + shop.getAddress().getPort();
     try (StoreClient store = StoreClient.connect(STORE.endpoints())) {

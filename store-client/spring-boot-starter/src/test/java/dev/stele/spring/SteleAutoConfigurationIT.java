@@ -42,7 +42,7 @@ final class SteleAutoConfigurationIT {
   }
 
   @Test
-  void itCanBeDisabledOrGivenAnotherClient() {
+  void canBeDisabledOrGivenAnotherClient() {
     runner
         .withPropertyValues("stele.enabled=false")
         .run(context -> assertThat(context).doesNotHaveBean(StoreClient.class));
@@ -52,7 +52,7 @@ final class SteleAutoConfigurationIT {
   }
 
   @Test
-  void itNeedsNeitherActuatorNorMicrometerCore() {
+  void needsNeitherActuatorNorMicrometerCore() {
     runner
         .withClassLoader(
             new FilteredClassLoader(
@@ -68,7 +68,7 @@ final class SteleAutoConfigurationIT {
   }
 
   @Test
-  void withoutAClusterTheApplicationStartsUnlessItIsToldToWait() {
+  void applicationStartsWithoutAClusterUnlessConfiguredToWait() {
     ApplicationContextRunner web = runner.withBean(WebController.class);
     web.run(
         context ->

@@ -154,7 +154,7 @@ public final class FailoverController implements WatchListener, AutoCloseable {
         close();
       } else if (!(why instanceof CompareFailedException)
           && !(why instanceof AlreadyExistsException)) {
-        // The store is away, or the outcome of a write is unknown: look again.
+        // The store is unavailable, or the outcome of a write is unknown: retry.
         CompletableFuture.delayedExecutor(AGAIN_SECONDS, TimeUnit.SECONDS).execute(this::work);
       }
       // Otherwise something has changed meanwhile, and the watch will tell what.
@@ -272,7 +272,7 @@ public final class FailoverController implements WatchListener, AutoCloseable {
     decisions.put(key.text(), guarded.put(key, decision, expect).join());
   }
 
-  /** Stops. The lease stays with whoever acquired it. */
+  /** Stops. The lease stays with its holder. */
   @Override
   public void close() {
     stopped.complete(null);

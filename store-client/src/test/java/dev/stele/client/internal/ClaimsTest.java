@@ -49,8 +49,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests the requests for claims, and what a handle is told by which watch. Claims begin at revision
- * 101.
+ * Tests the requests for claims, and which watch updates a handle. Claims begin at revision 101.
  */
 final class ClaimsTest {
   private static final LeaseRef REF = new LeaseRef("member/w", 41);

@@ -37,12 +37,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One schedule, all of it from a seed. Processes run the same controller, which keeps a fact {@code
- * have/x} like {@code want/x} and tells a system outside. An operator changes what is wanted, nodes
- * lag and are cut off, history is compacted, the store is restored, answers are lost, processes
- * stand still, crash and are closed. Rights are revoked, kinds are missing, the store limits rates
- * and is away, and callbacks throw, hang and return extreme values. Workers and rollouts run beside
- * the controller. The promises of the kit are checked at each step, and once the faults stop, all
- * work must get done.
+ * have/x} like {@code want/x} and tells a system outside. An operator changes the desired state,
+ * nodes lag and are partitioned, history is compacted, the store is restored, responses are lost,
+ * and processes pause, crash and are closed. Permissions are revoked, kinds are missing, the store
+ * limits rates and is unavailable, and callbacks throw, hang and return extreme values. Workers and
+ * rollouts run beside the controller. The promises of the kit are checked at each step, and once
+ * the faults stop, all work must get done.
  */
 final class ControllerSimulation implements AutoCloseable {
   private static final int ROUNDS = 40;
@@ -497,7 +497,7 @@ final class ControllerSimulation implements AutoCloseable {
         TimeUnit.MILLISECONDS.toNanos(random.nextInt(3_000)), process.client::forgetEpoch);
   }
 
-  /** Time goes on for everybody. */
+  /** Time advances for all processes. */
   private void pass(long nanos) {
     long left = nanos;
     long most = Math.min(200_000_000L, Math.max(2_000_000L, nanos / 20));

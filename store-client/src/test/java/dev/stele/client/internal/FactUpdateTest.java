@@ -23,7 +23,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** An update changes what is there, whoever writes meanwhile, and never twice. */
+/** An update applies to the current value despite concurrent writes, and never twice. */
 final class FactUpdateTest {
   private static final FactKey<DesiredState> WEB = Keys.desired("web");
 
@@ -60,7 +60,7 @@ final class FactUpdateTest {
   }
 
   @Test
-  void itGivesUpAfterTenTries() {
+  void givesUpAfterTenAttempts() {
     AtomicInteger reads = new AtomicInteger();
     cluster.a.state =
         key ->

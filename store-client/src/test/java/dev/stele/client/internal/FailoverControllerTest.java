@@ -165,7 +165,7 @@ final class FailoverControllerTest {
   }
 
   @Test
-  void aTakeoverThatNobodyMarkedIsMarkedByTheController() {
+  void controllerMarksAnUnmarkedTakeover() {
     member("c", 5);
     FailoverController controller = controller("one");
     model.lose("a");

@@ -24,7 +24,7 @@ final class LeaseSimulationTest {
   }
 
   @Test
-  void nobodyBelievesInALeaseThatTheStoreHasTakenAway() {
+  void noClientHoldsALeaseThatTheStoreHasRevoked() {
     long losses = 0;
     long grants = 0;
     long renewals = 0;
@@ -43,7 +43,7 @@ final class LeaseSimulationTest {
   }
 
   @Test
-  void whatIsHeldWhenTheFaultsEndIsHeldFromThenOn() {
+  void leaseHeldWhenFaultsEndStaysHeld() {
     long kept = 0;
     for (long seed = FIRST; seed < FIRST + SEEDS / 4; seed++) {
       LeaseSimulation simulation = new LeaseSimulation(seed, 1, 900);
@@ -55,7 +55,7 @@ final class LeaseSimulationTest {
   }
 
   @Test
-  void whoLeavesLeavesNoLeaseBehind() {
+  void closedClientLeavesNoLease() {
     for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
       assertThat(new LeaseSimulation(seed, 1, 900).leave(30)).as("seed %d", seed).isZero();
     }

@@ -107,7 +107,7 @@ final class LeaseTest {
   }
 
   @Test
-  void itIsRenewedEveryThirdOfItsTtl() {
+  void renewsAtAThirdOfTheTtl() {
     LeaseHandle lease = held(cluster.client("a:1"));
     for (int i = 1; i <= 30; i++) {
       cluster.time.advance(Duration.ofSeconds(1));

@@ -205,7 +205,7 @@ final class ModelNode implements AutoCloseable {
     return holders.getOrDefault(lease, "");
   }
 
-  /** Takes a lease away from whoever has it. */
+  /** Takes a lease away from its holder. */
   synchronized void expire(String lease) {
     leases.remove(lease);
   }

@@ -50,7 +50,7 @@ final class ModelStore {
     this.maxSessions = maxSessions;
   }
 
-  /** Store time goes on; sessions that were not used for their TTL are forgotten. */
+  /** Advances store time; sessions that were not used for their TTL are forgotten. */
   void pass(long millis) {
     timeMillis += millis;
     sessions.values().removeIf(session -> timeMillis - session.usedMillis >= TTL_MILLIS);

@@ -23,7 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Writes outlast the store's absence, in their order, and each is told what became of it. */
+/** Writes survive a store outage in order, and each gets its outcome. */
 final class OutboxTest {
   private static final FactKey<byte[]> A = Keys.bytes("x/a");
   private static final FactKey<byte[]> B = Keys.bytes("x/b");

@@ -63,7 +63,7 @@ final class RecoverySimulationTest {
     }
   }
 
-  /** A process whose timers stand still during a suspend, while its clock does not. */
+  /** A process whose timers stop during a suspend, while its clock does not. */
   private static final class Machine implements Scheduler, TransportThread {
     private final SimulatedTime time;
     private final Queue<Runnable> ready = new ArrayDeque<>();

@@ -26,7 +26,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests that a replica follows the store, and answers while the store is away. */
+/** Tests that a replica follows the store, and serves reads during an outage. */
 final class ReplicaTest {
   private static final Duration SPREAD = Duration.ofSeconds(10);
 

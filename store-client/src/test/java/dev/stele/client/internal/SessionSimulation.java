@@ -123,7 +123,7 @@ final class SessionSimulation {
     pass(random.nextInt(random.nextInt(3) == 0 ? 3_000 : 40));
   }
 
-  /** Store time goes on with the world's. */
+  /** Store time advances with the simulation's. */
   private void pass(long millis) {
     time.pass(TimeUnit.MILLISECONDS.toNanos(millis));
     store.pass(millis);

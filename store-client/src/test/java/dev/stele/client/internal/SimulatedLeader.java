@@ -35,7 +35,7 @@ final class SimulatedLeader {
 
     void refuse(StatusRuntimeException error);
 
-    /** Whether the caller has cancelled the call, which is told before any later request. */
+    /** Whether the caller has cancelled the call, which is reported before any later request. */
     boolean isGone();
   }
 

@@ -21,11 +21,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The clock and the threads of one process in a simulation. It may stand still while time goes on,
- * and end at any point.
+ * The clock and the threads of one process in a simulation. It may pause while time advances, and
+ * exit at any point.
  *
- * <p>All of it is one thread. Work that waits for an answer lets the world go on meanwhile, other
- * work included, and is told of an interrupt when it has its turn again.
+ * <p>All of it is one thread. While work waits for a response, the simulation and other work
+ * continue. It sees an interrupt when it is next scheduled.
  */
 final class SimulatedProcess implements Scheduler, WorkThreads {
   private static final int MOST_DELAY_NANOS = 2_000_000;

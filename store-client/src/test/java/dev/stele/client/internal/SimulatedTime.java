@@ -65,6 +65,6 @@ final class SimulatedTime implements Scheduler {
 
   @Override
   public void close() {
-    // Deliveries that are under way go on without the client.
+    // Deliveries in flight continue without the client.
   }
 }

@@ -57,14 +57,16 @@ final class SimulatedWatchNode extends WatchGrpc.WatchImplBase {
     this.resume = resume;
   }
 
-  /** Who has each name at which node, by the server's rule: none knows of the others' seats. */
+  /**
+   * The owner of each name at each node. As in the server, no node knows the owners at the others.
+   */
   static final class Names {
     private final Map<String, Seat> seats = new HashMap<>();
     private final Set<String> known = new HashSet<>();
 
     private record Seat(long incarnation, Runnable fence) {}
 
-    /** False when a newer one has it. Whoever has it otherwise is fenced. */
+    /** False when a newer one has it. Any other owner is fenced. */
     private boolean take(String node, WatcherName watcher, Runnable fence) {
       known.add(watcher.getName());
       Seat before = seats.get(node + watcher.getName());

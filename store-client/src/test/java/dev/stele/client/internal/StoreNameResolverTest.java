@@ -89,7 +89,7 @@ final class StoreNameResolverTest {
     return channel;
   }
 
-  /** Who answers a call that waits until somebody can. */
+  /** The node that serves a wait-for-ready call. */
   private static String patient(ManagedChannel channel) {
     return ClusterGrpc.newBlockingStub(channel)
         .withWaitForReady()

@@ -33,7 +33,7 @@ final class WatchHistory {
     return revisions.get((int) revision - 1);
   }
 
-  /** What stood at a revision. */
+  /** The state at a revision. */
   Map<String, Fact> state(long revision) {
     return states.get((int) revision);
   }

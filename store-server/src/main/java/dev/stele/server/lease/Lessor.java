@@ -13,10 +13,9 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * Counts the time of leases and ends those that were not renewed. This is a state machine: it is
- * told of renewals, of applied changes and of the passing of time. In response it proposes
- * commands, asks for confirmations of its leadership, and answers callers. Only a leader that is
- * ready counts.
+ * Counts the time of leases and ends those that were not renewed. This is a state machine: its
+ * inputs are renewals, applied changes and the time. In response it proposes commands, asks for
+ * confirmations of its leadership, and answers callers. Only a leader that is ready counts.
  *
  * <p><b>No two holders.</b> A holder considers its lease valid until s + TTL, minus a margin, by
  * its own clock. Here s is the moment at which it sent the acquisition, or the last renewal that

@@ -40,7 +40,7 @@ public final class RelayFeed {
   /** How long a poll waits for an entry. An idle relay's age stays below twice this. */
   private static final Duration HOLD = Duration.ofMillis(250);
 
-  /** Without a quorum the relay is told in time to try another node. */
+  /** Without a quorum, the relay gets a response in time to try another node. */
   private static final Duration CONFIRM = Duration.ofMillis(700);
 
   /** A relay that has not polled for this long no longer counts against the limit. */

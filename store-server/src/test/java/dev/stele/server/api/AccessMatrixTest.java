@@ -74,7 +74,7 @@ final class AccessMatrixTest {
 
   @ParameterizedTest
   @EnumSource
-  void eachCallerGetsWhatTheTableSays(Protocol protocol) {
+  void eachCallerGetsTheOutcomeInTheTable(Protocol protocol) {
     checkTable(protocol, "enforce");
   }
 

@@ -560,7 +560,7 @@ final class BadInputTest {
   }
 
   @Test
-  void whatIsExactlyAtItsLimitIsTaken() {
+  void inputExactlyAtItsLimitIsAccepted() {
     PutRequest.Builder guarded = put("desired/guarded");
     TxnRequest.Builder txn = TxnRequest.newBuilder();
     for (int i = 0; i < 128; i++) {

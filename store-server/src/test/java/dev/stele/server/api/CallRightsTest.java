@@ -136,7 +136,7 @@ final class CallRightsTest {
   }
 
   @Test
-  void noByteOfASecretReachesWhoMayNotReadIt() {
+  void unauthorizedCallerReceivesNoByteOfASecret() {
     put("stele-auth/mode", "enforce");
     for (Read read : reads()) {
       for (String caller : List.of("open", "writer", "nobody")) {
@@ -224,7 +224,7 @@ final class CallRightsTest {
   }
 
   @Test
-  void whatTheRulesWouldRefuseIsCountedBeforeTheyAreEnforced() {
+  void wouldBeDenialsAreCountedBeforeEnforcement() {
     Read write =
         new Read(
             FactsGrpc.getPutMethod(),
@@ -240,7 +240,7 @@ final class CallRightsTest {
   }
 
   @Test
-  void aNodeThatMissesRevocationsStopsServingWhoMayHaveLostItsRights() {
+  void nodeThatMissesRevocationsStopsServingPossiblyRevokedCallers() {
     put("stele-auth/mode", "enforce");
     Read local = reads().get(2);
     Leadership.Standing before = node.standing;
@@ -265,7 +265,7 @@ final class CallRightsTest {
   }
 
   @Test
-  void pagesAboutTheClusterAreForThisMachineAndForWhoMayReadTheCluster() {
+  void clusterPagesNeedALocalCallerOrReadPermission() {
     put("stele-auth/role/scraper", "read cluster");
     put("stele-auth/grant/scraper", "name scraper\nrole scraper");
     put("stele-auth/mode", "enforce");
@@ -339,7 +339,7 @@ final class CallRightsTest {
   }
 
   @Test
-  void whoeverWritesAPermissionWronglyLearnsTheFieldAndTheCause() {
+  void invalidPermissionErrorNamesFieldAndCause() {
     Map<Message, String> wrong =
         Map.of(
             putRequest("stele-auth/mode", "ajar"), "body line 1 is none of 'open'",

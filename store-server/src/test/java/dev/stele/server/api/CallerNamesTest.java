@@ -50,7 +50,7 @@ final class CallerNamesTest {
   }
 
   @Test
-  void factsHistoryAndEventsNameWhoMadeTheChange() {
+  void factsHistoryAndEventsNameTheAuthor() {
     raiseLevel();
     Channel alice = as("alice");
     Channel bob = as("bob");

@@ -255,7 +255,7 @@ final class CanaryTest {
   private static String ask(
       MethodDescriptor<?, ?> method, Message request, String caller, Protocol protocol) {
     Channel channel = channel(caller, protocol);
-    // Who is refused again and again is heard less often.
+    // A caller that is rejected repeatedly is throttled.
     node.nanos.addAndGet(Duration.ofSeconds(1).toNanos());
     boolean waits = is(method, WatchGrpc.getAwaitAppliedMethod());
     node.gate = waits ? node.lateGate(50) : new TestNode.OpenGate();
@@ -314,9 +314,9 @@ final class CanaryTest {
     }
   }
 
-  /** A writer is told whether its write was done, and at which revision things stand. */
+  /** A writer learns whether its write succeeded, and the current revision. */
   @Property
-  void whoMayOnlyWriteLearnsNothingFromRefusals(@ForAll Protocol protocol) {
+  void rejectionsLeakNothingToAWriteOnlyCaller(@ForAll Protocol protocol) {
     node.log = CanaryTest::decideOnly;
     long wrong = 1;
     Map<MethodDescriptor<?, ?>, Message.Builder> writes =
@@ -397,7 +397,7 @@ final class CanaryTest {
 
   /** One call of a batch that may be made does not help the others. */
   @Example
-  void aPipelineTellsNoMoreThanItsCallsWouldAlone() {
+  void pipelineLeaksNoMoreThanSingleCalls() {
     node.log = CanaryTest::decideOnly;
     Operation get =
         Operation.newBuilder()

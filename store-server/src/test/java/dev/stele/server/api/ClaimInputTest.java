@@ -118,7 +118,7 @@ final class ClaimInputTest {
   }
 
   @Test
-  void aDrainInThePastSaysSo() {
+  void reportsADrainTimeInThePast() {
     Refused refused = Refused.by(() -> send(drain().clearDeadlineMillis().build()));
     assertThat(refused.status().getDescription())
         .contains("deadline_millis is 0: in the past, 1 to 86400000 are allowed");

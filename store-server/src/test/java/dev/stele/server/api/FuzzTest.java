@@ -191,7 +191,7 @@ final class FuzzTest {
   }
 
   private static void openGate(TestNode node, MethodDescriptor<?, ?> method) {
-    // Who asks rightly who has applied a revision that nobody applies is answered at the deadline.
+    // A valid wait for a revision that no watcher applies ends at the deadline.
     boolean waits = method.equals(WatchGrpc.getAwaitAppliedMethod());
     node.gate = waits ? node.lateGate(50) : new TestNode.OpenGate();
   }

@@ -318,7 +318,7 @@ final class IntakeTest {
             .toByteArray());
   }
 
-  /** The node's ticker stands still, so each refusal beyond the first 300 costs a second. */
+  /** The node's ticker is stopped, so each rejection beyond the first 300 costs a second. */
   @Test
   void manyRefusalsThrottleOnlyTheirConnection() {
     ManagedChannel nonsense = connection();

@@ -93,11 +93,11 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * What a caller needs for each method, and a request that succeeds for whoever has it. This is the
- * table that the node is held against: what stands here is written by hand.
+ * The permission that each method needs, and a request that succeeds with it. The node is checked
+ * against this table, which is not generated from its code.
  */
 final class MethodTable {
-  /** Who is served once permissions are enforced. */
+  /** The callers that are served once permissions are enforced. */
   enum Needs {
     NOTHING(
         Identity.STRANGER,
@@ -233,7 +233,7 @@ final class MethodTable {
                 .addCompares(Requests.compare("desired/compared"))
                 .addElse(Requests.deletePrefixStep("desired/deleted/"))
                 .addGuards(held("guard")));
-    // A stream without calls is served to whoever has any role. Each call needs what it would
+    // A stream without calls is served to a caller with any role. Each call needs what it would
     // alone.
     row(
         PipelineGrpc.getExchangeMethod(),

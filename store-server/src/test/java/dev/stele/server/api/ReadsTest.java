@@ -217,7 +217,7 @@ final class ReadsTest {
   }
 
   @Test
-  void aPageWhoseRevisionIsCompactedSaysSo() {
+  void reportsAPageAtACompactedRevision() {
     put5();
     ByteString token = node.facts().list(list("desired/").setLimit(2).build()).getNextPageToken();
     node.facts().put(put("desired/b").build());

@@ -107,7 +107,7 @@ final class RolesTest {
 
   @ParameterizedTest
   @MethodSource("served")
-  void aMethodHasARoleAndRefusesWhoHasNot(MethodDescriptor<?, ?> method) {
+  void methodRejectsCallersWithoutItsRole(MethodDescriptor<?, ?> method) {
     Role role = node.server().roles().get(method.getFullMethodName());
     assertThat(role).isNotNull();
     for (Metadata stranger : strangers()) {

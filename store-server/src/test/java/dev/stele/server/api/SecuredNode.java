@@ -45,7 +45,7 @@ import java.util.OptionalLong;
 
 /** A node that takes TLS only, with a connection of each sort of caller that it may meet. */
 final class SecuredNode implements AutoCloseable {
-  /** Who calls. All but the stranger and the token's owner show a certificate. */
+  /** The caller. All but the stranger and the token's owner show a certificate. */
   enum Identity {
     STRANGER,
     /** Has a good certificate, and nobody has given it a role. */

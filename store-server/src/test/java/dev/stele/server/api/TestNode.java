@@ -80,7 +80,7 @@ final class TestNode implements AutoCloseable {
   /** How often someone asked who leads. */
   final AtomicLong looks = new AtomicLong();
 
-  /** Runs before someone is told who leads. */
+  /** Runs before the leader is reported. */
   volatile Runnable onLook = () -> {};
 
   /** Deadlines that the log was given, on the node's ticker. */

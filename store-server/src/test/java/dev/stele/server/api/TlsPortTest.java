@@ -96,7 +96,7 @@ final class TlsPortTest {
     assertThat(node.meters.get("stele.api.plaintext.connections").gauge().value()).isEqualTo(1);
   }
 
-  /** Whoever connects and says nothing must not keep others away. */
+  /** A silent connection must not block others. */
   @Test
   void silentConnectionsGetAQuarterOfConnectionLimit() throws Exception {
     TestNode node =

@@ -112,7 +112,7 @@ final class WatchTest {
   }
 
   @Test
-  void aCancelledWatchEndsAndOthersGoOn() {
+  void cancellingAWatchDoesNotAffectOthers() {
     call.send(WatchCall.create(1, "desired/"));
     call.next(1, CREATED);
     call.send(WatchCall.create(2, "desired/"));

@@ -21,7 +21,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** A store with claims that a test can change. Listeners are told of each change. */
+/** A store with claims that a test can change. Listeners are notified of each change. */
 public final class Claims {
   public final MapStateStore store = new MapStateStore();
   public final List<ChangeListener> listeners = new ArrayList<>();

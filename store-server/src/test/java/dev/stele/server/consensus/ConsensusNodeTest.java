@@ -57,7 +57,7 @@ final class ConsensusNodeTest {
   }
 
   @Test
-  void aReadAtEveryNodeSeesWhatWasAcknowledgedBefore() throws Exception {
+  void readAtEveryNodeSeesAcknowledgedWrites() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
       for (int i = 0; i < 10; i++) {
         cluster.write(KEY, "v" + i);
@@ -70,7 +70,7 @@ final class ConsensusNodeTest {
   }
 
   @Test
-  void aKilledNodeReplaysFromWhatWasDurable() throws Exception {
+  void killedNodeReplaysFromItsDurableState() throws Exception {
     try (TestCluster cluster = watched().start()) {
       cluster.write("config/a", "1");
       cluster.awaitEqualStates();
@@ -91,7 +91,7 @@ final class ConsensusNodeTest {
   }
 
   @Test
-  void aReplaySkipsWhatTheStoreHasApplied() throws Exception {
+  void replaySkipsAppliedEntries() throws Exception {
     try (TestCluster cluster = watched().start()) {
       cluster.write("config/a", "1");
       cluster.awaitEqualStates();

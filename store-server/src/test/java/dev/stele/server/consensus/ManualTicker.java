@@ -5,7 +5,7 @@ import dev.stele.server.port.Ticker;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Time that stands still until a test moves it. */
+/** A clock that only a test advances. */
 public final class ManualTicker implements Ticker {
   private final AtomicLong nanos = new AtomicLong();
 

@@ -62,7 +62,7 @@ final class TornLogTest {
   }
 
   @Test
-  void aFollowerCatchesUpWithWhatTheOthersWroteMeanwhile() throws Exception {
+  void followerCatchesUpWithMissedWrites() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).nodes(3).start()) {
       write(cluster);
       TestNode follower = follower(cluster);
@@ -98,7 +98,7 @@ final class TornLogTest {
   }
 
   @Test
-  void aNodeWhoseLogIsDamagedDoesNotStartAndTheOthersGoOn() throws Exception {
+  void nodeWithACorruptLogDoesNotStartAndTheOthersContinue() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).nodes(3).start()) {
       write(cluster);
       cluster.awaitEqualStates();

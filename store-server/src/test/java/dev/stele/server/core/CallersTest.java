@@ -112,7 +112,7 @@ final class CallersTest {
     return decide(new CallerCommand(ALICE, write)).results().get(0);
   }
 
-  /** So clients go on when the store begins to know callers. */
+  /** So clients keep working when authentication is turned on. */
   @Test
   void ownerlessSessionGoesToNextNamedCaller() {
     SessionId id = new SessionId(1, 2);

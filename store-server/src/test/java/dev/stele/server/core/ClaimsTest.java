@@ -228,7 +228,7 @@ final class ClaimsTest {
   }
 
   @Test
-  void aTakeoverNamesTheEpochAndTakesWhatIsIdle() {
+  void takeoverNamesTheEpochAndTakesIdleClaims() {
     pool("shards", LISTED);
     put(SHARD, new ClaimRecord("", 3, State.IDLE));
     LeaseRef lease = acquire("l", "x");

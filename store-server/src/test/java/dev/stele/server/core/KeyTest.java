@@ -82,7 +82,7 @@ final class KeyTest {
   }
 
   @Property
-  void aPrefixHoldsExactlyWhatBeginsWithIt(@ForAll byte[] prefix, @ForAll byte[] key) {
+  void prefixContainsExactlyTheKeysThatBeginWithIt(@ForAll byte[] prefix, @ForAll byte[] key) {
     KeyRange range = KeyRange.prefix(Bytes.wrap(prefix));
     Key candidate = Key.trusted(Bytes.wrap(key));
     assertThat(range.contains(candidate))

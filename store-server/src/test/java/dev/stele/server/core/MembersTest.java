@@ -209,7 +209,7 @@ final class MembersTest {
   }
 
   @Test
-  void anUpdateChangesWhatItNamesAndKeepsTheRest() {
+  void updateChangesOnlyTheGivenFields() {
     LeaseRef lease = new LeaseRef(LEASE, registered(register(3)).token());
     assertThat(decide(update(lease, Optional.of(Health.DEGRADED), Optional.empty())))
         .isEqualTo(new UpdateMember.Updated(2));

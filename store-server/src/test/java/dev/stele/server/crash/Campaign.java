@@ -17,8 +17,8 @@ import java.util.Optional;
 import java.util.Random;
 
 /**
- * Ends a node again and again, each time at a random step, and goes on with what it left behind; a
- * log that got to its end is followed by another one.
+ * Crashes a node repeatedly, each time at a random step, and restarts it from its data; a finished
+ * log is followed by another one.
  *
  * <p>The seed says which logs, steps and moments; the rest is up to the threads.
  */

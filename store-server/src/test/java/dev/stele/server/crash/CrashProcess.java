@@ -33,7 +33,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * A node below Raft in a process of its own, wired as a node is, that applies its log until it is
- * ended. It says what it has, does and promises; whoever started it judges.
+ * ended. It reports its state, actions and promises, and its parent checks them.
  */
 final class CrashProcess {
   private static final long HANGS_AFTER_SECONDS = 60;

@@ -11,7 +11,7 @@ interface Disk {
   /** Nobody has a file open. */
   void processEnded() throws IOException, InterruptedException;
 
-  /** The machine goes on: what was written is there, synced or not. */
+  /** The machine keeps running: all written data remains, synced or not. */
   static Disk ofAMachineThatGoesOn(Path root) {
     return new Disk() {
       @Override

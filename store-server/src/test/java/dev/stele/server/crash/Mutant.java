@@ -50,7 +50,7 @@ enum Mutant {
           "DISK_IS_NOT_ASKED",
           At.entry("storage.RocksStateStore", "flush"),
           "$this.memTables.dropFiles(java.lang.Long.MAX_VALUE)")),
-  // What stood at the floor is gone where no change carries it.
+  // The state at the floor is lost unless a change carries it.
   DROPS_FILES_UP_TO_THE_FLOOR(
       "is not what the twin holds|the run failed",
       Rules.rule(

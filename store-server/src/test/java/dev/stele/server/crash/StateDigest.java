@@ -87,7 +87,7 @@ public record StateDigest(
         });
   }
 
-  /** What stood at the floor, and every change behind it with what stood before. */
+  /** The state at the floor, and every later change with its previous value. */
   private static long history(StateStore.Snapshot snapshot) {
     Fingerprint print = Fingerprint.of(102);
     long floor = snapshot.meta().floor();

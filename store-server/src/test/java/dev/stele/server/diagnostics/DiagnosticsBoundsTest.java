@@ -38,7 +38,7 @@ final class DiagnosticsBoundsTest {
   }
 
   @Test
-  void aLongFileIsTruncatedAndSaysSo() {
+  void longFileIsTruncatedWithANotice() {
     String longest = "x".repeat(NodeDump.FILE_MAX_CHARS);
     assertThat(NodeDump.file("f", longest).getProblem()).isEmpty();
     DumpFile cut = NodeDump.file("f", longest + "x");

@@ -171,7 +171,7 @@ final class DiagnosticsServiceTest {
   }
 
   @Test
-  void aClientsMemoryFollowsWhatItHolds() {
+  void clientMemoryTracksItsReservations() {
     ManagedChannel own = connect(1, "holder");
     try {
       ClientCall<WatchRequest, WatchResponse> watch =

@@ -222,7 +222,7 @@ final class LeaseJudge {
     checkNotEarly(counted, renewal.lease());
   }
 
-  /** A holder is told that it has lost the lease. */
+  /** A holder learns that it has lost the lease. */
   void toldLost(SimHolder holder, long token) {
     if (cluster.log.holding(holder.lease).token() == token) {
       wrong(holder.name + " is told that " + token + " is lost, and it is not");

@@ -175,7 +175,7 @@ final class SimNode implements LeaseEffects, LeaseNotes {
     }
     LeaseSource.Loaded loaded = cluster.log.loaded(applied);
     interrupt();
-    // The Lessor counts for all of these from now on, also where it is told of them only later.
+    // The Lessor times all of these from now on, even those that it learns of later.
     loaded.holdings().forEach(held -> cluster.judge.counted(this, held.token(), false));
     if (mutant != Mutant.OLD_DEADLINES_ARE_KEPT && mutant != Mutant.CHECKPOINT_IS_IGNORED) {
       return loaded;

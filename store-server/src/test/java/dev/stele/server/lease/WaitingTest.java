@@ -13,7 +13,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Who gets a lease next. */
+/** Tests which waiter gets a lease next. */
 final class WaitingTest {
   private static final long TTL = 60_000;
 

@@ -119,7 +119,7 @@ final class JwtVerifierTest {
   }
 
   @Test
-  void aKeyVerifiesOnlyWhatItSaysOfItself() throws JOSEException {
+  void keyVerifiesOnlyItsDeclaredUse() throws JOSEException {
     String key = ec.toPublicJWK().toJSONString();
     AccessToken jwt = AccessToken.of(signed(claims())).orElseThrow();
     long hourAgo = NOW.getEpochSecond() - 3_600;
@@ -185,7 +185,7 @@ final class JwtVerifierTest {
   }
 
   @Test
-  void whatIsWrongInAJwtIsNamed() throws JOSEException {
+  void invalidJwtErrorNamesTheCause() throws JOSEException {
     assertBad(signed(claims().issuer("https://evil\nexample")), "issuer 'https://evil?example'");
     assertBad(signed(claims().issuer(null)), "unknown issuer");
     assertBad(signed(claims().audience("other")), "is for [other], not for 'stele'");
@@ -213,7 +213,7 @@ final class JwtVerifierTest {
     assertBad(signed(otherId, new ECDSASigner(ec), claims()), "none of the keys of issuer corp");
     JWSHeader rs512 = new JWSHeader(JWSAlgorithm.RS512);
     assertBad(signed(rs512, new RSASSASigner(rsa), claims()), "signed with RS512");
-    // Whoever knows the public key could sign, if it were taken for a shared secret.
+    // Anyone with the public key could sign, if it were used as a shared secret.
     byte[] published = rsa.toRSAPublicKey().getEncoded();
     JWSHeader hs256 = new JWSHeader(JWSAlgorithm.HS256);
     assertBad(signed(hs256, new MACSigner(published), claims()), "signed with HS256");
@@ -224,7 +224,7 @@ final class JwtVerifierTest {
   }
 
   @Test
-  void whatCannotBeAKeySaysWhy() throws JOSEException {
+  void invalidKeyErrorNamesTheCause() throws JOSEException {
     assertThat(JwtVerifier.keyViolation(ec.toPublicJWK().toJSONString())).isEmpty();
     assertThat(JwtVerifier.keyViolation(rsa.toPublicJWK().toJSONString())).isEmpty();
     assertThat(JwtVerifier.keyViolation("MFkw").orElseThrow()).contains("is not a JSON Web Key");

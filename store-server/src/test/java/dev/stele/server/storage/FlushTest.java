@@ -22,7 +22,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** When a flush begins, and who is told. */
+/** Tests when a flush begins, and which listeners are notified. */
 final class FlushTest {
   private static final long MIB = 1 << 20;
   private static final int COMMANDS = 1_000;

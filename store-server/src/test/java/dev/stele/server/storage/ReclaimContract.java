@@ -65,7 +65,7 @@ abstract class ReclaimContract {
   }
 
   @Test
-  void changesThroughTheFloorAreNotShownAndWhatStoodThereIsFound() {
+  void changesUpToTheFloorAreHiddenAndTheStateAtTheFloorIsReadable() {
     write();
     writer.apply(new Compact(4));
     assertThat(store.reclaim(4, 100)).isFalse();
@@ -131,7 +131,7 @@ abstract class ReclaimContract {
   }
 
   @Test
-  void reclaimingStopsWhereItIsToldToBelowTheFloor() {
+  void reclaimingStopsAtTheGivenRevisionBelowTheFloor() {
     write();
     writer.apply(new Compact(6));
     assertThat(store.reclaim(3, 100)).isFalse();
@@ -146,7 +146,7 @@ abstract class ReclaimContract {
 
   /** The row at the floor may be as old as the store, and its change long deleted. */
   @Test
-  void whatStoodAtTheFloorIsCarriedByTheFirstChangeBehindIt() {
+  void firstChangeAfterTheFloorCarriesTheStateAtTheFloor() {
     writer.apply(put("desired/web", "old"), put("desired/gone", "x"), put("config/other", "o"));
     writer.apply(delete("desired/gone"));
     writer.pass(HistoryDistance.REVISIONS);
@@ -202,7 +202,7 @@ abstract class ReclaimContract {
   }
 
   @Test
-  void aSnapshotKeepsWhatIsReclaimedBehindItsBack() {
+  void snapshotKeepsConcurrentlyReclaimedRows() {
     write();
     writer.apply(new Compact(6));
     try (StateStore.Snapshot before = store.snapshot()) {
@@ -245,7 +245,7 @@ abstract class ReclaimContract {
   }
 
   @Test
-  void aCrashKeepsWhatWasFlushedOfReclaimingAndTheRestIsDoneAgain() {
+  void crashKeepsFlushedReclaimingAndRepeatsTheRest() {
     write();
     writer.apply(new Compact(6));
     assertThat(store.reclaim(3, 2)).isFalse();

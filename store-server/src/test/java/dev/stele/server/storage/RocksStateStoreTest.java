@@ -176,7 +176,7 @@ final class RocksStateStoreTest extends StateStoreContract {
   }
 
   @Test
-  void whatCouldNotBeWrittenIsStillRead() throws IOException {
+  void unwrittenRowsAreStillReadable() throws IOException {
     Files.move(directory.resolve("state"), directory.resolve("elsewhere"));
     writer.apply(put("desired/web", "1"));
     assertThatThrownBy(store::flush).isInstanceOf(StoreFault.class);

@@ -91,7 +91,7 @@ abstract class StateStoreContract {
   }
 
   @Test
-  void whatCallersMayDoIsKnownAtOnceAndAfterACrash() {
+  void permissionsAreVisibleImmediatelyAndAfterACrash() {
     Principal node = new Principal("n1", Principal.Kind.NODE, "");
     Principal alice = new Principal("alice", Principal.Kind.CLIENT, "");
     writer.apply(new FormCluster(new ClusterIdentity("c", 0), 3, new TreeMap<>()));
@@ -112,7 +112,7 @@ abstract class StateStoreContract {
   }
 
   @Test
-  void whatUsersHadOfTheKindOfPermissionsIsNone() {
+  void olderUserFactsOfThePermissionKindGrantNothing() {
     Principal node = new Principal("n1", Principal.Kind.NODE, "");
     Principal alice = new Principal("alice", Principal.Kind.CLIENT, "");
     KindPolicy policy =
@@ -203,7 +203,7 @@ abstract class StateStoreContract {
   }
 
   @Test
-  void aSnapshotStaysAsItWasWhileCommitsGoOn() {
+  void snapshotIsUnchangedByConcurrentCommits() {
     LogPosition entry = writer.apply(put("desired/web", "1"), put("desired/db", "1"));
     try (StateStore.Snapshot snapshot = store.snapshot()) {
       writer.apply(put("desired/web", "2"), put("desired/new", "2"));
@@ -220,7 +220,7 @@ abstract class StateStoreContract {
   }
 
   @Test
-  void aListIsPagedAtOneRevisionWhileCommitsGoOn() {
+  void listIsPagedAtOneRevisionDuringCommits() {
     for (String name : List.of("a", "b", "c", "d", "e")) {
       writer.apply(put("desired/" + name, "old"));
     }
@@ -313,7 +313,7 @@ abstract class StateStoreContract {
   }
 
   @Test
-  void whatStandsBesideLeasesIsKeptAndTakenAwayWithTheEntry() {
+  void leaseStateIsStoredAndRemovedWithTheEntry() {
     LeaseState leaseState = new LeaseState(2, OptionalLong.of(90_000));
     LeaseState other = new LeaseState(1, OptionalLong.empty());
     commitBeside(
@@ -389,7 +389,7 @@ abstract class StateStoreContract {
   }
 
   @Test
-  void aCrashKeepsWhatWasFlushedAndLosesTheRest() {
+  void crashKeepsOnlyFlushedData() {
     writer.apply(put("desired/web", "1"), put("desired/db", "1"));
     LogPosition flushed =
         writer.apply(
@@ -423,7 +423,7 @@ abstract class StateStoreContract {
   }
 
   @Test
-  void whatIsClosedRefusesEveryCall() {
+  void closedStoreRejectsEveryCall() {
     writer.apply(put("desired/web", "1"));
     View latest = store.latest();
     StateStore.Snapshot snapshot = store.snapshot();
@@ -478,7 +478,7 @@ abstract class StateStoreContract {
   }
 
   @Test
-  void sizeGrowsWithWhatIsStored() {
+  void sizeGrowsWithTheStoredData() {
     long before = store.sizeBytes();
     String body = "x".repeat(10_000);
     for (int i = 0; i < 300; i++) {

@@ -163,7 +163,7 @@ final class CatchUpTest {
 
   @Tag("long")
   @Test
-  void writesGoOnAndAWatchMissesNothing() throws InterruptedException {
+  void writesContinueAndAWatchMissesNothing() throws InterruptedException {
     int leader = cluster.awaitLeader(SOON);
     int away = leaveBehind(leader);
     long from = cluster.node(away).revision() + 1;

@@ -50,7 +50,7 @@ final class ClusterChangeTest {
   }
 
   @Test
-  void aNodeThatWasRemovedWhileItWasDownSaysSo() throws InterruptedException {
+  void nodeRemovedWhileDownReportsItsRemoval() throws InterruptedException {
     try (LocalCluster cluster = LocalCluster.start(3)) {
       int away = (cluster.awaitLeader(PATIENCE) + 1) % 3;
       // Nothing of its store is on the disk yet, not even the identity of the cluster.

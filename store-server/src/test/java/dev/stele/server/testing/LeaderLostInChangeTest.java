@@ -79,7 +79,7 @@ final class LeaderLostInChangeTest {
   @RepeatedTest(5)
   void againAndAgain() throws InterruptedException {
     beforeAnybodyElseHasTheFirstEntry();
-    whenAllHaveTheFirstEntryAndNobodyElseTheSecond();
+    firstEntryIsOnAllNodesAndTheSecondOnlyOnTheLeader();
     whenAllButTheLearnerHaveTheFirstEntry();
     whenOneOtherHasTheSecondEntry();
   }
@@ -90,7 +90,7 @@ final class LeaderLostInChangeTest {
   }
 
   @Test
-  void whenAllHaveTheFirstEntryAndNobodyElseTheSecond() throws InterruptedException {
+  void firstEntryIsOnAllNodesAndTheSecondOnlyOnTheLeader() throws InterruptedException {
     loseLeader(ALL_BUT_THE_SECOND, 3);
   }
 

@@ -83,7 +83,7 @@ final class LeaseFaultsTest {
 
   @Test
   @Tag("long")
-  void aLeaseThatIsRenewedOutlivesALeaderThatIsCutOffAndNobodyElseGetsIt() throws Exception {
+  void renewedLeaseSurvivesAPartitionedLeader() throws Exception {
     int old = STORE.leader();
     int other = (old + 1) % 3;
     long token = leases.get(old).acquire("cut", "a", TTL_MILLIS);
@@ -103,8 +103,7 @@ final class LeaseFaultsTest {
   }
 
   @Test
-  void aHolderWhoReachesOnlyALeaderThatIsCutOffIsNotRenewedAndAnotherGetsItAfterTheTtl()
-      throws Exception {
+  void holderBehindAPartitionedLeaderLosesItsLeaseAfterTheTtl() throws Exception {
     int old = STORE.leader();
     int other = (old + 1) % 3;
     long token = leases.get(old).acquire("alone", "a", TTL_MILLIS);
@@ -122,8 +121,7 @@ final class LeaseFaultsTest {
   }
 
   @Test
-  void aHolderWhoReachesOneFollowerKeepsItsLeaseOverAFailoverButNotOverAPartition()
-      throws Exception {
+  void holderAtOneFollowerKeepsItsLeaseThroughFailoverButNotPartition() throws Exception {
     int old = STORE.leader();
     int follower = (old + 1) % 3;
     long token = leases.get(follower).acquire("tunnel", "a", TTL_MILLIS);
@@ -170,7 +168,7 @@ final class LeaseFaultsTest {
   }
 
   @Test
-  void aLeaseThatNobodyRenewsIsNotGivenAwayBeforeItsTtlWhoeverLeads() throws Exception {
+  void unrenewedLeaseLastsItsTtlUnderAnyLeader() throws Exception {
     int old = STORE.leader();
     int other = (old + 1) % 3;
     long token = leases.get(old).acquire("orphan", "a", TTL_MILLIS);
@@ -269,7 +267,7 @@ final class LeaseFaultsTest {
   }
 
   @Test
-  void aLeaderThatIsStoppedSendsWhoWaitsToTheNext() throws Exception {
+  void stoppingLeaderRedirectsWaitersToItsSuccessor() throws Exception {
     int old = STORE.leader();
     long token = leases.get(old).acquire("stopped", "a", TTL_MILLIS);
     try (Holder holder = new Holder(leases, old, "stopped", token)) {

@@ -153,8 +153,7 @@ final class LeasesAtEveryNodeTest {
   }
 
   @Test
-  void waitersHaveTheirTurnsInTheOrderOfTheirArrivalEachInTheRevisionBehindTheLast()
-      throws Exception {
+  void waitersAcquireInArrivalOrderInConsecutiveRevisions() throws Exception {
     int count = 24;
     long token = leases.get(0).acquire("line", "first", LONG_TTL_MILLIS);
     List<ListenableFuture<AcquireLeaseResponse>> waiting = new ArrayList<>();
@@ -174,7 +173,7 @@ final class LeasesAtEveryNodeTest {
   }
 
   @Test
-  void whoGoesAwayLeavesTheLineToTheOthers() throws Exception {
+  void departedWaiterIsRemovedFromTheQueue() throws Exception {
     long token = leases.get(0).acquire("left", "a", LONG_TTL_MILLIS);
     ListenableFuture<AcquireLeaseResponse> first =
         leases.get(1).await(RawLeases.request("left", "b", LONG_TTL_MILLIS));
@@ -190,7 +189,7 @@ final class LeasesAtEveryNodeTest {
   }
 
   @Test
-  void aWaitThatIsTooShortEndsWithWhoHoldsIt() {
+  void waitTimeoutNamesTheHolder() {
     leases.get(0).acquire("patience", "a", LONG_TTL_MILLIS);
     long beganNanos = System.nanoTime();
     assertThat(
@@ -208,7 +207,7 @@ final class LeasesAtEveryNodeTest {
   }
 
   @Test
-  void aLeaseThatNobodyRenewsIsGoneByTheBoundAndNotBefore() throws Exception {
+  void unrenewedLeaseExpiresWithinTheBoundAndNotEarly() throws Exception {
     long ttlMillis = 4_000;
     long token = leases.get(0).acquire("forgotten", "a", ttlMillis);
     await().pollDelay(Duration.ofMillis(500)).until(() -> true);
@@ -238,7 +237,7 @@ final class LeasesAtEveryNodeTest {
   }
 
   @Test
-  void whatIsGuardedByOrBoundToALeaseThatIsNotThereIsRefused() {
+  void rejectsWritesGuardedByOrBoundToAMissingLease() {
     assertThat(refusal(() -> putGuarded(0, "config/none", "never", 1))).isEqualTo("FENCED");
     StatusRuntimeException refused =
         catchThrowableOfType(
@@ -248,7 +247,7 @@ final class LeasesAtEveryNodeTest {
   }
 
   @Test
-  void whatIsBoundFollowsItsKindsPolicyInTheRevisionOfTheLeasesEnd()
+  void boundFactsFollowTheirPolicyInTheRevisionThatEndsTheLease()
       throws InvalidProtocolBufferException {
     long token = leases.get(0).acquire("bound", "a", LONG_TTL_MILLIS);
     putBound(
@@ -301,7 +300,7 @@ final class LeasesAtEveryNodeTest {
   }
 
   @Test
-  void aHandOverLeavesWhatIsBoundWhereItIs() {
+  void handOverKeepsBoundFacts() {
     long token = leases.get(0).acquire("kept", "a", LONG_TTL_MILLIS);
     putBound("config/kept", body("x"), "kept", token);
     long next = leases.get(1).handOver("kept", token, "b").getToken();

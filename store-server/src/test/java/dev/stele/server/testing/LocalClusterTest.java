@@ -49,7 +49,7 @@ final class LocalClusterTest {
   }
 
   @Test
-  void whatOneNodeTookEveryNodeTellsAtOnce() {
+  void writeAtOneNodeIsImmediatelyReadableAtAll() {
     for (int writer = 0; writer < 3; writer++) {
       String key = "config/at-once/" + writer;
       for (int round = 0; round < 20; round++) {
@@ -90,7 +90,7 @@ final class LocalClusterTest {
   }
 
   @Test
-  void everyAnswerTellsWhoAnsweredAndWhoLeads() throws InterruptedException {
+  void everyResponseNamesTheNodeAndTheLeader() throws InterruptedException {
     int leader = cluster.awaitLeader(Duration.ofSeconds(10));
     for (int node = 0; node < 3; node++) {
       PutResponse put = CLIENTS.get(node).put("config/header", "x");
@@ -159,7 +159,7 @@ final class LocalClusterTest {
   }
 
   @Test
-  void historyHasWhatADeleteTookAway() {
+  void historyKeepsDeletedFacts() {
     for (int node = 0; node < 3; node++) {
       String key = "config/history/" + node;
       RawClient client = CLIENTS.get(node);

@@ -57,7 +57,7 @@ final class NewcomerProofTest {
   }
 
   @Test
-  void aStrangerAtTheNamedAddressIsNotToldTheSecret() throws IOException {
+  void strangerAtTheNamedAddressDoesNotLearnTheSecret() throws IOException {
     List<String> heard = new CopyOnWriteArrayList<>();
     Server stranger =
         NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))

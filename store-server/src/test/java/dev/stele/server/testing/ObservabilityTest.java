@@ -216,7 +216,7 @@ final class ObservabilityTest {
   }
 
   @Test
-  void everyAlertLooksAtSomethingThatThereIsAndTellsWhatToDo() throws IOException {
+  void everyAlertUsesExistingMetricsAndNamesAnAction() throws IOException {
     Set<String> names = new HashSet<>();
     for (Map<?, ?> rule : rules()) {
       String name = (String) rule.get("alert");

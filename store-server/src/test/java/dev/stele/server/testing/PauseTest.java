@@ -50,7 +50,7 @@ final class PauseTest {
   }
 
   @Test
-  void aPausedLeaderIsReplacedAndAnswersNobodyUntilItGoesOnAndThenNothingStale()
+  void pausedLeaderIsReplacedAndServesNothingStaleAfterResuming()
       throws InterruptedException, ExecutionException, TimeoutException {
     int old = STORE.leader();
     putUntilTaken(old, "config/paused", "old");
@@ -100,7 +100,7 @@ final class PauseTest {
   }
 
   @Test
-  void aPausedFollowerLearnsNothingAndCatchesUpWhenItGoesOn() throws InterruptedException {
+  void pausedFollowerCatchesUpAfterResuming() throws InterruptedException {
     int leader = STORE.leader();
     int follower = (leader + 1) % 3;
     long before = putUntilTaken(follower, "config/behind", "0");
@@ -118,7 +118,7 @@ final class PauseTest {
   }
 
   @Test
-  void withoutAMajorityThatGoesOnNothingIsWritten() throws InterruptedException {
+  void writesFailWhileAMajorityIsPaused() throws InterruptedException {
     int leader = STORE.leader();
     STORE.pause((leader + 1) % 3);
     STORE.pause((leader + 2) % 3);

@@ -105,7 +105,7 @@ final class SecuredClusterTest {
   }
 
   @Test
-  void eachNodeKnowsWhoMadeAChange() throws Exception {
+  void everyNodeRecordsTheAuthorOfAChange() throws Exception {
     try (LocalCluster cluster = LocalCluster.start(3, Map.of("tls.mode", "require"))) {
       int leader = cluster.awaitLeader(PATIENCE);
       put(cluster, leader, cluster.client("alice"));

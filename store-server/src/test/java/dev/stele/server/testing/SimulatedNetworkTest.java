@@ -23,7 +23,7 @@ final class SimulatedNetworkTest {
   }
 
   @Test
-  void stepsPassAtOnceWhileNobodyIsPaused() {
+  void stepsPassImmediatelyWhileNoNodeIsPaused() {
     lane("a", "b").execute(() -> done.add(1));
     assertThat(done).containsExactly(1);
     assertThat(network.held()).isZero();

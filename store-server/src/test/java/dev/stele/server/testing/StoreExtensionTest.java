@@ -127,7 +127,7 @@ final class StoreExtensionTest {
   @ExtendWith(StoreExtension.class)
   final class OnAClass {
     @Test
-    void parametersAreWhatTheyAreCalled(
+    void parametersMatchTheirNames(
         LocalCluster cluster, StoreExtension store, @Endpoints String endpoints) {
       assertThat(store.cluster()).isSameAs(cluster);
       assertThat(cluster.size()).isEqualTo(StoreExtension.DEFAULT_NODES);

@@ -61,7 +61,7 @@ final class WatchAtEveryNodeTest {
   }
 
   @Test
-  void aNodeThatLagsWaitsUntilItHasWhatTheWatchBeginsWith() throws InterruptedException {
+  void laggingNodeWaitsForTheStartRevisionOfAWatch() throws InterruptedException {
     int leader = STORE.leader();
     int follower = (leader + 1) % 3;
     clients.get(follower).put("config/lag", "0");

@@ -139,7 +139,7 @@ final class EventBufferTest {
   }
 
   @Test
-  void readersFindARevisionWholeOrNotAtAllWhileTheWriterGoesOn() {
+  void readersSeeWholeRevisionsDuringWrites() {
     EventBuffer buffer = new EventBuffer(16, 1 << 20);
     int last = 200_000;
     CompletableFuture<Integer> reader =

@@ -376,7 +376,7 @@ final class WatchManagerTest {
   }
 
   @Test
-  void aNamedWatcherReportsWhatItWasSentAndNoMore() {
+  void namedWatcherReportsAtMostItsDeliveredRevision() {
     List<String> kept = new ArrayList<>();
     node.named =
         (name, selector) ->

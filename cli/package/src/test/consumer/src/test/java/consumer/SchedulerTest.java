@@ -15,7 +15,7 @@ final class SchedulerTest {
   @RegisterExtension static final StoreExtension STORE = StoreExtension.nodes(3).build();
 
   @Test
-  void whatWasWrittenSurvivesTheLeader() throws Exception {
+  void writesSurviveLeaderFailure() throws Exception {
     try (StoreClient store = StoreClient.connect(STORE.endpoints())) {
       Fact<DesiredState> web =
           store.facts().put(Keys.desired("prod/web"), DesiredState.replicas(3)).join();

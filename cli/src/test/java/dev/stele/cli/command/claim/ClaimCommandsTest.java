@@ -46,7 +46,7 @@ final class ClaimCommandsTest {
   }
 
   @Test
-  void aPoolWithoutAnIdleClaimIsARefusalThatSaysSo() {
+  void reportsAPoolWithoutIdleClaims() {
     cli.store.fail(new PoolExhaustedException("none is idle", "pool", Duration.ofSeconds(1)));
     Result result = cli.run("claim", "next", "shards", "--lease", "member/a:41");
     assertThat(result.code()).isEqualTo(1);
@@ -139,7 +139,7 @@ final class ClaimCommandsTest {
   }
 
   @Test
-  void aListCountsWhatItShows() {
+  void listCountsTheListedClaims() {
     poolOfFour();
     assertThat(cli.run("claim", "list", "shards").out())
         .isEqualTo(
@@ -156,7 +156,7 @@ final class ClaimCommandsTest {
   }
 
   @Test
-  void aListShowsOnlyWhatIsAskedFor() {
+  void listAppliesItsFilters() {
     poolOfFour();
     assertThat(cli.run("claim", "list", "shards", "--owner", "n1", "--state", "owned").out())
         .contains("\nb ")

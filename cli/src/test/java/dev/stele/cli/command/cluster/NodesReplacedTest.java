@@ -15,7 +15,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Every node of a cluster is replaced by the command, and a client goes on all the while. */
+/** The command replaces every node of a cluster, while a client keeps working. */
 final class NodesReplacedTest {
   @Test
   @Tag("long")

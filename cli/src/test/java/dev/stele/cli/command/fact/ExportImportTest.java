@@ -161,7 +161,7 @@ final class ExportImportTest {
   }
 
   @Test
-  void whatListShowsIsWrittenBackUnchangedByTxnPutAndImport() throws Exception {
+  void listOutputRoundTripsThroughTxnPutAndImport() throws Exception {
     for (String type : List.of("json", "bytes")) {
       String kind = "shown-" + type;
       ok(target, "", "kind set " + kind + " --type " + type);

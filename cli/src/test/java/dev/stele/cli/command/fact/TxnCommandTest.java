@@ -156,7 +156,7 @@ final class TxnCommandTest {
     assertThat(shown.code()).isZero();
   }
 
-  /** What the store answers to each step; a fact stands at revision 7. */
+  /** The store's response to each step; a fact exists at revision 7. */
   private String compareWithSpacedJson(Object... answers) {
     var fact = ScriptedStore.fact("deploys/a", "{ \"v\": 1 }".getBytes(StandardCharsets.UTF_8));
     for (Object answer : answers) {

@@ -189,7 +189,7 @@ final class WatchCommandTest {
   }
 
   @Test
-  void aNamedWatcherReportsWhatItHasPrinted() {
+  void namedWatcherReportsItsPrintedRevision() {
     cli.store.watch(
         listener -> {
           live(listener);

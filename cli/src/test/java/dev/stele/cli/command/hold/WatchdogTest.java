@@ -29,7 +29,7 @@ final class WatchdogTest {
   private static final Duration GRACE = Duration.ofMillis(500);
   private static final Duration WARNING = Duration.ofMillis(100);
 
-  /** From the first deadline that is told, with which the command starts, until it may be ended. */
+  /** From the first reported deadline, with which the command starts, until it may be stopped. */
   private static final Duration ONCE_IT_RUNS = Duration.ofSeconds(3);
 
   /** Ignores SIGTERM, and has a child that does too; notes the pids of both. */

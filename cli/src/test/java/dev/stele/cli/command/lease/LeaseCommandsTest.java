@@ -132,7 +132,7 @@ final class LeaseCommandsTest {
   }
 
   @Test
-  void aLeaseThatNobodyHoldsIsNotFound() {
+  void unheldLeaseIsNotFound() {
     cli.store.answer(Optional.empty());
     Result result = cli.run("lease", "show", "a");
     assertThat(result.code()).isEqualTo(1);

@@ -188,7 +188,7 @@ final class ReplicaRunCommandTest {
   }
 
   @Test
-  void aRunThatBeginsWithTheCacheShowsWhatTheStoreHasNow() throws Exception {
+  void runFromCacheCatchesUpWithTheStore() throws Exception {
     String[] args = {"--to-file", "facts.json", "--cache", "cache", "--selector", "desired/"};
     try (LocalCluster cluster = LocalCluster.start(1);
         StoreClient store = PatientClient.connect(cluster)) {

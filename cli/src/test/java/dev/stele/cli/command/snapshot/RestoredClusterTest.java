@@ -195,7 +195,7 @@ final class RestoredClusterTest {
   }
 
   @Test
-  void leasesAreGoneAndWhatWasBoundFollowedItsPolicy() {
+  void leasesAreDroppedAndBoundFactsFollowTheirPolicy() {
     assertThat(fresh.leases().get("controllers/web").join()).isEmpty();
     assertThat(fresh.leases().get("controllers/other").join()).isEmpty();
     assertThat(fresh.leases().get("member/node7").join()).isEmpty();
@@ -221,7 +221,7 @@ final class RestoredClusterTest {
   }
 
   @Test
-  void whatWasCanBeReadAsOfTheFloorAndNotBefore() {
+  void historyIsReadableAtTheFloorButNotBefore() {
     fresh.facts().put(Keys.desired("prod/app-7"), DesiredState.replicas(70)).join();
     assertThat(replicas(fresh, "prod/app-7", ReadMode.at(FLOOR))).isEqualTo(7);
     assertThatThrownBy(() -> replicas(fresh, "prod/app-7", ReadMode.at(FLOOR - 1)))
@@ -243,7 +243,7 @@ final class RestoredClusterTest {
   }
 
   @Test
-  void aClientFromBeforeIsToldOfTheEpochWhateverItAsks() {
+  void everyCallOfAClientFromBeforeTheRestoreReportsTheNewEpoch() {
     LeaseRef lease = oldLeases.get(0);
     assertWrongEpoch(old.facts().get(WEB));
     assertWrongEpoch(old.facts().get(WEB, ReadMode.local()));

@@ -30,7 +30,7 @@ import software.amazon.awssdk.http.SdkHttpService;
 import software.amazon.awssdk.http.apache5.Apache5SdkHttpService;
 import software.amazon.awssdk.http.urlconnection.UrlConnectionSdkHttpService;
 
-/** What stores do that are not Amazon's, and what the SDK is told about them. */
+/** The behavior of object stores other than Amazon's, and the SDK's configuration for them. */
 @Timeout(60)
 final class OtherStoresTest {
   private static final PublishedSnapshot SNAPSHOT = PublishedSnapshot.of(SampleSnapshots.header(7));

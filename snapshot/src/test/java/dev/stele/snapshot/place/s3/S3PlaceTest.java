@@ -122,7 +122,7 @@ final class S3PlaceTest {
   }
 
   @Test
-  void whatIsPublishedIsListedReadAndDeleted() throws IOException {
+  void publishedSnapshotsCanBeListedReadAndDeleted() throws IOException {
     assertThat(place.list()).isEmpty();
     assertThat(place.latest()).isEmpty();
     publish(1, 12, 7);
@@ -208,7 +208,7 @@ final class S3PlaceTest {
   }
 
   @Test
-  void aStoreThatFailsAltogetherIsToldAndGivesNothing() throws IOException {
+  void reportsAnUnavailableStore() throws IOException {
     publish(1);
     proxy.fail("");
     assertThat(fetched(spoiled)).isEmpty();

@@ -18,7 +18,7 @@ class WebControllerTest {
   @Autowired StoreClient store;
 
   @Test
-  void itWritesTheReplicaCount() {
+  void writesTheReplicaCount() {
     store.facts().put(Keys.desired("prod/web"), DesiredState.replicas(3)).join();
     await()
         .atMost(Duration.ofSeconds(60))

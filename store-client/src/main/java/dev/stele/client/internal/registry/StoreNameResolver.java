@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Gives a gRPC channel the endpoints of one service, by watching them in the store. While the store
- * is away, the channel keeps the endpoints that it has.
+ * is unavailable, the channel keeps its endpoints.
  *
  * <p>Endpoints of weight 0 get no calls. Other weights are left to load balancers that look at more
  * than addresses.

@@ -79,7 +79,7 @@ final class KeyQueueTest {
   }
 
   @Test
-  void whateverHappensEachKeyIsServedAfterItsLastAddition() {
+  void eachKeyIsAlwaysServedAfterItsLastAddition() {
     Random random = new Random(7);
     KeyQueue<Integer> queue = new KeyQueue<>();
     Map<Integer, Long> due = new HashMap<>();

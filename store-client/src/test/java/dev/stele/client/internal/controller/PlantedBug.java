@@ -30,7 +30,7 @@ public enum PlantedBug {
   UNKNOWN_REPEATED,
   /** An effect is recorded once it has happened. */
   RECORDED_AFTER_THE_ACT,
-  /** Where nobody can say what watchers have applied, a rollout goes on. */
+  /** A rollout continues although the watchers' progress is unknown. */
   NO_REPORT_FOR_A_YES,
   /** A rollout ignores a watcher whose earliest open refusal is older than the ring's body. */
   EARLIER_REFUSAL_HIDES_THIS_ONE,

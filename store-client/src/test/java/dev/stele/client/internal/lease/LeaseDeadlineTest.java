@@ -27,7 +27,7 @@ final class LeaseDeadlineTest {
   }
 
   @Test
-  void itIsHeldThenInDoubtThenLostToTheNanosecond() {
+  void changesFromHeldToInDoubtToLostAtExactTimes() {
     time.passMillis(6_666);
     assertThat(deadline.status().state()).isEqualTo(LeaseState.HELD);
     time.passMillis(1);

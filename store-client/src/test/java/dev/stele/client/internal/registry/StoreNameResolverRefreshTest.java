@@ -25,7 +25,7 @@ import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What a channel is told when gRPC asks again, with a store and a name server made up here. */
+/** The addresses that a channel gets when gRPC refreshes, with a fake store and name server. */
 final class StoreNameResolverRefreshTest {
   private final Map<String, String> hosts = new HashMap<>();
   private final List<ServiceListener> followers = new ArrayList<>();

@@ -82,7 +82,7 @@ final class SelectionTest {
   }
 
   @Test
-  void twoSelectionsAreToldApart() {
+  void distinguishesTwoSelections() {
     assertThat(new Selection(Selector.prefix("a")).id())
         .isEqualTo(new Selection(Selector.range("a", "b")).id())
         .isNotEqualTo(new Selection(Selector.range("a", "c")).id());

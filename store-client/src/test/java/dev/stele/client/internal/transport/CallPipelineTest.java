@@ -28,7 +28,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
-/** What leaves together, what each call is told, and what is left behind. */
+/** Tests batching, the outcome of each call, and cleanup. */
 final class CallPipelineTest {
   private static final ResponseHeader BY_A = ResponseHeader.newBuilder().setMember("a").build();
 

@@ -16,7 +16,7 @@ import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A put that keeps what it is told. */
+/** A put that records its outcome. */
 class RecordedCall extends OutgoingCall<PutRequest, PutResponse> {
   private final RequestHeader header;
   final List<String> told = new ArrayList<>();

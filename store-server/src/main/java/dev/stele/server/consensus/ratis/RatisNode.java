@@ -283,7 +283,7 @@ public final class RatisNode implements EntryLog {
     return new RaftLogFeed(settings.clusterName(), division, after, holds, this::wantCommits);
   }
 
-  /** Who belongs to the cluster. */
+  /** The members of the cluster. */
   public ClusterConfiguration cluster() {
     return cluster;
   }

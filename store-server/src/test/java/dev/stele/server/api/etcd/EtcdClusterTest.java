@@ -206,7 +206,7 @@ final class EtcdClusterTest {
   }
 
   @Test
-  void theDatabaseSizeIsWhatTheQuotaLimits() {
+  void databaseSizeIsTheSizeThatTheQuotaLimits() {
     EtcdStubs node = nodes.get(0);
     Runnable rewrite = () -> node.kv().put(put("rewritten", "v".repeat(100_000)).build());
     despiteElections(rewrite);

@@ -74,7 +74,7 @@ final class EtcdTenantsTest {
   }
 
   @Test
-  void aTenantCannotReadWatchOrRevokeWhatAnotherOwns() throws Exception {
+  void tenantCannotReadWatchOrRevokeAnotherTenantsData() throws Exception {
     try (EtcdCaller acme = tenant("acme", "");
         EtcdCaller beta = tenant("beta", "");
         var watches = beta.watch();

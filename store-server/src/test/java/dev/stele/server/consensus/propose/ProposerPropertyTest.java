@@ -78,7 +78,7 @@ final class ProposerPropertyTest {
       }
       made.forEach(proposals::putAll);
       raft.join();
-      // Each caller is told what its own command came to.
+      // Each caller gets the result of its own command.
       proposals.forEach(
           (future, key) -> {
             Proposal proposal = future.join();

@@ -236,7 +236,7 @@ final class RaftLogCheckerTest {
     }
   }
 
-  /** Ratis by itself reads this as a closed file with fewer entries, and goes on. */
+  /** Ratis alone reads this as a closed file with fewer entries, and continues. */
   @Test
   void aClosedFileThatLacksItsLastEntryIsRefused() throws IOException {
     Written log = files.closed(0, 100, 700, 300);
@@ -292,14 +292,14 @@ final class RaftLogCheckerTest {
   }
 
   @Test
-  void aLogThatBeginsAfterWhatTheStoreHasIsRefused() throws IOException {
+  void rejectsALogThatBeginsAfterTheAppliedIndex() throws IOException {
     files.open(5, 10);
     check(4);
     refused(3).hasMessageContaining("it starts at entry 5");
   }
 
   @Test
-  void aLogThatEndsBeforeWhatTheStoreHasIsRefused() throws IOException {
+  void rejectsALogThatEndsBeforeTheAppliedIndex() throws IOException {
     files.open(0, 10, 10);
     check(1);
     refused(2).hasMessageContaining("it ends at entry 1, but the store has applied entry 2");

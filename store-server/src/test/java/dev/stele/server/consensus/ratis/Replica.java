@@ -80,7 +80,7 @@ public final class Replica {
     return last.equals(TermIndex.INITIAL_VALUE) ? 0 : last.getIndex() + 1;
   }
 
-  /** The index up to which Ratis is told that there is a snapshot; -1 when there is none. */
+  /** The snapshot index that is reported to Ratis; -1 if there is none. */
   public long snapshotIndex() {
     return machine.takeSnapshot();
   }

@@ -47,7 +47,7 @@ final class LeaderConfirmationsTest {
   }
 
   @Test
-  void aLeaderIsConfirmedOnceItHasAppliedWhatWasCommitted() {
+  void leaderIsConfirmedOnceItHasAppliedAllCommittedEntries() {
     leadAlone();
     applied.advanced(new LogPosition(5, 39), 1);
     CompletableFuture<Confirmation> confirmed = confirm();

@@ -117,7 +117,7 @@ final class LeadershipConfirmerTest {
   }
 
   @Test
-  void aNodeThatDoesNotLeadSaysSoAtOnce() {
+  void nonLeaderFailsImmediately() {
     raft.ready = false;
     assertNot(confirm(), Reason.NOT_LEADER);
     assertThat(questions).isEmpty();

@@ -129,7 +129,7 @@ final class SimReads implements SimRaft.Observer {
     }
   }
 
-  /** The world does not stand still while a node thinks. */
+  /** The simulation continues while a node computes. */
   private void meanwhile(SimRaft.Node node) {
     if (!busy && random.nextInt(100) < interruptions) {
       busy = true;

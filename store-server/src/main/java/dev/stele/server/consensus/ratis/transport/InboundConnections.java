@@ -239,8 +239,8 @@ final class InboundConnections {
    * <p>Appends of the leader that this node already follows go to Ratis on the loop. They don't
    * block there, unless thousands of entries wait for the disk. All other appends may block: the
    * first one of a term writes the term, and may wait until an election of this node has ended.
-   * These run on another thread. All appends after them wait, whoever sent them, because Ratis
-   * takes one append at a time.
+   * These run on another thread. All later appends from any sender wait, because Ratis takes one
+   * append at a time.
    */
   static final class RaftRequestHandler {
     /**

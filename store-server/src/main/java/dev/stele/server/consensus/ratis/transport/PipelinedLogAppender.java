@@ -47,7 +47,7 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
   private static final long LONGEST_TICK_MILLIS = 50;
   private static final int TICKS_PER_ELECTION = 8;
 
-  /** How often a follower is told every node's commit index, at most. */
+  /** The minimum interval at which a follower gets every node's commit index. */
   private static final long COMMIT_INFOS_NANOS = 100_000_000;
 
   private final RaftTransport transport;

@@ -17,8 +17,8 @@ import org.apache.ratis.statemachine.StateMachine;
 import org.junit.jupiter.api.Test;
 
 /**
- * A leader whose log begins at entry 100, and a follower whose state ends at 99: each time it is
- * told to install something it says so.
+ * A leader whose log begins at entry 100, and a follower whose state ends at 99 and that reports
+ * each request to install a snapshot.
  */
 final class InstallLoopTest {
   private static final long START = 100;
@@ -46,7 +46,7 @@ final class InstallLoopTest {
   }
 
   @Test
-  void itIsToldOnce() {
+  void isReportedOnce() {
     assertThat(notices(() -> new InstallRule(START, END).isNeeded(next, installed, false)))
         .isEqualTo(1);
   }

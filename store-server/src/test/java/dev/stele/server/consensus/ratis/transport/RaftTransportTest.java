@@ -380,7 +380,7 @@ final class RaftTransportTest {
     RaftTransport n2 = started("n2", "secret", at2);
     assertThat(n1.requestVote(vote("n1", "n2", 7)).getTerm()).isEqualTo(7);
     assertThat(n2.requestVote(vote("n2", "n1", 8)).getTerm()).isEqualTo(8);
-    // Whoever only knows the secret is no node.
+    // The secret alone does not make a caller a node.
     assertThatThrownBy(() -> node("n2").read()).isInstanceOf(IOException.class);
   }
 

@@ -159,7 +159,7 @@ final class SimFollower implements AppendPipeline.Leading, AppendPipeline.Wire {
     }
     up = false;
     connection++;
-    // What the real link does: each call fails, then the end of the connection is told.
+    // Like the real link: each call fails, then the end of the connection is reported.
     List<AppendPipeline.Sent> lost = List.copyOf(open);
     open.clear();
     lost.forEach(pipeline::failed);
