@@ -125,7 +125,9 @@ final class RelayScaleIT {
     long beganNanos = System.nanoTime();
     Semaphore connecting = new Semaphore(CONNECTING);
     while (channels.size() < total) {
-      assertThat(connecting.tryAcquire(60, TimeUnit.SECONDS)).isTrue();
+      assertThat(connecting.tryAcquire(30, TimeUnit.SECONDS))
+          .as("%s connections, %s failed watches", channels.size(), failures)
+          .isTrue();
       ManagedChannel channel =
           NettyChannelBuilder.forTarget(relay).sslContext(tls).directExecutor().build();
       channels.add(channel);

@@ -209,7 +209,7 @@ final class NodeStarter {
         new RequestLayer(
             context,
             settings.readers(),
-            HEAP,
+            new HeapShares(HEAP.heapBytes(), config.relay().isOn()),
             config.log().slow(),
             tracer,
             new SupportInfo(EffectiveSettings.of(config), options.logLines()));

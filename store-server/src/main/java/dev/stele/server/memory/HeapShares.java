@@ -4,13 +4,19 @@ package dev.stele.server.memory;
 /**
  * Divides a heap among the parts of a node. The rest is for the idle node, for applying one large
  * entry, and for the garbage collector.
+ *
+ * @param relay a relay has no Raft log, and gives that memory to its clients
  */
-public record HeapShares(long heapBytes) {
+public record HeapShares(long heapBytes, boolean relay) {
   /** A smaller heap may not hold a full client pool beside the largest entry. */
   public static final long SAFE_HEAP_BYTES = 240L << 20;
 
   /** A larger cache gains little, and makes each garbage collection copy more. */
   private static final long CACHE_MAX_BYTES = 64L << 20;
+
+  public HeapShares(long heapBytes) {
+    this(heapBytes, false);
+  }
 
   public static HeapShares ofThisProcess() {
     return new HeapShares(Runtime.getRuntime().maxMemory());
@@ -18,7 +24,7 @@ public record HeapShares(long heapBytes) {
 
   /** Connections, calls and watches of clients. */
   public long clients() {
-    return heapBytes / 3;
+    return heapBytes / (relay ? 2 : 3);
   }
 
   /** Lease renewals and administration, once the clients' pool is full. */
