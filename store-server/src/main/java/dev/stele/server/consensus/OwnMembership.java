@@ -137,6 +137,10 @@ public final class OwnMembership {
   private synchronized boolean observe(Members now) {
     boolean settled = now.committed() && now.index() >= 0 && now.leaving().isEmpty();
     if (!settled) {
+      // A node that is removed soon after its addition may never see a settled configuration.
+      if (raft.cluster().removed().contains(self)) {
+        added.complete(null);
+      }
       return false;
     }
     if (now.index() > last.index()) {
@@ -181,7 +185,11 @@ public final class OwnMembership {
         answers.add(
             channels
                 .belonging(node, deadline)
-                .handle((answer, failure) -> failure == null && isWithoutThis(now, answer)));
+                .handle(
+                    (answer, failure) ->
+                        failure == null
+                            && isOwnCluster(answer)
+                            && confirmsRemoval(self, now, answer)));
       }
     }
     CompletableFuture<Void> unused =
@@ -203,14 +211,22 @@ public final class OwnMembership {
   }
 
   /**
-   * Whether a peer has a later configuration without this node. A node that stopped before its
-   * first flush does not know its cluster id. In that case it is enough that the peer is in the
-   * same Raft group.
+   * A node that stopped before its first flush does not know its cluster id. In that case it is
+   * enough that the peer is in the same Raft group.
    */
-  private boolean isWithoutThis(Members now, BelongingResponse answer) {
+  private boolean isOwnCluster(BelongingResponse answer) {
     Optional<String> cluster = raft.meta().identity().map(ClusterIdentity::clusterId);
-    return cluster.map(answer.getClusterId()::equals).orElse(true)
-        && answer.getConfigurationIndex() > now.index()
-        && !answer.getNodesList().stream().collect(Collectors.toSet()).contains(self);
+    return cluster.map(answer.getClusterId()::equals).orElse(true);
+  }
+
+  /**
+   * Whether a peer has committed a configuration without {@code self} that is no older than {@code
+   * own}. It may be the same one: a node can receive the entry that removes it, but never its
+   * commit.
+   */
+  static boolean confirmsRemoval(String self, Members own, BelongingResponse answer) {
+    return answer.getNodesCount() > 0
+        && answer.getConfigurationIndex() >= own.index()
+        && !answer.getNodesList().contains(self);
   }
 }
