@@ -54,12 +54,13 @@ public final class Connection {
    */
   private volatile @Nullable String caller;
 
-  /** Used only on the channel's event loop, like the next two fields. */
+  /** Used only on the channel's event loop, like the next three fields. */
   private boolean paused;
 
   private boolean held;
 
   private long owedNanos;
+  private FairScheduler.@Nullable Share share;
 
   private final AtomicBoolean closing = new AtomicBoolean();
 
@@ -99,7 +100,7 @@ public final class Connection {
   }
 
   /** Whether it is from another node of the cluster. */
-  boolean isOfNode() {
+  public boolean isOfNode() {
     return ofNode;
   }
 
@@ -232,6 +233,7 @@ public final class Connection {
     if (!ofNode) {
       ofNode = true;
       memory.assign(client.origin().name(), Account.Priority.PEER);
+      execute(this::exempt);
       if (channel.config().getRecvByteBufAllocator()
           instanceof MaxMessagesRecvByteBufAllocator reads) {
         reads.maxMessagesPerRead(TransportLimits.PEER_READS);
@@ -239,6 +241,12 @@ public final class Connection {
     }
     if (onProbation) {
       onProbation = false;
+    }
+  }
+
+  private void exempt() {
+    if (share != null) {
+      share.exempt();
     }
   }
 
@@ -252,24 +260,32 @@ public final class Connection {
       return;
     }
     try {
-      channel.eventLoop().execute(task);
+      channel.eventLoop().execute(inTurn(task));
     } catch (RejectedExecutionException e) {
       // The event loop has just stopped.
       task.run();
     }
   }
 
-  /**
-   * As {@link #execute}, but the loop first polls its sockets. For work that frees the memory which
-   * more of the same waits for: as plain tasks, such a chain would starve the other connections.
-   */
-  public void executeAfterIo(Runnable task) {
-    execute(
-        () -> {
-          if (schedule(task, 0) == null) {
-            task.run();
-          }
-        });
+  /** Wraps a task for the event loop, so that it waits for this connection's turn. */
+  public Runnable inTurn(Runnable task) {
+    return () -> {
+      if (share == null) {
+        task.run();
+      } else {
+        share.runTask(task);
+      }
+    };
+  }
+
+  /** Whether it has work that waits for its turn. Call on the event loop. */
+  public boolean isWaiting() {
+    return share != null && share.isWaiting();
+  }
+
+  /** Runs on the event loop, once the channel is registered. */
+  void registered() {
+    share = FairIoHandler.schedule(channel);
   }
 
   /** Runs {@code task} on the event loop later. Null if that has stopped. */

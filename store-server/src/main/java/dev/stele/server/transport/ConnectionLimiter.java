@@ -247,6 +247,11 @@ public final class ConnectionLimiter {
     }
 
     @Override
+    public void handlerAdded(ChannelHandlerContext context) {
+      connection.registered();
+    }
+
+    @Override
     public void channelRead(ChannelHandlerContext context, Object message) {
       if (message instanceof ByteBuf bytes) {
         connection.stats().received(bytes.readableBytes());

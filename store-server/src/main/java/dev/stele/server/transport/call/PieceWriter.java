@@ -130,11 +130,7 @@ final class PieceWriter {
     control
         .memory()
         .reserve(
-            control.responsePurpose(),
-            cost,
-            memoryWait,
-            control.connection()::executeAfterIo,
-            this::load);
+            control.responsePurpose(), cost, memoryWait, control.connection()::execute, this::load);
   }
 
   private void load(@Nullable Reservation granted) {

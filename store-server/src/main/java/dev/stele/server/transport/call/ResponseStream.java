@@ -103,11 +103,7 @@ public final class ResponseStream {
       awaitsMemory = true;
       memory()
           .reserve(
-              control.responsePurpose(),
-              cost,
-              Deadlines.MAX,
-              connection()::executeAfterIo,
-              this::resume);
+              control.responsePurpose(), cost, Deadlines.MAX, connection()::execute, this::resume);
     }
     return reserved;
   }

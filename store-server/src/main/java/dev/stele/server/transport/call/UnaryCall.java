@@ -331,7 +331,7 @@ public final class UnaryCall<Q extends Message, R extends Message>
               Purpose.RESPONSE,
               cost,
               call.memoryWait(),
-              control.connection()::executeAfterIo,
+              control.connection()::execute,
               granted -> {
                 if (granted == null) {
                   refuse(Failure.noMemory(control.memory()));

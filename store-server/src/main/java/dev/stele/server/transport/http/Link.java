@@ -51,18 +51,27 @@ final class Link {
    */
   void execute(Runnable task) {
     try {
-      channel.eventLoop().execute(task);
+      channel.eventLoop().execute(connection.inTurn(task));
     } catch (RejectedExecutionException stopped) {
       // See above.
     }
   }
 
-  /** Runs {@code check} regularly while the connection is open. */
+  /**
+   * Runs {@code check} regularly while the connection is open, unless it waits for its turn: then
+   * the node is slow, not the client.
+   */
   ScheduledFuture<?> every(Runnable check) {
+    Runnable unlessWaiting =
+        () -> {
+          if (!connection.isWaiting()) {
+            check.run();
+          }
+        };
     ScheduledFuture<?> timer =
         channel
             .eventLoop()
-            .scheduleWithFixedDelay(check, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+            .scheduleWithFixedDelay(unlessWaiting, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
     ChannelFuture unused = channel.closeFuture().addListener(closed -> timer.cancel(false));
     return timer;
   }

@@ -183,7 +183,13 @@ final class RequestReader {
 
   /** Delivers what has arrived and was asked for. */
   void drain() {
+    long before = receivedBytes;
     for (Chunk chunk = unread.peek(); chunk != null; chunk = unread.peek()) {
+      if (receivedBytes - before >= TransportLimits.FIRST_WINDOW_BYTES) {
+        // A whole window of small requests would hold the event loop for too long.
+        exchange.link.execute(this::drain);
+        return;
+      }
       read(chunk.bytes());
       if (chunk.bytes().isReadable()) {
         return;
@@ -275,7 +281,7 @@ final class RequestReader {
         Purpose.REQUEST,
         more,
         receiver.memoryWait(),
-        exchange.link.connection::executeAfterIo,
+        exchange.link.connection::execute,
         granted -> {
           paused = false;
           if (granted != null && isOpen()) {
@@ -309,7 +315,7 @@ final class RequestReader {
     CompletableFuture<byte[]> unused =
         message.whenComplete(
             (bytes, thrown) ->
-                exchange.link.connection.executeAfterIo(
+                exchange.link.connection.execute(
                     () -> {
                       paused = false;
                       converted(framed, message);

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.transport;
+
+import dev.stele.server.port.Ticker;
+import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.NavigableSet;
+import java.util.Queue;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Shares the time of one event loop between client connections.
+ *
+ * <p>Work runs at once until it has taken {@link #TURN_NANOS} since the loop last polled its
+ * sockets. The rest waits for later turns, so work outside the scheduler, such as that of other
+ * nodes, is never delayed by much more than a turn. Half of a turn goes to the connections with the
+ * most credit, which they earn by being idle, so a light client stays fast beside thousands of busy
+ * ones. The other half goes round robin, so none starves.
+ *
+ * <p>Used only on its event loop.
+ */
+final class FairScheduler {
+  static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(3);
+
+  /** A connection gains credit while it uses less than a twentieth of the loop. */
+  private static final int PRICE = 20;
+
+  private static final long CREDIT_MAX_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  private static final Logger log = LoggerFactory.getLogger(FairScheduler.class);
+
+  private final Ticker ticker;
+  private final Set<Share> byArrival = new LinkedHashSet<>();
+  private final NavigableSet<Share> byCredit =
+      new TreeSet<>(
+          Comparator.<Share>comparingLong(share -> -share.creditNanos)
+              .thenComparingLong(share -> share.arrival));
+
+  private long arrivals;
+  private long spentNanos;
+
+  FairScheduler(Ticker ticker) {
+    this.ticker = ticker;
+  }
+
+  /** A new connection has no credit, so reconnecting gains nothing. */
+  Share newShare() {
+    return new Share();
+  }
+
+  boolean hasWaiting() {
+    return !byArrival.isEmpty();
+  }
+
+  /** Call before the loop polls its sockets. */
+  void beginTurn() {
+    spentNanos = 0;
+  }
+
+  /** Call after the poll. Runs waiting work for the rest of the turn. */
+  void serveWaiting() {
+    while (hasWaiting() && spentNanos < TURN_NANOS / 2) {
+      byCredit.first().serve(TURN_NANOS / 2);
+    }
+    while (hasWaiting()) {
+      byArrival.iterator().next().serve(TURN_NANOS);
+      if (spentNanos >= TURN_NANOS) {
+        return;
+      }
+    }
+  }
+
+  /** The work of one connection. Its tasks run in order. */
+  final class Share {
+    private final Queue<Runnable> tasks = new ArrayDeque<>(0);
+
+    /** The handler of the socket's latest readiness event, which replaces any earlier one. */
+    private @Nullable Runnable io;
+
+    private boolean waiting;
+    private boolean exempt;
+    private long arrival;
+    private long creditNanos;
+    private long idleSinceNanos = ticker.nanos();
+
+    /** From now on, this connection's work does not wait. */
+    void exempt() {
+      exempt = true;
+    }
+
+    boolean isWaiting() {
+      return waiting;
+    }
+
+    void runTask(Runnable task) {
+      if (!runAtOnce(task)) {
+        tasks.add(task);
+      }
+    }
+
+    void runIo(Runnable handler) {
+      if (!runAtOnce(handler)) {
+        io = handler;
+      }
+    }
+
+    /** Returns false if the connection waits instead. */
+    private boolean runAtOnce(Runnable work) {
+      if (waiting) {
+        return false;
+      }
+      if (exempt) {
+        work.run();
+        return true;
+      }
+      long now = ticker.nanos();
+      creditNanos = Math.min(CREDIT_MAX_NANOS, creditNanos + now - idleSinceNanos);
+      if (hasWaiting() || spentNanos >= TURN_NANOS) {
+        enqueue();
+        return false;
+      }
+      run(work, now);
+      return true;
+    }
+
+    private void enqueue() {
+      waiting = true;
+      arrival = arrivals++;
+      byArrival.add(this);
+      byCredit.add(this);
+    }
+
+    private void serve(long untilSpentNanos) {
+      waiting = false;
+      byArrival.remove(this);
+      byCredit.remove(this);
+      Runnable handler = io;
+      io = null;
+      if (handler != null) {
+        run(handler, ticker.nanos());
+      }
+      while (!tasks.isEmpty()) {
+        run(tasks.remove(), ticker.nanos());
+        if (!exempt && !tasks.isEmpty() && spentNanos >= untilSpentNanos) {
+          enqueue();
+          return;
+        }
+      }
+    }
+
+    private void run(Runnable work, long beganNanos) {
+      try {
+        work.run();
+      } catch (RuntimeException | Error e) {
+        // As Netty does. Otherwise the loop would end.
+        log.atWarn().setCause(e).log("a connection's task failed");
+      }
+      idleSinceNanos = ticker.nanos();
+      long nanos = idleSinceNanos - beganNanos;
+      spentNanos += nanos;
+      // Anything longer is usually a pause of the whole process.
+      creditNanos = Math.max(0, creditNanos - PRICE * Math.min(nanos, 4 * TURN_NANOS));
+    }
+  }
+}
