@@ -63,6 +63,11 @@ public final class Call extends StageClock {
     return step;
   }
 
+  /** Whether the caller asked to wait at the leader. */
+  public boolean waitsAtLeader() {
+    return waits;
+  }
+
   /** Whether this is a write that may be forwarded together with others. */
   public boolean mayBeBatched() {
     return batchable;

@@ -13,7 +13,7 @@ public final class TransportLimits {
 
   public static final Duration KEEPALIVE_TIMEOUT = Duration.ofSeconds(10);
   public static final int RESETS_MAX = 1_000;
-  public static final int RESETS_WINDOW_SECONDS = 10;
+  public static final Duration RESETS_WINDOW = Duration.ofSeconds(10);
 
   /**
    * The HTTP/2 window of a new stream: this many bytes may arrive before any memory is reserved.

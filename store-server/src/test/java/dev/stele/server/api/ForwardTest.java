@@ -11,6 +11,9 @@ import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.CommandLog.Proposal;
 import dev.stele.server.port.NodeAddress;
 import dev.stele.server.testing.FreePorts;
+import dev.stele.server.transport.TransportLimits;
+import io.grpc.Channel;
+import io.grpc.ClientInterceptors;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.stub.MetadataUtils;
@@ -21,6 +24,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -72,8 +76,7 @@ final class ForwardTest {
 
   @Test
   void isNotForwardedTwice() {
-    Metadata forwarded = RawCall.peerHeaders("n3", TestNode.SECRET);
-    forwarded.merge(RawCall.headers("stele-forwarded", "n3"));
+    Metadata forwarded = forwardedBy("n3");
     FactsGrpc.FactsBlockingStub stub =
         follower.facts().withInterceptors(MetadataUtils.newAttachHeadersInterceptor(forwarded));
     Refused refused = Refused.by(() -> stub.put(put("desired/a").build()));
@@ -81,6 +84,36 @@ final class ForwardTest {
     assertThat(refused.metadata("leader")).isEqualTo("n1");
     assertThat(refused.metadata("leaderEndpoint")).isEqualTo(leader.address().api());
     assertThat(leader.revision()).isZero();
+  }
+
+  @Test
+  void aFollowerMayCancelAnyNumberOfCallsWithoutLosingItsConnection() {
+    AtomicInteger proposals = new AtomicInteger();
+    leader.log =
+        (command, deadline) -> {
+          proposals.incrementAndGet();
+          return new CompletableFuture<>();
+        };
+    Channel peer =
+        ClientInterceptors.intercept(
+            leader.channel(), MetadataUtils.newAttachHeadersInterceptor(forwardedBy("n2")));
+    Future<PutResponse> inFlight = FactsGrpc.newFutureStub(peer).put(put("desired/a").build());
+    await().until(() -> proposals.get() == 1);
+    for (int i = 1; i <= 2 * TransportLimits.RESETS_MAX; i++) {
+      FactsGrpc.newFutureStub(peer).put(put("desired/b").build()).cancel(true);
+      if (i % 100 == 0) {
+        // A refusal shows that the leader has read everything before it.
+        Refused refused = Refused.by(() -> FactsGrpc.newBlockingStub(peer).put(put("").build()));
+        assertThat(refused.status().getCode()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+      }
+    }
+    assertThat(inFlight).isNotDone();
+  }
+
+  private static Metadata forwardedBy(String node) {
+    Metadata headers = RawCall.peerHeaders(node, TestNode.SECRET);
+    headers.merge(RawCall.headers("stele-forwarded", node));
+    return headers;
   }
 
   @Test

@@ -159,10 +159,9 @@ final class HttpTransportTest {
   void aFloodOfResetsEndsTheConnection() throws IOException {
     try (FrameClient client = new FrameClient(port)) {
       try {
-        // The limit is per ten seconds of real time, so this is several times as many.
         client.write(
             repeated(
-                10 * TransportLimits.RESETS_MAX,
+                4 * TransportLimits.RESETS_MAX,
                 i -> i % 2 == 0 ? call(i + 1, PUT) : frame(RESET, 0, i, new byte[] {0, 0, 0, 8})));
       } catch (SocketException alreadyClosed) {
         // What is expected below.

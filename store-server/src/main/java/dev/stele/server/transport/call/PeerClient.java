@@ -26,6 +26,7 @@ import io.grpc.ChannelCredentials;
 import io.grpc.ClientCall;
 import io.grpc.ClientStreamTracer;
 import io.grpc.ConnectivityState;
+import io.grpc.Context;
 import io.grpc.Drainable;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.KnownLength;
@@ -51,9 +52,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
@@ -140,14 +144,22 @@ public final class PeerClient implements AutoCloseable {
     batcher = new ForwardBatcher(this::send, loops::executeAfterTurn, ticker);
   }
 
-  /**
-   * @param bulk for large forwarded requests. On a shared connection, a small write would wait for
-   *     a frame of each of them, and etcd's clients do not go to the leader by themselves
-   */
-  private record Target(String id, String api, boolean encrypted, boolean bulk) {}
+  /** Each has its own connection, so that its calls do not delay those of the others. */
+  private enum Lane {
+    SMALL,
+    /** A small write would wait for a frame of each large request. */
+    BULK,
+    /** Calls that wait at the leader could take all streams of a connection. */
+    WAITING
+  }
+
+  private record Target(String id, String api, boolean encrypted, Lane lane) {}
 
   private record Connection(
-      ManagedChannel channel, int generation, AtomicLong lastReconnectNanos) {}
+      ManagedChannel channel,
+      int generation,
+      AtomicLong lastReconnectNanos,
+      ForwardWindow window) {}
 
   /** The remote node must present the certificate of {@code id}. */
   private static ChannelCredentials credentials(Optional<TlsContext> encryption, String id) {
@@ -170,9 +182,9 @@ public final class PeerClient implements AutoCloseable {
    * A connection to {@code node}. It is opened when it is first used, and again when this node has
    * a new certificate, because the old one may be denied next.
    */
-  private Connection connection(NodeAddress node, boolean bulk) {
+  private Connection connection(NodeAddress node, Lane lane) {
     Optional<TlsContext> encryption = tls.to(node.api());
-    Target target = new Target(node.id(), node.api(), encryption.isPresent(), bulk);
+    Target target = new Target(node.id(), node.api(), encryption.isPresent(), lane);
     int generation = tls.generation();
     Connection known = connections.get(target);
     if (known == null) {
@@ -186,7 +198,7 @@ public final class PeerClient implements AutoCloseable {
       retired.removeIf(ManagedChannel::isTerminated);
       retired.add(known.channel().shutdown());
     }
-    return connection(node, bulk);
+    return connection(node, lane);
   }
 
   /** Otherwise the channels to removed nodes and former addresses would accumulate. */
@@ -213,7 +225,16 @@ public final class PeerClient implements AutoCloseable {
             .keepAliveTimeout(KEEPALIVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
             .build(),
         generation,
-        new AtomicLong(ticker.nanos()));
+        new AtomicLong(ticker.nanos()),
+        new ForwardWindow(ticker, this::later));
+  }
+
+  private void later(Runnable task, Duration delay) {
+    try {
+      Future<?> unused = loops.timer().schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (RejectedExecutionException stopping) {
+      // Closing the channels ends the calls in flight, and so those that wait.
+    }
   }
 
   /**
@@ -221,7 +242,7 @@ public final class PeerClient implements AutoCloseable {
    * at most every 50 ms, however many calls wait for the node.
    */
   private void reconnect(NodeAddress node) {
-    reconnect(connection(node, false));
+    reconnect(connection(node, Lane.SMALL));
   }
 
   private void reconnect(Connection connection) {
@@ -249,14 +270,63 @@ public final class PeerClient implements AutoCloseable {
 
   private <R> CompletableFuture<Forwarded<R>> send(
       Call call, MethodDescriptor<?, ?> method, byte[] request, NodeAddress leader, boolean batch) {
-    ForwardedCall<R> forwarded = new ForwardedCall<>(call);
+    Lane bySize = batch || request.length <= SMALL_BYTES ? Lane.SMALL : Lane.BULK;
+    Connection connection = connection(leader, call.waitsAtLeader() ? Lane.WAITING : bySize);
+    CompletableFuture<Forwarded<R>> outcome = new CompletableFuture<>();
+    connection
+        .window()
+        .submit(
+            call.source().origin().name(),
+            ended -> {
+              ForwardedCall<R> forwarded =
+                  new ForwardedCall<>(
+                      call,
+                      result -> {
+                        if (result instanceof Forwarded.NotSent) {
+                          reconnect(connection);
+                        }
+                        ended.run();
+                        outcome.complete(result);
+                      });
+              if (call.cancelled() || call.remainingNanos() <= 0) {
+                forwarded.ended.accept(
+                    new Forwarded.NotSent<>("too many calls wait for the leader"));
+                return;
+              }
+              // The current context may be that of the call whose end made room for this one.
+              Context previous = Context.ROOT.attach();
+              try {
+                start(forwarded, connection, method, request, headers(call, leader, batch));
+              } catch (RuntimeException e) {
+                forwarded.onClose(Status.INTERNAL.withCause(e), new Metadata());
+              } finally {
+                Context.ROOT.detach(previous);
+              }
+            });
+    return outcome;
+  }
+
+  private static void start(
+      ForwardedCall<?> forwarded,
+      Connection connection,
+      MethodDescriptor<?, ?> method,
+      byte[] request,
+      Metadata headers) {
+    Call call = forwarded.call;
     CallOptions options =
         CallOptions.DEFAULT
             .withDeadlineAfter(call.remainingNanos(), TimeUnit.NANOSECONDS)
             .withStreamTracerFactory(forwarded.tracer());
-    Connection connection = connection(leader, !batch && request.length > SMALL_BYTES);
     ClientCall<byte[], byte[]> there =
         connection.channel().newCall(method.toBuilder(BYTES, BYTES).build(), options);
+    there.start(forwarded, headers);
+    there.request(1);
+    there.sendMessage(request);
+    there.halfClose();
+    call.onCancel(() -> there.cancel("the client cancelled the call", null));
+  }
+
+  private Metadata headers(Call call, NodeAddress leader, boolean batch) {
     Metadata headers = Credentials.of(identity, leader.id());
     headers.put(Credentials.FORWARDED, call.source().origin().name());
     headers.put(Credentials.CALLER, call.caller().text());
@@ -273,18 +343,7 @@ public final class PeerClient implements AutoCloseable {
     if (trace != null) {
       headers.put(TRACEPARENT, trace.traceparent());
     }
-    there.start(forwarded, headers);
-    there.request(1);
-    there.sendMessage(request);
-    there.halfClose();
-    call.onCancel(() -> there.cancel("the client cancelled the call", null));
-    return forwarded.outcome.thenApply(
-        outcome -> {
-          if (outcome instanceof Forwarded.NotSent) {
-            reconnect(connection);
-          }
-          return outcome;
-        });
+    return headers;
   }
 
   /** Repeats a client's call at {@code node}. The future completes whatever the outcome. */
@@ -298,7 +357,7 @@ public final class PeerClient implements AutoCloseable {
       NodeAddress leader, ClientCall.Listener<KeepAliveResponse> listener) {
     reconnect(leader);
     ClientCall<KeepAliveRequest, KeepAliveResponse> call =
-        connection(leader, false)
+        connection(leader, Lane.SMALL)
             .channel()
             .newCall(LeasesGrpc.getKeepAliveMethod(), CallOptions.DEFAULT);
     call.start(listener, Credentials.of(identity, leader.id()));
@@ -330,7 +389,7 @@ public final class PeerClient implements AutoCloseable {
     // Without this, a node that just restarted would seem dead while its channel backs off.
     reconnect(node);
     PeerGrpc.PeerStub stub =
-        PeerGrpc.newStub(connection(node, false).channel())
+        PeerGrpc.newStub(connection(node, Lane.SMALL).channel())
             .withWaitForReady()
             .withInterceptors(
                 MetadataUtils.newAttachHeadersInterceptor(Credentials.of(identity, node.id())))
@@ -392,13 +451,14 @@ public final class PeerClient implements AutoCloseable {
    * @param <R> the response
    */
   private static final class ForwardedCall<R> extends ClientCall.Listener<byte[]> {
-    private final CompletableFuture<Forwarded<R>> outcome = new CompletableFuture<>();
+    private final Consumer<Forwarded<R>> ended;
     private byte @Nullable [] response;
     private volatile boolean sent;
     private final Call call;
 
-    ForwardedCall(Call call) {
+    ForwardedCall(Call call, Consumer<Forwarded<R>> ended) {
       this.call = call;
+      this.ended = ended;
     }
 
     /**
@@ -430,7 +490,7 @@ public final class PeerClient implements AutoCloseable {
     @Override
     public void onClose(Status status, Metadata trailers) {
       call.leaderReported(trailers.get(STAGES));
-      outcome.complete(outcome(status, trailers));
+      ended.accept(outcome(status, trailers));
     }
 
     private Forwarded<R> outcome(Status status, Metadata trailers) {

@@ -67,6 +67,9 @@ final class Http2Handler extends Http2ConnectionHandler {
   /** Completes when the client has seen the first GOAWAY. Null until the connection closes. */
   private @Nullable Promise<Void> warned;
 
+  private int resets;
+  private long resetsSinceNanos;
+
   private Http2Handler(
       Http2ConnectionDecoder decoder,
       Http2ConnectionEncoder encoder,
@@ -77,6 +80,7 @@ final class Http2Handler extends Http2ConnectionHandler {
     this.link = link;
     this.dispatcher = dispatcher;
     keepAlives = new KeepAlives(link.nanos());
+    resetsSinceNanos = link.nanos();
     exchangeKey = decoder.connection().newKey();
   }
 
@@ -123,10 +127,9 @@ final class Http2Handler extends Http2ConnectionHandler {
               .initialWindowSize(TransportLimits.FIRST_WINDOW_BYTES)
               .maxConcurrentStreams(limits.maxCallsPerConnection())
               .maxHeaderListSize(limits.maxMetadataBytes()));
-      decoderEnforceMaxRstFramesPerWindow(
-          TransportLimits.RESETS_MAX, TransportLimits.RESETS_WINDOW_SECONDS);
-      encoderEnforceMaxRstFramesPerWindow(
-          TransportLimits.RESETS_MAX, TransportLimits.RESETS_WINDOW_SECONDS);
+      // Netty's limits would also apply to other nodes: see countReset.
+      decoderEnforceMaxRstFramesPerWindow(0, 0);
+      encoderEnforceMaxRstFramesPerWindow(0, 0);
       // The caller that closes the connection also aborts it after a grace period.
       gracefulShutdownTimeoutMillis(-1);
       return build();
@@ -259,6 +262,24 @@ final class Http2Handler extends Http2ConnectionHandler {
     if (error.error() != Http2Error.STREAM_CLOSED
         || connection().stream(error.streamId()) != null) {
       super.onStreamError(context, outbound, cause, error);
+      countReset(context);
+    }
+  }
+
+  /**
+   * Closes the connection of a client that resets streams, or has them reset, faster than any real
+   * one. Another node passes on the cancellations of all its clients, so it has no limit.
+   */
+  private void countReset(ChannelHandlerContext context) {
+    if (link.hasPassed(TransportLimits.RESETS_WINDOW, resetsSinceNanos)) {
+      resets = 0;
+      resetsSinceNanos = link.nanos();
+    }
+    if (++resets == TransportLimits.RESETS_MAX + 1 && !link.connection.isOfNode()) {
+      onError(
+          context,
+          false,
+          Http2Exception.connectionError(Http2Error.ENHANCE_YOUR_CALM, "too many stream resets"));
     }
   }
 
@@ -332,6 +353,7 @@ final class Http2Handler extends Http2ConnectionHandler {
       if (exchange != null) {
         exchange.resetByClient = true;
       }
+      countReset(context);
     }
 
     @Override
