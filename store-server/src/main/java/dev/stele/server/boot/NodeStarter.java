@@ -146,6 +146,9 @@ final class NodeStarter {
     RequestLayer requests = requests(context, storage, tracer);
     opened.first(requests::close);
     requests.monitor().track("caches", "raft_log", consensus::cachedLogBytes);
+    if (consensus instanceof ConsensusNode voter) {
+      voter.overloadedWhile(requests.memory()::isContended);
+    }
     ApiServer api = api(requests);
     HttpListener http = http(context, api, metrics);
     opened.first(http::close);

@@ -51,6 +51,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 
 /**
@@ -80,6 +81,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
   private final ScheduledExecutorService tending;
   private final ExecutorService releases;
   private final AtomicBoolean closed = new AtomicBoolean();
+  private volatile BooleanSupplier overloaded = () -> false;
 
   private ConsensusNode(
       ConsensusSettings settings,
@@ -285,6 +287,11 @@ public final class ConsensusNode implements Replication, AutoCloseable {
         tending.scheduleWithFixedDelay(this::tend, TEND_MILLIS, TEND_MILLIS, TimeUnit.MILLISECONDS);
   }
 
+  /** The cluster tolerates longer pauses of this node while {@code condition} holds. */
+  public void overloadedWhile(BooleanSupplier condition) {
+    overloaded = condition;
+  }
+
   /** Ratis at this node, for tests. */
   RatisNode raft() {
     return raft;
@@ -454,6 +461,9 @@ public final class ConsensusNode implements Replication, AutoCloseable {
     try {
       membership.ownMembership().tend();
       raft.tend();
+      if (overloaded.getAsBoolean()) {
+        raft.electionTimeouts().overloaded();
+      }
       if (listeners.stream().anyMatch(ChangeListener::isAwaited)) {
         raft.wantCommits();
       }

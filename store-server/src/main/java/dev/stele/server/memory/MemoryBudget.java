@@ -261,7 +261,8 @@ public final class MemoryBudget {
     return retryDelay.refuse(ticker.nanos(), 1);
   }
 
-  boolean isContended() {
+  /** Whether the clients' pool is nearly full, or reservations wait for it. */
+  public boolean isContended() {
     return contended;
   }
 

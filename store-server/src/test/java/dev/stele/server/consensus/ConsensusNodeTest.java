@@ -57,6 +57,29 @@ final class ConsensusNodeTest {
   }
 
   @Test
+  void followersWaitLongerForAnOverloadedLeaderAndThenReplaceIt() throws Exception {
+    try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
+      cluster.write(KEY, "blue");
+      TestNode leader = cluster.leader();
+      leader.consensus.overloadedWhile(() -> true);
+      await()
+          .until(
+              () ->
+                  cluster.up().stream()
+                      .allMatch(
+                          node ->
+                              node.consensus.raft().electionTimeouts().minRpcTimeoutMs() == 1_000));
+      cluster.links.isolate(leader.id);
+      await()
+          .atMost(TestNode.PATIENCE)
+          .until(
+              () ->
+                  cluster.up().stream()
+                      .anyMatch(node -> !node.id.equals(leader.id) && node.leads()));
+    }
+  }
+
+  @Test
   void readAtEveryNodeSeesAcknowledgedWrites() throws Exception {
     try (TestCluster cluster = new TestCluster.Plan(directory).start()) {
       for (int i = 0; i < 10; i++) {

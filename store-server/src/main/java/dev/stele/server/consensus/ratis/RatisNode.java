@@ -11,6 +11,7 @@ import dev.stele.server.consensus.ratis.RaftStatus.StateAge;
 import dev.stele.server.consensus.ratis.StoreStateMachine.BatchMessage;
 import dev.stele.server.consensus.ratis.patch.AppliedEntryEvictor;
 import dev.stele.server.consensus.ratis.patch.CommitSignal;
+import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
 import dev.stele.server.consensus.ratis.patch.NoClientCache;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.RaftRoles;
@@ -98,6 +99,7 @@ public final class RatisNode implements EntryLog {
   private final LogPurger purger;
   private final LogFeed feed;
   private final LeadershipTransfer transfer;
+  private final ElectionTimeouts timeouts;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong callIds = new AtomicLong();
   private final Set<ProposedEntry> inFlight = ConcurrentHashMap.newKeySet();
@@ -161,6 +163,7 @@ public final class RatisNode implements EntryLog {
                 settings.electionTimeoutMax(),
                 settings.raftAddresses()));
     this.division = server.getDivision(groupId);
+    this.timeouts = ElectionTimeouts.installAt(division, ticker);
     // The server would hand each write over to a thread, and wait for it.
     this.writes = division instanceof RaftClientAsynchronousProtocol direct ? direct : server;
     this.status = new RaftStatus(division, age, ticker);
@@ -263,6 +266,10 @@ public final class RatisNode implements EntryLog {
   /** Whether requests to {@code member} have lately had to wait behind a large entry. */
   public boolean isCongested(String member) {
     return TransportType.isCongested(server, member);
+  }
+
+  public ElectionTimeouts electionTimeouts() {
+    return timeouts;
   }
 
   public Leadership leadership() {

@@ -21,6 +21,7 @@ import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.DivisionProperties;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServer.Division;
@@ -53,6 +54,7 @@ public final class RatisInternals {
   private final Method getState;
   private final Method startAsPeer;
   private final Field serverExecutor;
+  private final Field divisionProperties;
   private final Method transitionRole;
   private final Method getFollowerState;
   private final Method shutdownFollowerState;
@@ -91,6 +93,7 @@ public final class RatisInternals {
     getState = method(division, state, "getState");
     startAsPeer = method(division, void.class, "startAsPeer", RaftPeerRole.class);
     serverExecutor = field(division, ExecutorService.class, "serverExecutor");
+    divisionProperties = field(division, DivisionProperties.class, "divisionProperties");
     transitionRole = method(role, void.class, "transitionRole", RaftPeerRole.class);
     getFollowerState = method(role, Optional.class, "getFollowerState");
     shutdownFollowerState = method(role, CompletableFuture.class, "shutdownFollowerState");
@@ -306,6 +309,10 @@ public final class RatisInternals {
   void replaceClientCaches(Division division, Cache<?, ?> replacement) {
     write(retryCacheContent, read(retryCache, division), replacement);
     write(writeIndexCacheContent, read(writeIndexCache, division), replacement);
+  }
+
+  void replaceProperties(Division division, DivisionProperties replacement) {
+    write(divisionProperties, division, replacement);
   }
 
   /** The vote in the current term. */

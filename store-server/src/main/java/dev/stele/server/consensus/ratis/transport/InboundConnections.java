@@ -2,6 +2,7 @@
 package dev.stele.server.consensus.ratis.transport;
 
 import dev.stele.server.consensus.ratis.patch.AppendCompletions;
+import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Failures;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
@@ -513,6 +514,7 @@ final class InboundConnections {
         return;
       }
       try {
+        ElectionTimeouts.received(division(), append.request());
         CompletableFuture<AppendEntriesReplyProto> reply =
             roles.append(division(), append.request());
         if (append.request().getEntriesCount() > 0) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.consensus.ratis.transport;
 
+import dev.stele.server.consensus.ratis.patch.ElectionTimeouts;
 import dev.stele.server.consensus.ratis.patch.RatisInternals;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.FrameKind;
 import dev.stele.server.consensus.ratis.transport.FrameCodec.Io;
@@ -301,9 +302,11 @@ final class PipelinedLogAppender extends LogAppenderBase implements AppendPipeli
         // Last, so that everything above was read in this leader's term.
         || getServer().getInfo().getCurrentTerm() != last.getLeaderTerm()) {
       AppendEntriesRequestProto full =
-          getLeaderState()
-              .newAppendEntriesRequestProto(
-                  getFollower(), entries, previous, callIds.getAndIncrement());
+          ElectionTimeouts.sending(
+              getServer(),
+              getLeaderState()
+                  .newAppendEntriesRequestProto(
+                      getFollower(), entries, previous, callIds.getAndIncrement()));
       template = full.toBuilder().clearEntries().build();
       templateNanos = now;
       return full;
