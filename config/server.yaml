@@ -244,9 +244,9 @@ storage:
   # STELE_STORAGE_BLOCK_CACHE: a size from 1MiB to 64GiB
   block-cache: 12MiB
 
-  # Heap memory for caching frequently written facts.
+  # Off-heap memory for caching frequently written facts.
   # STELE_STORAGE_ROW_CACHE: a size from 0B to 1GiB
-  row-cache: 256KiB
+  row-cache: 8MiB
 
   # The maximum off-heap memory for unflushed data. When it is full, writes wait for the disk.
   # STELE_STORAGE_WRITE_BUFFER: a size from 6MiB to 4GiB

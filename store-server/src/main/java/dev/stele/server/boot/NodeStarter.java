@@ -146,6 +146,7 @@ final class NodeStarter {
     RequestLayer requests = requests(context, storage, tracer);
     opened.first(requests::close);
     requests.monitor().track("caches", "raft_log", consensus::cachedLogBytes);
+    requests.monitor().track("caches", "rows", store::rowCacheBytes);
     if (consensus instanceof ConsensusNode voter) {
       voter.overloadedWhile(requests.memory()::isContended);
     }

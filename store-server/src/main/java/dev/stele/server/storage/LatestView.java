@@ -27,6 +27,7 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.ToLongBiFunction;
@@ -43,12 +44,15 @@ final class LatestView implements View {
   /** Each write replaces its session, so a larger cache does not keep sessions longer. */
   private static final long SESSION_BYTES = 8L << 20;
 
+  /** Objects of this size die young. Older rows move off the heap. */
+  private static final long ROW_OBJECT_BYTES = 128L << 10;
+
   private final RowCache<Key, Row> rows;
+  private final OffHeapRows olderRows;
   private final RowCache<SessionId, Session> sessions;
 
   // Created once: without C2, each capturing lambda costs a call into the JVM.
-  @SuppressWarnings("UnnecessaryLambda")
-  private final Function<Key, Optional<Row>> loadRow = key -> ask(view -> view.row(key));
+  private final Function<Key, Optional<Row>> loadRow = this::load;
 
   @SuppressWarnings("UnnecessaryLambda")
   private final Function<SessionId, Optional<Session>> loadSession =
@@ -68,12 +72,27 @@ final class LatestView implements View {
    * @param uses of the store
    */
   LatestView(long cacheBytes, RefCount uses, MemTables memTables) {
-    rows = new RowCache<>(cacheBytes, LatestView::rowBytes);
+    long objectBytes = Math.min(cacheBytes, ROW_OBJECT_BYTES);
+    olderRows = new OffHeapRows(cacheBytes - objectBytes);
+    rows = new RowCache<>(objectBytes, LatestView::rowBytes, olderRows::put);
     sessions =
         new RowCache<>(
-            cacheBytes == 0 ? 0 : Math.max(cacheBytes, SESSION_BYTES), LatestView::sessionBytes);
+            cacheBytes == 0 ? 0 : Math.max(cacheBytes, SESSION_BYTES),
+            LatestView::sessionBytes,
+            (id, session) -> {});
     this.uses = uses;
     this.memTables = memTables;
+  }
+
+  /** An older row can be stale only while {@link #rows} has its key, and then it is not read. */
+  private Optional<Row> load(Key key) {
+    Row older = olderRows.get(key);
+    return older != null ? Optional.of(older) : ask(view -> view.row(key));
+  }
+
+  /** Any thread. */
+  long offHeapBytes() {
+    return olderRows.allocatedBytes();
   }
 
   private static long rowBytes(Key key, Optional<Row> row) {
@@ -264,12 +283,17 @@ final class LatestView implements View {
     private final LinkedHashMap<K, Optional<V>> rows = new LinkedHashMap<>(1024, 0.75f, true);
     private final long maxBytes;
     private final ToLongBiFunction<K, Optional<V>> payloadBytes;
+    private final BiConsumer<K, Optional<V>> evicted;
     private long bytes;
 
     /**
      * @param payloadBytes approximate size of a key and its row
      */
-    RowCache(long maxBytes, ToLongBiFunction<K, Optional<V>> payloadBytes) {
+    RowCache(
+        long maxBytes,
+        ToLongBiFunction<K, Optional<V>> payloadBytes,
+        BiConsumer<K, Optional<V>> evicted) {
+      this.evicted = evicted;
       this.maxBytes = maxBytes;
       this.payloadBytes = payloadBytes;
     }
@@ -302,6 +326,7 @@ final class LatestView implements View {
       while (bytes > maxBytes) {
         Map.Entry<K, Optional<V>> entry = eldest.next();
         bytes -= sizeBytes(entry.getKey(), entry.getValue());
+        evicted.accept(entry.getKey(), entry.getValue());
         eldest.remove();
       }
     }

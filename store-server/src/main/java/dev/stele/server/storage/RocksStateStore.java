@@ -429,6 +429,11 @@ public final class RocksStateStore implements StateStore {
     memTables.writeBackTimes = nanos;
   }
 
+  /** The memory of the row cache outside the heap. Any thread. */
+  public long rowCacheBytes() {
+    return latest.offHeapBytes();
+  }
+
   /** How many entries had to wait for RocksDB since the start. Any thread. */
   public long waits() {
     return memTables.waits();

@@ -8,7 +8,7 @@ package dev.stele.server.storage;
  * @param writeBufferBytes the most memory for changes that are not on the disk yet, 6 MiB to 4 GiB;
  *     beyond it commits wait for the disk
  * @param blockCacheBytes cache for blocks, indexes and filters of all files, 1 MiB to 64 GiB
- * @param rowCacheBytes heap for rows that commands often read and write, 0 to 1 GiB
+ * @param rowCacheBytes memory for rows that commands often read and write, 0 to 1 GiB
  * @param compression of blocks on disk
  * @param backgroundJobs threads that flush and merge files, 2 to 16
  * @param flushCommands the number of unflushed changes at which a flush begins, 1 to 10,000,000; an
@@ -49,7 +49,7 @@ public record StorageSettings(
   /** The default settings. */
   public static StorageSettings defaults() {
     return new StorageSettings(
-        96 * MIB, 12 * MIB, 256 * KIB, Compression.LZ4, 2, 30_000, 32 * MIB, 10_000);
+        96 * MIB, 12 * MIB, 8 * MIB, Compression.LZ4, 2, 30_000, 32 * MIB, 10_000);
   }
 
   private static void require(String setting, long value, long least, long most) {

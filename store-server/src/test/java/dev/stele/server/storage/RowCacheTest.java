@@ -23,7 +23,8 @@ final class RowCacheTest {
           MAX_BYTES,
           (key, row) ->
               key.bytes().length()
-                  + (row.isPresent() && row.get() instanceof Fact fact ? fact.body().length() : 0));
+                  + (row.isPresent() && row.get() instanceof Fact fact ? fact.body().length() : 0),
+          (key, row) -> {});
   private final List<Key> asked = new ArrayList<>();
 
   @Test

@@ -397,7 +397,7 @@ public final class Settings {
           "storage.row-cache",
           size(0, GIB),
           STORAGE.rowCacheBytes(),
-          "Heap memory for caching frequently written facts.");
+          "Off-heap memory for caching frequently written facts.");
 
   static final Setting<Long> STORAGE_WRITE_BUFFER =
       new Setting<>(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.model;
 
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
@@ -32,6 +33,11 @@ public final class BinaryWriter {
   /** A copy of what was written. */
   public byte[] toBytes() {
     return Arrays.copyOf(array, length);
+  }
+
+  /** Copies what was written to {@code index} of {@code target}. */
+  public void copyTo(ByteBuffer target, int index) {
+    target.put(index, array, 0, length);
   }
 
   /**

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.stele.server.storage;
+
+import dev.stele.server.core.model.BinaryWriter;
+import dev.stele.server.core.model.Fact;
+import dev.stele.server.core.model.Key;
+import dev.stele.server.core.model.MalformedException;
+import dev.stele.server.core.model.Row;
+import dev.stele.server.storage.codec.RowCodec;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Caches small facts in encoded form, off the heap. As objects, each write would be promoted to the
+ * old generation. The records form a ring that overwrites the oldest, and the index has one record
+ * for each hash. Used by one thread.
+ */
+final class OffHeapRows {
+  /** The ring grows by pages, and no record spans two. */
+  static final int PAGE_BYTES = 64 << 10;
+
+  private static final int ROW_MAX_BYTES = 8 << 10;
+  private static final int BYTES_PER_SLOT = 128;
+
+  /** A record begins with three shorts: its capacity, and the lengths of its key and its value. */
+  private static final int HEADER_BYTES = 6;
+
+  /** Lets a row be replaced in place while its revisions grow. */
+  private static final int SLACK_BYTES = 8;
+
+  private final @Nullable ByteBuffer[] pages;
+  private final int slots;
+  private final BinaryWriter encoded = new BinaryWriter(256);
+
+  /** The position of each slot's record, or 0. */
+  private @Nullable ByteBuffer index;
+
+  /** Positions count all bytes ever appended, and so tell which records were overwritten. */
+  private long end = 1;
+
+  private volatile long allocatedBytes;
+
+  OffHeapRows(long maxBytes) {
+    slots = (int) (maxBytes / BYTES_PER_SLOT);
+    pages = new ByteBuffer[(int) ((maxBytes - (long) slots * Long.BYTES) / PAGE_BYTES)];
+  }
+
+  /** Any thread. */
+  long allocatedBytes() {
+    return allocatedBytes;
+  }
+
+  @Nullable Row get(Key key) {
+    long position = find(key);
+    if (position == 0) {
+      return null;
+    }
+    ByteBuffer page = page(position);
+    int at = offset(position);
+    byte[] value = new byte[page.getShort(at + 4)];
+    page.get(at + HEADER_BYTES + key.bytes().length(), value);
+    try {
+      return RowCodec.read(key, value);
+    } catch (MalformedException e) {
+      throw new IllegalStateException("the cached row of " + key + " is damaged", e);
+    }
+  }
+
+  /** Replaces the row of {@code key}, or only forgets it if the new one is not a small fact. */
+  void put(Key key, Optional<Row> row) {
+    byte[] name = key.bytes().unsafeArray();
+    if (pages.length == 0
+        || row.isEmpty()
+        || !(row.get() instanceof Fact fact)
+        || name.length + fact.body().length() > ROW_MAX_BYTES) {
+      if (find(key) != 0) {
+        index().putLong(slot(key), 0);
+      }
+      return;
+    }
+    encoded.clear();
+    RowCodec.write(fact, encoded);
+    int size = HEADER_BYTES + name.length + encoded.length();
+    long position = find(key);
+    if (position == 0 || page(position).getShort(offset(position)) < size) {
+      position = append(size + SLACK_BYTES);
+      index().putLong(slot(key), position);
+    }
+    ByteBuffer page = page(position);
+    int at = offset(position);
+    page.putShort(at + 2, (short) name.length).putShort(at + 4, (short) encoded.length());
+    page.put(at + HEADER_BYTES, name);
+    encoded.copyTo(page, at + HEADER_BYTES + name.length);
+  }
+
+  /** The position of the record of {@code key}, or 0. */
+  private long find(Key key) {
+    long position = index == null ? 0 : index.getLong(slot(key));
+    if (position == 0 || end - position > (long) pages.length * PAGE_BYTES) {
+      return 0;
+    }
+    ByteBuffer page = page(position);
+    byte[] stored = new byte[page.getShort(offset(position) + 2)];
+    page.get(offset(position) + HEADER_BYTES, stored);
+    return Arrays.equals(stored, key.bytes().unsafeArray()) ? position : 0;
+  }
+
+  private long append(int capacity) {
+    int left = PAGE_BYTES - offset(end);
+    long position = capacity <= left ? end : end + left;
+    end = position + capacity;
+    page(position).putShort(offset(position), (short) capacity);
+    return position;
+  }
+
+  private int slot(Key key) {
+    // Similar keys have similar hash codes.
+    long mixed = Integer.toUnsignedLong(key.hashCode() * 0x9e3779b9);
+    return (int) ((mixed * slots) >>> Integer.SIZE) * Long.BYTES;
+  }
+
+  private static int offset(long position) {
+    return (int) (position % PAGE_BYTES);
+  }
+
+  private ByteBuffer page(long position) {
+    int number = (int) (position / PAGE_BYTES % pages.length);
+    ByteBuffer page = pages[number];
+    if (page == null) {
+      page = allocate(PAGE_BYTES);
+      pages[number] = page;
+    }
+    return page;
+  }
+
+  private ByteBuffer index() {
+    if (index == null) {
+      index = allocate(slots * Long.BYTES);
+    }
+    return index;
+  }
+
+  @SuppressWarnings("NonAtomicVolatileUpdate") // One thread writes.
+  private ByteBuffer allocate(int bytes) {
+    allocatedBytes += bytes;
+    return ByteBuffer.allocateDirect(bytes);
+  }
+}
