@@ -338,7 +338,7 @@ public final class ConsensusNode implements Replication, AutoCloseable {
   /** The size of the Raft log's entries on the heap. */
   @Override
   public long cachedLogBytes() {
-    return raft.cachedLogBytes();
+    return raft.cachedLogBytes() + proposer.inFlightBytes();
   }
 
   /** Raft's entry of the last configuration that was applied here; blocks on the disk. */

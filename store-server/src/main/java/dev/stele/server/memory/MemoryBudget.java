@@ -86,7 +86,9 @@ public final class MemoryBudget {
 
   private Lane recording(Account account, Purpose purpose, long bytes) {
     Lane lane = account.priority == Priority.CLIENT ? null : admitting(account, purpose, bytes);
-    return lane != null ? lane : clients.lane(purpose, bytes);
+    // The overdraft must stop the requests that cause it, so it goes to their last resort.
+    Pool overdrawn = account.priority == Priority.PROTECTED ? reserved : clients;
+    return lane != null ? lane : overdrawn.lane(purpose, bytes);
   }
 
   private Reservation grant(

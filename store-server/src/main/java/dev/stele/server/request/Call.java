@@ -10,6 +10,7 @@ import dev.stele.server.trace.NodeTracer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** One call. Thread-safe: the event loop may cancel it while other threads work on it. */
@@ -167,6 +168,17 @@ public final class Call extends StageClock {
       }
     }
     action.run();
+  }
+
+  /** Cancels {@code work} with this call. Does not retain its result, which may be large. */
+  public void cancelWith(CompletableFuture<?> work) {
+    Runnable cancel = () -> work.cancel(false);
+    onCancel(cancel);
+    CompletableFuture<?> unused = work.whenComplete((result, thrown) -> forget(cancel));
+  }
+
+  private synchronized void forget(Runnable action) {
+    onCancel.remove(action);
   }
 
   /** Called when the caller stops waiting for the response. */

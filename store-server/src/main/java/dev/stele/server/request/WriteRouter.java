@@ -365,7 +365,7 @@ public final class WriteRouter {
       CompletableFuture<Proposal> proposal =
           context.log().propose(sent, call.deadlineNanos(), call.source().origin(), call.stages());
       // If the caller cancels, a command that is still queued need not be proposed.
-      call.onCancel(() -> proposal.cancel(false));
+      call.cancelWith(proposal);
       leaderCall.then(proposal, this::proposed);
       Runnable release = settled;
       if (release != null) {

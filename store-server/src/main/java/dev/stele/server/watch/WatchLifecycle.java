@@ -258,6 +258,8 @@ final class WatchLifecycle {
         settle(watcher, meta);
         return;
       }
+      watcher.retainMemory();
+      watcher.stream().sink().memory().retain();
       CompletableFuture<Void> unused =
           context
               .readIndex()
@@ -271,6 +273,8 @@ final class WatchLifecycle {
     }
 
     private void confirmed(Watcher watcher, ReadIndex.Admission admission) {
+      watcher.releaseMemory();
+      watcher.stream().sink().memory().close();
       if (watcher.state() == Watcher.State.ENDED) {
         return;
       }

@@ -49,6 +49,10 @@ final class Watcher {
   private final WatchRights rights;
   private final EventEncoder encoder;
   private final Reservation memory;
+
+  /** The watch itself, and a wait for the read index, which cannot be cancelled. */
+  private int memoryUsers = 1;
+
   private final EventBatch batch = new EventBatch(this::send);
 
   private State state = State.STARTING;
@@ -91,8 +95,14 @@ final class Watcher {
     return spec;
   }
 
+  void retainMemory() {
+    memoryUsers++;
+  }
+
   void releaseMemory() {
-    memory.close();
+    if (--memoryUsers == 0) {
+      memory.close();
+    }
   }
 
   WatchStream stream() {

@@ -125,6 +125,23 @@ final class MemoryBudgetTest {
   }
 
   @Test
+  void unreadResponsesOfProtectedCallsStopTheirRequests() {
+    budget.open("others").record(Purpose.REQUEST, HEAP.clients());
+    int admitted = 0;
+    for (int i = 0; i < 1_000; i++) {
+      Account stream = budget.open("caller" + i);
+      stream.assign("caller" + i, Priority.PROTECTED);
+      try (Reservation request = stream.tryReserve(Purpose.REQUEST, MIB)) {
+        if (request != null) {
+          admitted++;
+          stream.record(Purpose.RESPONSE, 4 * MIB);
+        }
+      }
+    }
+    assertThat(admitted).isBetween(1, 4);
+  }
+
+  @Test
   void retainedAccountOutlivesItsCall() {
     Account account = budget.open("a");
     account.tryReserve(Purpose.REQUEST, MIB);

@@ -66,6 +66,8 @@ public abstract class OneRequestCall<Q extends Message> implements RequestListen
     } catch (RefusedException refused) {
       outcome = CallResult.now(refused.failure());
     }
+    // The queues of the step keep the call even if the client cancels it.
+    responses.memory().retain();
     CompletableFuture<Void> unused =
         outcome
             .exceptionally(thrown -> new CallResult.Failed<>(runtime.unexpected(thrown)))
@@ -73,7 +75,8 @@ public abstract class OneRequestCall<Q extends Message> implements RequestListen
                 result -> responses.connection().execute(() -> pass(result, given, failed)));
   }
 
-  private static <T> void pass(CallResult<T> result, Consumer<T> given, Consumer<Failure> failed) {
+  private <T> void pass(CallResult<T> result, Consumer<T> given, Consumer<Failure> failed) {
+    responses.memory().close();
     if (result instanceof CallResult.Given<T> value) {
       given.accept(value.message());
     } else {

@@ -244,6 +244,8 @@ public final class PipelineStream implements RequestListener<CallBatch> {
       newestFirst.add(call);
     }
     for (int i = newestFirst.size() - 1; i >= 0; i--) {
+      // Otherwise it would keep the earlier answers after they are sent.
+      newestFirst.get(i).link(null);
       unsent.add(newestFirst.get(i));
     }
     if (closed) {

@@ -225,7 +225,12 @@ final class ProposalQueue {
     private final long deadlineNanos;
     private final long decidedBefore;
     private final Origin origin;
-    private final StageClock stages;
+
+    /**
+     * Dropped when the caller stops waiting. It refers to the whole request, whose memory is no
+     * longer reserved then, and an entry stays in flight for as long as the log is stuck.
+     */
+    private volatile StageClock stages;
 
     /** Goes into the log with the command. Set before it is queued. */
     @Nullable TraceContext trace;
@@ -262,6 +267,18 @@ final class ProposalQueue {
       return one.turn != other.turn
           ? Long.compare(one.turn, other.turn)
           : Long.compare(one.arrival, other.arrival);
+    }
+
+    @Override
+    public boolean complete(Proposal outcome) {
+      stages = StageClock.NONE;
+      return super.complete(outcome);
+    }
+
+    @Override
+    public boolean cancel(boolean interrupt) {
+      stages = StageClock.NONE;
+      return super.cancel(interrupt);
     }
 
     Command command() {

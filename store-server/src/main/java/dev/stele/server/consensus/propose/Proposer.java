@@ -74,6 +74,9 @@ public final class Proposer implements CommandLog, AutoCloseable {
    */
   public static final int MAX_IN_FLIGHT = 4;
 
+  /** The objects of a command in flight. */
+  private static final long COMMAND_BYTES = 1 << 10;
+
   /** How long closing waits for an append to return. */
   private static final long CLOSE_MILLIS = 5_000;
 
@@ -156,6 +159,13 @@ public final class Proposer implements CommandLog, AutoCloseable {
             .register(meters);
     thread.setDaemon(true);
     sweeper.add(this::sweep);
+  }
+
+  /**
+   * The memory of the entries in flight, as commands and encoded, even if their callers have left.
+   */
+  public long inFlightBytes() {
+    return inFlight.stream().mapToLong(it -> 2L * it.bytes() + COMMAND_BYTES * it.size()).sum();
   }
 
   /** Starts the thread. */

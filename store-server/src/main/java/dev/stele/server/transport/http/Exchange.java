@@ -243,13 +243,11 @@ abstract class Exchange {
   final void respond(Reply page, Map<String, String> moreHeaders, boolean headOnly) {
     int bytes = headOnly ? 0 : page.body().length();
     Reply reply = page;
+    // An error is short, or quotes its request, whose reservation lasts until the response is sent.
     if (bytes > CallLimits.FREE_RESPONSE_BYTES
         && page.status() == 200
         && memory.tryReserve(Purpose.RESPONSE, bytes) == null) {
       reply = Reply.text(503, Failure.noMemory(memory).message()).with("retry-after", "1");
-    } else if (bytes > CallLimits.FREE_RESPONSE_BYTES && page.status() != 200) {
-      // An error may quote its request, which had a reservation.
-      memory.record(Purpose.RESPONSE, bytes);
     }
     Map<String, String> headers = new LinkedHashMap<>(moreHeaders);
     headers.putAll(reply.headers());

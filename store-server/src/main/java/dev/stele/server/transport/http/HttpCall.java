@@ -45,6 +45,9 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
   /** The buffer, promise and listeners of an unwritten message. */
   private static final int MESSAGE_OVERHEAD_BYTES = 320;
 
+  /** Reflection's handler reserves nothing, and responds with descriptors of about this size. */
+  private static final int REFLECTION_RESPONSE_BYTES = 64 << 10;
+
   private static final long NEVER = Long.MIN_VALUE;
 
   private final Exchange exchange;
@@ -346,6 +349,10 @@ final class HttpCall<Q, R> extends ServerCall<Q, R> implements CallControl {
     private void deliver(RequestBytes request) {
       if (method.getRequestMarshaller() instanceof RequestBytes.Marshaller) {
         listener.onMessage((Q) request);
+        return;
+      }
+      if (isStream && !exchange.memory.fits(Purpose.RESPONSE, REFLECTION_RESPONSE_BYTES)) {
+        fail(Failure.noMemory(exchange.memory), true);
         return;
       }
       listener.onMessage((Q) request.parse(ServiceBuilder.prototype(method), true));
