@@ -14,7 +14,9 @@ enum Behavior {
   /** The client grants a large HTTP/2 window, but stops reading its socket. */
   UNREAD_SOCKET,
   /** The client is normal, but the node applies nothing, so writes and reads queue up. */
-  PAUSED_APPLY;
+  PAUSED_APPLY,
+  /** The client grants no HTTP/2 window, and others hold all the memory for large messages. */
+  FULL_POOL;
 
   boolean isSlow() {
     return this != NORMAL && this != PAUSED_APPLY;

@@ -124,6 +124,7 @@ final class Catalog {
     }
     return Stream.of(sampleNames(endpoint), generatedNames(endpoint))
         .flatMap(List::stream)
+        .filter(name -> !name.equals(Encoding.BATCH.toString()))
         .flatMap(name -> shape(endpoint, name).stream())
         .toList();
   }

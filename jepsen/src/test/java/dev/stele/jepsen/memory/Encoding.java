@@ -10,6 +10,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnknownFieldSet;
 import com.google.protobuf.util.JsonFormat;
+import dev.stele.proto.peer.v1.ForwardedCalls;
 import dev.stele.server.api.json.MessageWriter;
 import dev.stele.server.port.PeerIdentity;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
@@ -20,10 +21,12 @@ import java.io.UncheckedIOException;
 import java.net.URLEncoder;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
 
@@ -37,8 +40,11 @@ enum Encoding {
   /** With many unknown fields, which take far more memory than bytes. */
   UNKNOWN_FIELDS,
   /** Padded and compressed. */
-  GZIP;
+  GZIP,
+  /** Many copies in one call, as a follower forwards small writes. */
+  BATCH;
 
+  private static final int BATCH_CALLS = 60;
   private static final int FIRST_UNKNOWN_FIELD = 1_000;
   private static final int PADDING_BYTES = 200_000;
   private static final UnknownFieldSet PADDING = padding();
@@ -51,6 +57,7 @@ enum Encoding {
       case PADDED -> endpoint.grpc() || endpoint.verb().equals("POST");
       case UNKNOWN_FIELDS -> endpoint.grpc();
       case GZIP -> endpoint.grpc() && endpoint.listener() == Endpoint.Listener.API;
+      case BATCH -> endpoint.grpc() && endpoint.rpc().matches("stele.v1.Facts/(Put|Delete|Txn)");
     };
   }
 
@@ -60,7 +67,7 @@ enum Encoding {
     try {
       for (Message message : messages) {
         if (endpoint.grpc()) {
-          frame(message, body);
+          frame(this == BATCH ? batch(message) : message, body);
         } else if (!endpoint.verb().equals("POST")) {
           target += query(message);
         } else {
@@ -100,7 +107,11 @@ enum Encoding {
     } else if (!endpoint.streamsResponses()) {
       headers.put("grpc-timeout", "60S");
     }
-    if (endpoint.rpc().startsWith("stele.peer.")) {
+    if (this == BATCH) {
+      headers.put("stele-forwarded", "n0/1");
+      headers.put("stele-batch", "true");
+    }
+    if (this == BATCH || endpoint.rpc().startsWith("stele.peer.")) {
       boolean ofRelay = endpoint.rpc().matches(".*/(Entries|RegisterRelay)");
       headers.put(PeerIdentity.MEMBER_HEADER, ofRelay ? PeerIdentity.RELAY + "r0" : "n0");
       headers.put(PeerIdentity.SECRET_HEADER, MeasuredNode.SECRET);
@@ -114,6 +125,16 @@ enum Encoding {
       IntStream.range(0, 80).forEach(i -> headers.put("x-" + i, "x"));
     }
     return headers;
+  }
+
+  private static Message batch(Message write) {
+    ForwardedCalls.Call call =
+        ForwardedCalls.Call.newBuilder()
+            .setRequest(write.toByteString())
+            .setOrigin("n0/1")
+            .setTimeoutNanos(TimeUnit.SECONDS.toNanos(60))
+            .build();
+    return ForwardedCalls.newBuilder().addAllCalls(Collections.nCopies(BATCH_CALLS, call)).build();
   }
 
   private void frame(Message message, ByteArrayOutputStream body) throws IOException {

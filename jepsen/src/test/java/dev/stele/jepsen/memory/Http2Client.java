@@ -28,7 +28,8 @@ final class Http2Client extends Http2FrameAdapter implements Clients.Protocol {
 
   Http2Client(Behavior behavior) {
     this.behavior = behavior;
-    int window = behavior == Behavior.SLOW_RESPONSE ? 0 : WINDOW_BYTES;
+    int window =
+        behavior == Behavior.SLOW_RESPONSE || behavior == Behavior.FULL_POOL ? 0 : WINDOW_BYTES;
     handler =
         new Http2ConnectionHandlerBuilder()
             .server(false)

@@ -98,7 +98,7 @@ record Load(String name, List<Shape> shapes, Behavior behavior, boolean http1) {
         .filter(behavior -> behavior != Behavior.NORMAL || shape.lasts())
         .filter(
             behavior ->
-                behavior != Behavior.UNREAD_SOCKET
+                (behavior != Behavior.UNREAD_SOCKET && behavior != Behavior.FULL_POOL)
                     || (!http1 && shape.bytes() > 50_000 && !shape.isGenerated()))
         .toList();
   }

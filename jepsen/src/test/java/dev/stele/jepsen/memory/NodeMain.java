@@ -9,6 +9,9 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stele.server.boot.StoreServer;
 import dev.stele.server.boot.config.ConfigLoader;
 import dev.stele.server.boot.config.ConfigSources;
+import dev.stele.server.memory.Account;
+import dev.stele.server.memory.MemoryBudget;
+import dev.stele.server.memory.Purpose;
 import dev.stele.server.port.Leadership;
 import dev.stele.server.port.StateStore;
 import io.micrometer.core.instrument.Gauge;
@@ -29,10 +32,12 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -51,6 +56,7 @@ public final class NodeMain {
   private final AtomicReference<MeterRegistry> meters = new AtomicReference<>();
   private volatile CompletableFuture<Boolean> applying = CompletableFuture.completedFuture(true);
   private final StoreServer node;
+  private @Nullable Account filler;
 
   private NodeMain(List<String> settings) {
     node =
@@ -92,6 +98,19 @@ public final class NodeMain {
       }
       case "paused" -> applying.getNumberOfDependents() > 0;
       case "resume" -> applying.complete(true);
+      case "fill" -> {
+        MemoryBudget budget = Registrations.budget(node);
+        filler = budget.open("filler");
+        yield filler.record(Purpose.REQUEST, budget.shares().clients() / 4 * 3) != null;
+      }
+      case "overdraft" -> {
+        MemoryBudget budget = Registrations.budget(node);
+        yield Registrations.largeBytes(budget) - budget.usageByCaller().getOrDefault("filler", 0L);
+      }
+      case "unfill" -> {
+        Objects.requireNonNull(filler).close();
+        yield true;
+      }
       default -> throw new IllegalArgumentException("unknown command " + command);
     };
   }

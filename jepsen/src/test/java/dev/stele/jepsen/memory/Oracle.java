@@ -88,6 +88,9 @@ final class Oracle implements AutoCloseable {
 
   private Optional<String> attempt(Load load) {
     Usage before = idle == null ? measure(null) : idle;
+    if (load.behavior() == Behavior.FULL_POOL) {
+      return overdraft(load).or(() -> release(before)).map(fault -> load + ": " + fault);
+    }
     List<String> faults = new ArrayList<>();
     boolean pauses = load.behavior() == Behavior.PAUSED_APPLY;
     if (pauses) {
@@ -118,6 +121,20 @@ final class Oracle implements AutoCloseable {
     return faults.stream().findFirst().map(fault -> load + ": " + fault);
   }
 
+  /** Finds responses that are produced without a reservation, and only recorded afterwards. */
+  private Optional<String> overdraft(Load load) {
+    node.ask("fill");
+    try (Load.Held held = load.start(clients, node.port, LOAD_BYTES)) {
+      settle(held);
+      long bytes = node.ask("overdraft", Long.class);
+      String seen = "overdraft " + Usage.mib(bytes) + " MiB, calls " + held.outcomes();
+      System.out.println((bytes > NOISE_BYTES ? "FAULT " : "ok    ") + load + ": " + seen);
+      return bytes > NOISE_BYTES ? Optional.of(seen) : Optional.empty();
+    } finally {
+      node.ask("unfill");
+    }
+  }
+
   private static Optional<String> compare(Usage growth, Load.Held held) {
     boolean isMetrics =
         held.load().shapes().get(0).endpoint().listener() == Endpoint.Listener.METRICS;
@@ -138,8 +155,16 @@ final class Oracle implements AutoCloseable {
 
   private Optional<String> release(Usage before) {
     long baseline = Usage.pool(before.accounts(), "clients/") + BASELINE_NOISE_BYTES;
-    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(15);
-    while (node.clientBytes() > baseline && System.nanoTime() - deadline < 0) {
+    long least = Long.MAX_VALUE;
+    long deadline = 0;
+    for (long held = node.clientBytes(); held > baseline; held = node.clientBytes()) {
+      if (held < least) {
+        // Queued work, such as hashing passwords, takes as long as the machine needs.
+        least = held;
+        deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(15);
+      } else if (System.nanoTime() - deadline > 0) {
+        break;
+      }
       node.ask("idle");
     }
     idle = measure(null);

@@ -22,7 +22,7 @@ enum Plan {
   SHORT,
   /** Isolates each sample. Generated shapes are large enough to stand out within their service. */
   BY_METHOD,
-  /** The part of {@link #BY_METHOD} that a follower forwards or relays. */
+  /** The part of {@link #BY_METHOD} that a follower forwards or relays for its clients. */
   FORWARDED,
   /** Isolates every case that matches {@code memory.only}. */
   SELECTED;
@@ -76,10 +76,14 @@ enum Plan {
           one.behavior != Behavior.UNREAD_SOCKET
               && (!one.http1 || one.behavior.isSlow())
               && (one.behavior != Behavior.NORMAL || !shape.isGenerated());
-      case SHORT -> one.behavior == behaviorInShortRun(shape, one);
+      case SHORT ->
+          one.behavior == Behavior.FULL_POOL || one.behavior == behaviorInShortRun(shape, one);
       case FORWARDED ->
           one.endpoint.grpc()
+              && !one.endpoint.rpc().startsWith("stele.peer.")
+              && !one.shape.equals(Encoding.BATCH.toString())
               && (one.behavior == Behavior.PAUSED_APPLY
+                  || one.behavior == Behavior.FULL_POOL
                   || (one.behavior == Behavior.SLOW_RESPONSE
                       && !shape.isGenerated()
                       && !one.shape.equals(Samples.MIN)));

@@ -3,6 +3,7 @@ package dev.stele.jepsen.memory;
 
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import dev.stele.server.boot.StoreServer;
+import dev.stele.server.memory.MemoryBudget;
 import dev.stele.server.port.PeerQueries;
 import dev.stele.server.port.StateStore;
 import io.grpc.Server;
@@ -55,6 +56,17 @@ final class Registrations {
     return ((StateStore) reachable(node, StateStore.class::isInstance).get(0))
         .meta()
         .featureLevel();
+  }
+
+  static MemoryBudget budget(StoreServer node) {
+    return (MemoryBudget) field(reachable(node, named("RequestLayer")).get(0), "memory");
+  }
+
+  /** What the clients' pool holds in large messages. */
+  static long largeBytes(MemoryBudget budget) {
+    synchronized (budget) {
+      return (Long) field(field(field(budget, "clients"), "large"), "used");
+    }
   }
 
   static String groupId(StoreServer node) {

@@ -218,7 +218,8 @@ final class SaturationIT {
             .orElseThrow();
     List<Boolean> versions = Load.versions(shape.endpoint());
     boolean http1 = versions.get(random.nextInt(versions.size()));
-    List<Behavior> behaviors = Load.behaviors(shape, http1);
+    List<Behavior> behaviors =
+        Load.behaviors(shape, http1).stream().filter(it -> it != Behavior.FULL_POOL).toList();
     Behavior behavior = behaviors.get(random.nextInt(behaviors.size()));
     return new Load(
         shape.toString(),
