@@ -20,10 +20,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The code in docs/guides/controllers.md compiles unchanged, and behaves as described. */
+@Tag("ci")
 final class ControllersPageTest {
   @TempDir Path directory;
 

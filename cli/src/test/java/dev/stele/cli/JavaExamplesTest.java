@@ -11,12 +11,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Named;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Every Java example in the manual compiles with the imports that it shows. */
+@Tag("ci")
 final class JavaExamplesTest {
   /** Guides whose examples need only a cluster. Other tests run the rest where they can. */
   private static final List<String> RUNNABLE =

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,6 +30,7 @@ import org.junit.platform.launcher.listeners.TestExecutionSummary;
 /**
  * The Java code in the README and in the Java guides compiles unchanged, and behaves as described.
  */
+@Tag("ci")
 final class ReadmeTest {
   /** Addresses that a reader has a cluster at, and a test has not. */
   private static final String READERS_CLUSTER = "\"127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420\"";

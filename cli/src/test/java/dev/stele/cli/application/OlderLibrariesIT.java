@@ -28,9 +28,11 @@ import java.util.jar.JarFile;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The client that users get runs beside whatever versions of its libraries an application has. */
+@Tag("ci")
 final class OlderLibrariesIT {
   /** The packaged client and, for the application, older libraries: the build copies them there. */
   private static final Path JARS = Path.of("target", "application");

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -39,6 +40,7 @@ import org.springframework.context.annotation.Import;
     })
 @AutoConfigureStele
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("ci")
 final class ApplicationIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

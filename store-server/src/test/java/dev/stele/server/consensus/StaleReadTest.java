@@ -20,6 +20,7 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.RaftServerConfigKeys.Read;
 import org.apache.ratis.server.RaftServerConfigKeys.Rpc;
 import org.apache.ratis.util.TimeDuration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * checks that it still believes to lead before and after the read. With Ratis's own linearizable
  * reads instead of confirm rounds, the same steps do read the old value.
  */
+@Tag("ci")
 final class StaleReadTest {
   private static final String KEY = "config/colour";
   private static final Duration READ_DEADLINE = Duration.ofSeconds(1);

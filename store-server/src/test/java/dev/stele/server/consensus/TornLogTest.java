@@ -15,10 +15,12 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Starts nodes that were killed while they wrote the last record of their logs. */
+@Tag("ci")
 final class TornLogTest {
   private static final int WRITES = 20;
 

@@ -21,6 +21,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * state of one that nothing happened to. {@code -Dcrash.points=1000 -Dcrash.seed=7} for more, or
  * the same again; what fell where is then in {@code target/crash-points.txt}.
  */
+@Tag("ci")
 final class CrashPointsIT {
   private static final int SIMULATIONS = Integer.getInteger("simulations", 1);
   private static final int POINTS = Integer.getInteger("crash.points", 10 * SIMULATIONS);
@@ -42,7 +43,6 @@ final class CrashPointsIT {
   }
 
   @Test
-  @Tag("ci")
   void stateIsRecoveredAfterPowerLossAtAnyPoint() throws Exception {
     try (LoopDisk disk = LoopDisk.makeOrSkip(directory)) {
       Campaign.Report report =

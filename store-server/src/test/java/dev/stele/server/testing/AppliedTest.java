@@ -31,9 +31,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Named watchers at three nodes, and the answers about what they have applied. */
+@Tag("ci")
 final class AppliedTest {
   private static final int NODES = 3;
   private static final Duration LONG = Duration.ofSeconds(30);

@@ -17,10 +17,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.jar.JarFile;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The packaged jar runs a cluster whatever versions of its libraries an application has. */
+@Tag("ci")
 final class IsolationIT {
   private static final String DONE = "the cluster survived its leader";
 

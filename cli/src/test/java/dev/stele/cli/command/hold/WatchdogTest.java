@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** The watchdog by itself, with real processes. */
 @EnabledOnOs(OS.LINUX)
 @Timeout(60)
+@Tag("ci")
 final class WatchdogTest {
   private static final Duration LONG = Duration.ofSeconds(30);
   private static final Duration GRACE = Duration.ofMillis(500);

@@ -32,10 +32,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Files for other programs, written from published snapshots while no store is there. */
+@Tag("ci")
 final class ReplicaRunCommandTest {
   // Nobody listens on it.
   private static final String NOBODY = "127.0.0.1:1";

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A restored cluster is saved, lost, and restored again. */
+@Tag("ci")
 final class RestoredAgainTest {
   private static final FactKey<DesiredState> WEB = Keys.desired("prod/web");
 
