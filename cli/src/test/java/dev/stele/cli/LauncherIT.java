@@ -52,7 +52,7 @@ final class LauncherIT {
     script(
         "mvn",
         """
-        # mvn -B -Dfast -pl MODULE -am package
+        # mvn -B -Dfast -pl MODULE -am -T1 package
         echo "$4" >>"$BUILDS"
         mkdir -p cli/target/stele/lib "$4/target"
         cat store-server/src/main/A.java >cli/target/stele/lib/stele-cli-1.jar
