@@ -16,6 +16,11 @@ public sealed interface EtcdStep permits EtcdStep.Put, EtcdStep.Delete, EtcdStep
   /** See {@link Command#weight}. */
   long weight();
 
+  /** Whether it may write a value again that it does not carry. */
+  default boolean keepsValue() {
+    return false;
+  }
+
   /**
    * @param lease the id of the lease to bind the key to; {@link EtcdKeys#NO_LEASE} unbinds it
    * @param ignoreValue keeps the current value
@@ -37,8 +42,13 @@ public sealed interface EtcdStep permits EtcdStep.Put, EtcdStep.Delete, EtcdStep
     }
 
     @Override
-    public long weight() {
-      // A kept value also stays in memory, for which an entry has a smaller budget.
+    public boolean keepsValue() {
+      return ignoreValue;
+    }
+
+    @Override
+    public long
+        weight() { // A kept value also stays in memory, for which an entry has a smaller budget.
       long own = ignoreValue ? (long) Weight.REWRITE * Weight.ETCD_FACT : Weight.ETCD_FACT;
       // The permission check may scan the keys of the lease.
       return lease == EtcdKeys.NO_LEASE ? own : own + Weight.LEASE_END;

@@ -26,6 +26,8 @@ import java.util.Optional;
  */
 public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<EtcdStep> orElse)
     implements Command, EtcdStep {
+  private static final long KEPT_VALUE_BYTES = 1 << 20;
+
   /**
    * The empty transaction, which needs no permission. In the log it raises the revision by one,
    * unless that {@link EtcdRevisions#isServable is servable} already.
@@ -144,6 +146,28 @@ public record EtcdTxn(List<EtcdCompare> compares, List<EtcdStep> then, List<Etcd
       weight += branch.get(i).weight();
     }
     return weight;
+  }
+
+  @Override
+  public boolean keepsValue() {
+    return keepsValue(then) || keepsValue(orElse);
+  }
+
+  private static boolean keepsValue(List<EtcdStep> branch) {
+    for (int i = 0; i < branch.size(); i++) {
+      if (branch.get(i).keepsValue()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /**
+   * The result has no values. A kept one counts instead, so that few such writes share an entry.
+   */
+  @Override
+  public long maxAnswerBytes() {
+    return keepsValue() ? KEPT_VALUE_BYTES : 0;
   }
 
   @Override
