@@ -88,11 +88,15 @@ final class EtcdKeepAlives implements StreamMethod<LeaseKeepAliveRequest> {
       unanswered.add(renewal);
       CompletableFuture<Void> unused =
           renewal.thenRun(
-              () -> {
-                reserved.close();
-                memory.close();
-                responses.connection().execute(this::answer);
-              });
+              () ->
+                  responses
+                      .connection()
+                      .execute(
+                          () -> {
+                            answer();
+                            reserved.close();
+                            memory.close();
+                          }));
       responses.requestNext();
     }
 

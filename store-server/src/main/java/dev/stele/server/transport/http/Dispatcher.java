@@ -192,7 +192,7 @@ final class Dispatcher {
               .get(head)
               .whenComplete(
                   (reply, thrown) ->
-                      exchange.link.execute(
+                      exchange.link.executeOutOfTurn(
                           () -> {
                             if (thrown == null) {
                               respond(exchange, head, reply);

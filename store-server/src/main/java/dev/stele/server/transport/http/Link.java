@@ -50,8 +50,13 @@ final class Link {
    * stopped drops it: its connections are closed, and their calls cancelled.
    */
   void execute(Runnable task) {
+    executeOutOfTurn(connection.inTurn(task));
+  }
+
+  /** As {@link #execute}, but ahead of the waiting tasks: for one that holds unreserved memory. */
+  void executeOutOfTurn(Runnable task) {
     try {
-      channel.eventLoop().execute(connection.inTurn(task));
+      channel.eventLoop().execute(task);
     } catch (RejectedExecutionException stopped) {
       // See above.
     }

@@ -312,16 +312,47 @@ final class RequestReader {
     }
     paused = true;
     memory.retain();
+    long reserved = reservedBytes;
     CompletableFuture<byte[]> unused =
         message.whenComplete(
-            (bytes, thrown) ->
-                exchange.link.connection.execute(
+            (bytes, thrown) -> {
+              // The result may wait long for the connection's turn. Without memory, it is dropped
+              // and made again.
+              int size = bytes == null ? 0 : bytes.length;
+              Reservation meanwhile =
+                  size <= reserved ? Reservation.NONE : memory.tryReserve(Purpose.REQUEST, size);
+              if (meanwhile == null) {
+                resumeWith(
                     () -> {
-                      paused = false;
+                      if (isOpen()
+                          && reserve(cost(size, USUAL_FIELDS), () -> convertAgain(framed))) {
+                        convert(framed);
+                      }
+                    });
+              } else {
+                resumeWith(
+                    () -> {
+                      meanwhile.close();
                       converted(framed, message);
-                      memory.close();
-                      drain();
-                    }));
+                    });
+              }
+            });
+  }
+
+  /** Ends the pause for a conversion. Any thread. */
+  private void resumeWith(Runnable step) {
+    exchange.link.connection.execute(
+        () -> {
+          paused = false;
+          step.run();
+          memory.close();
+          drain();
+        });
+  }
+
+  private void convertAgain(byte[] framed) {
+    convert(framed);
+    drain();
   }
 
   private void converted(byte[] framed, CompletableFuture<byte[]> message) {
@@ -343,12 +374,7 @@ final class RequestReader {
       return;
     }
     // A compressed request is much larger now, so it waits in its received form.
-    Runnable again =
-        () -> {
-          convert(framed);
-          drain();
-        };
-    if (reserve(cost(bytes.length, fields), again)) {
+    if (reserve(cost(bytes.length, fields), () -> convertAgain(framed))) {
       delivered = new HeldRequest(reservations, reservedBytes);
       reservations = new ArrayList<>(0);
       reservedBytes = 0;
