@@ -3,8 +3,8 @@ package dev.stele.server.admission;
 
 import dev.stele.server.admission.DiskSpaceGuard.QuorumSpace.Disk;
 import dev.stele.server.admission.DiskSpaceGuard.QuorumSpace.Voter;
-import dev.stele.server.core.command.Footprint;
 import dev.stele.server.core.command.Refusal;
+import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.port.Alarm;
 import dev.stele.server.port.Alarms;

@@ -3,6 +3,7 @@ package dev.stele.server.core.command;
 
 import dev.stele.server.core.auth.Principal;
 import dev.stele.server.core.model.FeatureLevels;
+import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.OverlayView;

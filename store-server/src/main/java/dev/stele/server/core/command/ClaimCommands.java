@@ -13,6 +13,7 @@ import dev.stele.server.core.kind.PoolRecord;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Fingerprint;
+import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;

@@ -15,6 +15,7 @@ import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Fingerprint;
+import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.Row;

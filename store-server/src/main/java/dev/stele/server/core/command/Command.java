@@ -2,6 +2,7 @@
 package dev.stele.server.core.command;
 
 import dev.stele.server.core.command.ClusterCommands.RaiseFeatureLevel;
+import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.view.View;

@@ -4,6 +4,7 @@ package dev.stele.server.core.command;
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.EtcdRevisions;
+import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Stamp;
 import dev.stele.server.core.model.StoreMeta;
 import dev.stele.server.core.view.View;

@@ -2,12 +2,13 @@
 package dev.stele.server.core.command;
 
 import dev.stele.server.core.auth.Access;
-import dev.stele.server.core.command.Footprint.DeleteStep;
-import dev.stele.server.core.command.Footprint.PutStep;
-import dev.stele.server.core.command.Footprint.Step;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.EtcdLimits;
 import dev.stele.server.core.model.EtcdRevisions;
+import dev.stele.server.core.model.Footprint;
+import dev.stele.server.core.model.Footprint.DeleteStep;
+import dev.stele.server.core.model.Footprint.PutStep;
+import dev.stele.server.core.model.Footprint.Step;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.Limits;

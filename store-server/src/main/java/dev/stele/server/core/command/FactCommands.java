@@ -3,13 +3,14 @@ package dev.stele.server.core.command;
 
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.auth.Permissions;
-import dev.stele.server.core.command.Footprint.DeleteStep;
-import dev.stele.server.core.command.Footprint.PutStep;
 import dev.stele.server.core.kind.Leases;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.FeatureLevels;
 import dev.stele.server.core.model.Fingerprint;
+import dev.stele.server.core.model.Footprint;
+import dev.stele.server.core.model.Footprint.DeleteStep;
+import dev.stele.server.core.model.Footprint.PutStep;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KeyRange;
 import dev.stele.server.core.model.KindNames;

@@ -6,6 +6,7 @@ import dev.stele.server.core.kind.SessionChange;
 import dev.stele.server.core.kind.SessionTag;
 import dev.stele.server.core.kind.StoredReply;
 import dev.stele.server.core.model.Bytes;
+import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Limits;
 import dev.stele.server.core.model.Reason;
 import dev.stele.server.core.model.SessionUsage;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.stele.server.core.command;
 
+import dev.stele.server.core.model.Footprint;
+
 /** A command that only the server proposes. It needs no permission and skips admission. */
 public sealed interface InternalCommand extends Command
     permits ClusterCommands.FormCluster,

@@ -17,6 +17,7 @@ import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.EtcdKeys;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Fingerprint;
+import dev.stele.server.core.model.Footprint;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;

@@ -3,8 +3,6 @@ package dev.stele.server.core.command;
 
 import dev.stele.server.core.auth.Access;
 import dev.stele.server.core.command.FactCommands.LeaseGuards;
-import dev.stele.server.core.command.Footprint.PutStep;
-import dev.stele.server.core.command.Footprint.Step;
 import dev.stele.server.core.command.LeaseCommands.AcquireLease;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnd;
 import dev.stele.server.core.command.LeaseCommands.LeaseEnded;
@@ -17,6 +15,9 @@ import dev.stele.server.core.kind.MemberRecord;
 import dev.stele.server.core.model.Bytes;
 import dev.stele.server.core.model.Fact;
 import dev.stele.server.core.model.Fingerprint;
+import dev.stele.server.core.model.Footprint;
+import dev.stele.server.core.model.Footprint.PutStep;
+import dev.stele.server.core.model.Footprint.Step;
 import dev.stele.server.core.model.Key;
 import dev.stele.server.core.model.KindNames;
 import dev.stele.server.core.model.LeaseRef;

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.stele.server.core.command;
+package dev.stele.server.core.model;
 
-import dev.stele.server.core.model.Bytes;
-import dev.stele.server.core.model.Key;
-import dev.stele.server.core.model.KeyRange;
-import dev.stele.server.core.model.KindNames;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -26,17 +22,17 @@ public record Footprint(
     boolean addsData,
     Optional<String> acquiredLease) {
   /** No kind policy applies, and the command is allowed while disk space is low. */
-  static final Footprint NONE = of(List.of(), false);
+  public static final Footprint NONE = of(List.of(), false);
 
   /** No kind policy applies, but the command may create a fact. */
-  static final Footprint ADDS_DATA = of(List.of(), true);
+  public static final Footprint ADDS_DATA = of(List.of(), true);
 
-  static Footprint of(List<Step> steps, boolean addsData) {
+  public static Footprint of(List<Step> steps, boolean addsData) {
     return new Footprint(steps, List.of(), List.of(), addsData, Optional.empty());
   }
 
   /** For a transaction. It adds data if either branch does, because either may run. */
-  static Footprint ofBranches(List<Step> always, List<Step> then, List<Step> orElse) {
+  public static Footprint ofBranches(List<Step> always, List<Step> then, List<Step> orElse) {
     return new Footprint(
         always, then, orElse, anyAddsData(then) || anyAddsData(orElse), Optional.empty());
   }
@@ -50,7 +46,7 @@ public record Footprint(
     return false;
   }
 
-  Footprint acquiring(String lease) {
+  public Footprint acquiring(String lease) {
     return new Footprint(always, then, orElse, addsData, Optional.of(lease));
   }
 
@@ -84,14 +80,14 @@ public record Footprint(
     }
 
     /** An operator may need a policy or a permission to stop the client that fills the disk. */
-    boolean addsData() {
+    public boolean addsData() {
       return !kind().equals(KindNames.KIND) && !kind().equals(KindNames.AUTH);
     }
   }
 
   /** The kind is empty if the range starts outside any kind. The rule rejects such a delete. */
   public record DeleteStep(String kind, String field) implements Step {
-    DeleteStep(KeyRange range, String field) {
+    public DeleteStep(KeyRange range, String field) {
       this(range.from().indexOf((byte) '/') > 0 ? Key.trusted(range.from()).kind() : "", field);
     }
   }
